@@ -1,9 +1,8 @@
-"""Encodes many records into one batch, column by column.
+"""Encodes many records into one batch.
 
-Encoding record by record would take a dozen Python operations for each. Here, the variable parts
-(offset deltas, lengths, values) are columns of prepared byte strings, which ``zip`` and a single
-``join`` combine several times faster. Values of the same size need even less: they are joined by
-the bytes between them, and the numbers are then written across all records at once.
+One loop collects the pieces of all records, with their numbers looked up in a table, and a single
+``join`` copies them. Values of the same size need even less: they are joined by the bytes between
+them, and the numbers are then written across all records at once.
 """
 
 from __future__ import annotations
@@ -11,23 +10,24 @@ from __future__ import annotations
 import functools
 import struct
 from bisect import bisect_left, bisect_right
-from collections.abc import Iterable, Sequence
-from itertools import chain, pairwise, repeat
-from operator import add
-from typing import NamedTuple
+from collections.abc import Sequence
+from itertools import pairwise
+from typing import Final, NamedTuple
 
 import crc32c
 
 from pegel.protocol.record_batch.batch import HEADER_SIZE, LENGTH_OVERHEAD, MAGIC
 from pegel.protocol.record_batch.compression import Codec, compress
 from pegel.protocol.record_batch.varint import TABLE_SIZE, VARINTS
-from pegel.protocol.record_batch.varint import size as varint_size
 
 Headers = Sequence[tuple[str, bytes | None]]
 
 _HEADER = struct.Struct(">qiibIhiqqqhii")
 _CRC = struct.Struct(">I")
 _NO_HEADER = bytes(HEADER_SIZE)
+# The length of a key or value that is null, and the headers of a record that has none.
+_NULL: Final = b"\x01"
+_NONE: Final = b"\x00"
 # With this many records per timestamp, it is faster to search for them together than one by one.
 _RUN = 16
 # Offset deltas below these limits take one, two, three … bytes.
@@ -35,73 +35,9 @@ _WIDTH_ENDS = (1 << 6, 1 << 13, 1 << 20, 1 << 27, 1 << 34)
 
 
 @functools.cache
-def _offsets() -> list[bytes]:
-    """Encoded offset deltas for nearly every batch; computed for the first one, not on import."""
+def _small() -> list[bytes]:
+    """The encodings of the numbers from 0 on; computed for the first batch, not on import."""
     return [VARINTS[i] for i in range(TABLE_SIZE)]
-
-
-class _ValueHeads(dict[int, bytes]):
-    """By value length: the length and attributes of a record that has only a value.
-
-    Args:
-        widths: combined size of its timestamp and offset deltas.
-    """
-
-    def __init__(self, widths: int) -> None:
-        super().__init__()
-        self._fixed = 3 + widths
-
-    def __missing__(self, length: int) -> bytes:
-        head = VARINTS[self._fixed + varint_size(length) + length] + b"\x00"
-        if length < TABLE_SIZE:
-            self[length] = head
-        return head
-
-
-class _ValueMiddles(dict[int, bytes]):
-    """By value length: a null key and the length of the value."""
-
-    def __missing__(self, length: int) -> bytes:
-        middle = b"\x01" + VARINTS[length]
-        if length < TABLE_SIZE:
-            self[length] = middle
-        return middle
-
-
-class _KeyedHeads(dict[int, bytes]):
-    """By size of key and value with their lengths: the length and attributes of the record.
-
-    They follow a zero, which ends the previous record: it has no headers.
-
-    Args:
-        widths: combined size of its timestamp and offset deltas.
-    """
-
-    def __init__(self, widths: int) -> None:
-        super().__init__()
-        self._fixed = 2 + widths
-
-    def __missing__(self, size: int) -> bytes:
-        head = b"\x00" + VARINTS[self._fixed + size] + b"\x00"
-        if size < TABLE_SIZE:
-            self[size] = head
-        return head
-
-
-class _PrefixedSizes(dict[int, int]):
-    """By length of a value: its size together with that length."""
-
-    def __missing__(self, length: int) -> int:
-        size = varint_size(length) + length
-        if length < TABLE_SIZE:
-            self[length] = size
-        return size
-
-
-_HEADS = [_ValueHeads(widths) for widths in range(2 * len(_WIDTH_ENDS) + 1)]
-_KEYED_HEADS = [_KeyedHeads(widths) for widths in range(2 * len(_WIDTH_ENDS) + 1)]
-_PREFIXED_SIZES = _PrefixedSizes()
-_MIDDLES = _ValueMiddles()
 
 
 def encode_batch(
@@ -145,15 +81,17 @@ def encode_batch(
         times, rising = timestamps, sorted(timestamps) == timestamps
         base_timestamp, max_timestamp = times[0], times[-1] if rising else max(times)
         rising = rising and max_timestamp - base_timestamp < _WIDTH_ENDS[-1]
-    if count == 1 and headers is None:  # a single, awaited send: columns have no advantage
+    if count == 1 and headers is None:  # a single, awaited send
         batch = _join_one(values[0], None if keys is None else keys[0])
-    elif headers is None and rising and None not in values:
-        if keys is None:
-            batch = _encode_plain(values, times)  # type: ignore[arg-type]
-        else:
-            batch = _weave_keyed(values, keys, _stretches(count, times))  # type: ignore[arg-type]
+    elif keys is None and headers is None and rising and _are_alike(values):
+        batch = _join_alike(values, _stretches(count, times))  # type: ignore[arg-type]
     else:
-        batch = _join(_pieces(values, keys, headers, times))
+        batch = _join_any(
+            list(values),
+            [None] * count if keys is None else list(keys),
+            [_NONE] * count if headers is None else list(map(_encode_headers, headers)),
+            [base_timestamp] * count if times is None else list(times),
+        )
     if codec is not Codec.NONE:
         batch[HEADER_SIZE:] = compress(codec, batch[HEADER_SIZE:], level)
     attributes = codec | (0x10 if transactional else 0)
@@ -177,15 +115,64 @@ def _join_one(value: bytes | None, key: bytes | None) -> bytearray:
     ))  # fmt: skip
 
 
-def _offset_deltas(start: int, end: int) -> Sequence[bytes]:
-    if end <= TABLE_SIZE:
-        return _offsets()[start:end]
-    return [VARINTS[i] for i in range(start, end)]
+def _join_any(
+    values: list[bytes | None], keys: list[bytes | None], headers: list[bytes], times: list[int]
+) -> bytearray:
+    """Records of any form, with their headers already encoded."""
+    small, known = _small(), TABLE_SIZE
+    pieces = [_NO_HEADER]  # inserting it later would copy everything
+    base_time = last_time = times[0]
+    stamp = b"\x00\x00"  # attributes and timestamp delta
+    offsets = _offset_deltas(0, len(values))
+    for offset, time, key, value, tail in zip(offsets, times, keys, values, headers):  # noqa: B905
+        if time != last_time:
+            last_time, stamp = time, b"\x00" + VARINTS[time - base_time]
+        if key is None:
+            key_length, key_size = _NULL, 0
+        else:
+            key_size = len(key)
+            key_length = small[key_size] if key_size < known else VARINTS[key_size]
+        if value is None:
+            value_length, value_size = _NULL, 0
+        else:
+            value_size = len(value)
+            value_length = small[value_size] if value_size < known else VARINTS[value_size]
+        size = len(stamp) + len(offset) + len(key_length) + len(value_length) + len(tail)
+        size += key_size + value_size
+        pieces.append(small[size] if size < known else VARINTS[size])
+        pieces.append(stamp)
+        pieces.append(offset)
+        pieces.append(key_length)
+        if key is not None:
+            pieces.append(key)
+        pieces.append(value_length)
+        if value is not None:
+            pieces.append(value)
+        pieces.append(tail)
+    return bytearray().join(pieces)
 
 
-def _join(records: Iterable[bytes]) -> bytearray:
-    """Leaves space for the header, as inserting it later would copy everything."""
-    return bytearray().join((_NO_HEADER, *records))
+def _encode_headers(headers: Headers) -> bytes:
+    if not headers:
+        return _NONE
+    pieces = [VARINTS[len(headers)]]
+    for name, value in headers:
+        encoded = name.encode()
+        pieces += (VARINTS[len(encoded)], encoded)
+        pieces += (_NULL,) if value is None else (VARINTS[len(value)], value)
+    return b"".join(pieces)
+
+
+def _offset_deltas(start: int, end: int) -> list[bytes]:
+    return _small()[start:end] + [VARINTS[i] for i in range(max(start, TABLE_SIZE), end)]
+
+
+def _are_alike(values: Sequence[bytes | None]) -> bool:
+    """Whether all values have the same size, and none is null."""
+    first, last = values[0], values[-1]
+    if first is None or last is None or len(first) != len(last) or None in values:
+        return False
+    return len(set(map(len, values))) == 1  # type: ignore[arg-type]
 
 
 def _rising_deltas(times: Sequence[int], base: int) -> list[bytes]:
@@ -198,14 +185,6 @@ def _rising_deltas(times: Sequence[int], base: int) -> list[bytes]:
         end = bisect_right(times, time, len(deltas))
         deltas += [VARINTS[time - base]] * (end - len(deltas))
     return deltas
-
-
-def _encode_plain(values: Sequence[bytes], times: Sequence[int] | None) -> bytearray:
-    """Records that only have a value."""
-    stretches = _stretches(len(values), times)
-    if len(set(map(len, values))) == 1:
-        return _join_alike(values, stretches)
-    return _join(_weave(values, stretches))
 
 
 class _Stretch(NamedTuple):
@@ -235,7 +214,7 @@ def _stretches(count: int, times: Sequence[int] | None) -> list[_Stretch]:
 def _join_alike(values: Sequence[bytes], stretches: Sequence[_Stretch]) -> bytearray:
     """Records with values of the same size: one join, then one assignment for each varying byte."""
     size = len(values[0])
-    middle = _MIDDLES[size]
+    middle = _NULL + VARINTS[size]
     records = bytearray(HEADER_SIZE)
     for start, end, times, offsets in stretches:
         numbers = (_across(times) if times else [bytes(end - start)]) + _across(offsets)
@@ -255,96 +234,3 @@ def _across(numbers: Sequence[bytes]) -> list[bytes]:
     """The first byte of each number, then the second of each, …"""
     width, joined = len(numbers[0]), b"".join(numbers)
     return [joined[i::width] for i in range(width)]
-
-
-def _weave(values: Sequence[bytes], stretches: Sequence[_Stretch]) -> Iterable[bytes]:
-    """Records with values of different sizes."""
-    pieces: list[Iterable[bytes]] = []
-    for start, end, times, offsets in stretches:
-        part = values[start:end]
-        lengths = list(map(len, part))
-        heads = _HEADS[(len(times[0]) if times else 1) + len(offsets[0])]
-        columns = zip(
-            map(heads.__getitem__, lengths),
-            times or repeat(b"\x00", end - start),
-            offsets,
-            map(_MIDDLES.__getitem__, lengths),
-            part,
-            repeat(b"\x00", end - start),
-            strict=True,
-        )
-        pieces.append(chain.from_iterable(columns))
-    return chain.from_iterable(pieces)
-
-
-def _weave_keyed(
-    values: Sequence[bytes], keys: Sequence[bytes | None], stretches: Sequence[_Stretch]
-) -> bytearray:
-    """Records with keys, which often repeat."""
-    distinct = list(set(keys))
-    prefixed = dict(zip(distinct, _prefixed(distinct), strict=True))
-    pieces: list[Iterable[bytes]] = []
-    for start, end, times, offsets in stretches:
-        part = values[start:end]
-        lengths = list(map(len, part))
-        encoded_keys = list(map(prefixed.__getitem__, keys[start:end]))
-        heads = _KEYED_HEADS[(len(times[0]) if times else 1) + len(offsets[0])]
-        value_sizes = map(_PREFIXED_SIZES.__getitem__, lengths)
-        columns = zip(
-            map(heads.__getitem__, map(add, map(len, encoded_keys), value_sizes)),
-            times or repeat(b"\x00", end - start),
-            offsets,
-            encoded_keys,
-            map(VARINTS.__getitem__, lengths),
-            part,
-            strict=True,
-        )
-        pieces.append(chain.from_iterable(columns))
-    # The zero before the first record is in the space for the header.
-    return bytearray().join((_NO_HEADER[1:], *chain.from_iterable(pieces), b"\x00"))
-
-
-def _prefixed(column: Sequence[bytes | None]) -> list[bytes]:
-    """Each element, prefixed with its length."""
-    varints = VARINTS
-    return [b"\x01" if m is None else varints[len(m)] + m for m in column]
-
-
-def _encode_headers(headers: Headers) -> bytes:
-    pieces = [VARINTS[len(headers)]]
-    for name, value in headers:
-        encoded = name.encode()
-        pieces += (VARINTS[len(encoded)], encoded)
-        pieces += (b"\x01",) if value is None else (VARINTS[len(value)], value)
-    return b"".join(pieces)
-
-
-def _pieces(
-    values: Sequence[bytes | None],
-    keys: Sequence[bytes | None] | None,
-    headers: Sequence[Headers] | None,
-    times: Sequence[int] | None,
-) -> Iterable[bytes]:
-    """Records of any form."""
-    count = len(values)
-    varints = VARINTS
-    key_column = repeat(b"\x01", count) if keys is None else _prefixed(keys)
-    header_column = (
-        repeat(b"\x00", count) if headers is None else [_encode_headers(h) for h in headers]
-    )
-    time_column = (
-        repeat(b"\x00", count) if times is None else [varints[time - times[0]] for time in times]
-    )
-    bodies = [
-        b"".join(parts)
-        for parts in zip(
-            repeat(b"\x00", count),
-            time_column,
-            _offset_deltas(0, count),
-            key_column,
-            _prefixed(values),
-            header_column,
-            strict=True,
-        )
-    ]
-    return chain.from_iterable(zip(map(varints.__getitem__, map(len, bodies)), bodies, strict=True))
