@@ -192,6 +192,15 @@ class Memory:
         self.used = 0
         self._waiters: deque[tuple[int, asyncio.Future[None]]] = deque()
 
+    @property
+    def is_used_up(self) -> bool:
+        """Whether callers are waiting."""
+        return bool(self._waiters)
+
+    def has_room(self, size: float) -> bool:
+        """Whether ``size`` bytes can be taken without a wait, in any number of parts."""
+        return not self._waiters and self.used + size <= self.limit
+
     def try_acquire(self, size: int) -> bool:
         """Take ``size`` bytes if no wait is needed. One larger than the limit may go alone."""
         if self._waiters or (self.used and self.used + size > self.limit):
@@ -220,12 +229,16 @@ class Memory:
                 self._waiters.remove(entry)
                 self._grant()
             if isinstance(error, TimeoutError):
-                raise BufferFullError(
-                    f"the producer's buffer of {self.limit} bytes stayed full for "
-                    f"{span(max(0.0, timeout))}: "
-                    "the brokers acknowledge too slowly; await more, or raise buffer_bytes"
-                ) from None
+                raise self.stayed_full(timeout) from None
             raise
+
+    def stayed_full(self, waited: float) -> BufferFullError:
+        """The error for a caller that has waited for so many seconds."""
+        return BufferFullError(
+            f"the producer's buffer of {self.limit} bytes stayed full for "
+            f"{span(max(0.0, waited))}: the brokers acknowledge too slowly; await more, or raise "
+            "buffer_bytes"
+        )
 
     def release(self, size: int) -> None:
         self.used -= size

@@ -102,7 +102,11 @@ class InterceptedProducer(Producer[K, V]):
         row.callbacks = list(sent)
         try:
             await self._fill(row, sent, wait)
-            await self.put_row(row, ends - self._loop.time())
+            transaction = self._transaction()
+            async with self._turn(topic, row.sizes, ends - self._loop.time()) as count:
+                for chosen in {p for p in row.partitions if p is not None}:
+                    check_partition(topic, chosen, count)
+                await self._put_row(row, count, ends, transaction)
         except BaseException as error:
             for one in row.tell():
                 assert isinstance(one, Intercepted)
@@ -148,13 +152,9 @@ class InterceptedProducer(Producer[K, V]):
         values, keys = [record.value for record in records], [record.key for record in records]
         if self.serializers.depend_on_topics:
             await self._find_serializers(topic, values, keys, timeout)
-        partitions = [record.partition for record in records]
         row.fill(
             *self.serializers.columns(topic, values, keys),
-            partitions,
+            [record.partition for record in records],
             [record.headers or () for record in records],
             [record.timestamp for record in records],
         )
-        count = await self._partitions(topic, timeout)
-        for chosen in {p for p in partitions if p is not None}:
-            check_partition(topic, chosen, count)

@@ -125,10 +125,10 @@ class Murmur2Partitioner(KeyPartitioner):
         return chosen
 
 
-def grouped(targets: Sequence[int | None]) -> dict[int | None, list[int]]:
-    """The indexes of the records for each partition, or for any (``None``)."""
+def grouped(targets: Sequence[int | None], first: int = 0) -> dict[int | None, list[int]]:
+    """The indexes of the records, from ``first`` on, for each partition, or for any (``None``)."""
     groups: dict[int | None, list[int]] = {}
-    for i, target in enumerate(targets):
+    for i, target in enumerate(targets, first):
         try:
             groups[target].append(i)
         except KeyError:

@@ -3,21 +3,26 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import AsyncIterator, Callable, Iterable, Sequence
-from contextlib import nullcontext, suppress
+from array import array
+from bisect import bisect_right
+from collections import defaultdict
+from collections.abc import AsyncIterator, Callable, Iterable, Mapping, Sequence
+from contextlib import asynccontextmanager, suppress
 from functools import partial
 from itertools import accumulate
+from math import inf
 from threading import get_ident
 from types import TracebackType
 from typing import Any, Generic
 
 from pegel.cluster.cluster import Cluster
+from pegel.cluster.metadata import Metadata
 from pegel.cluster.network.pool import other_loop
 from pegel.config import ProducerOptions
 from pegel.consumer.consumer import Consumer
 from pegel.errors import ClosedError, PegelError, RequestTimeoutError, TransactionError
 from pegel.producer import unclosed
-from pegel.producer.accumulator import PartitionQueue
+from pegel.producer.accumulator import Memory, PartitionQueue
 from pegel.producer.batch import (
     Delivery,
     ManyDelivery,
@@ -37,6 +42,7 @@ from pegel.producer.checks import (
     record_size,
     record_sizes,
 )
+from pegel.producer.columns import Columns
 from pegel.producer.lookups import Lookups
 from pegel.producer.partitioner import StickyPartitioner, grouped, key_partitioner
 from pegel.producer.row import Row
@@ -53,6 +59,8 @@ _CLOSE_TIMEOUT = 10.0
 _LEAST_SHARE = 16 * 1024
 # Records of one call that are checked, or whose keys are hashed, without a pause.
 _AT_ONCE = 5_000
+# Records of one call that are put into the batches of a partition without a pause.
+_PUT_AT_ONCE = 20_000
 # Where a record was put: its partition's queue, its batch, and its index in the batch.
 _Place = tuple[PartitionQueue, ProducerBatch, int]
 
@@ -76,15 +84,17 @@ class Producer(Generic[K, V]):
         self._cluster, self._options = cluster, options
         self.serializers = serializers or Serializers(None, None)
         self._view = cluster.metadata.view
+        transactor = None if options.transactional_id is None else Transactor(cluster, options)
+        self._transactor = transactor
+        self._sender = Sender(cluster, options) if transactor is None else transactor.sender
         # Without references to this producer: it has to notice when it is lost.
         find_topic = partial(
             cluster.metadata.topic, create=cluster.options.auto_create_topics, needs="write"
         )
-        self._lookups = Lookups(find_topic, partial(cluster.metadata.unknown, needs="write"))
+        self._lookups = Lookups(
+            find_topic, partial(_no_turn, cluster.metadata, self._sender.memory)
+        )
         self._serializers_found = Lookups(self.serializers.find, _no_serializer)
-        transactor = None if options.transactional_id is None else Transactor(cluster, options)
-        self._transactor = transactor
-        self._sender = Sender(cluster, options) if transactor is None else transactor.sender
         self._offers = self._sender.offers
         self._keys = key_partitioner(options.partitioner)
         self._chooses = callable(options.partitioner)
@@ -397,56 +407,86 @@ class Producer(Generic[K, V]):
         timestamps: Iterable[int] | int | None,
         timeout: float | None,
     ) -> ManyDelivery:
-        values: Sequence[bytes | None]
         self._check_loop()
+        values = as_column(given_values)
+        keys = None if given_keys is None else as_column(given_keys)
         if self.serializers.depend_on_topics:
-            given_values = as_column(given_values)
-            given_keys = None if given_keys is None else as_column(given_keys)
-            await self._find_serializers(topic, given_values, given_keys or (), timeout)
-        values, keys = self.serializers.columns(topic, given_values, given_keys)
+            await self._find_serializers(topic, values, keys or (), timeout)
         delivery = ManyDelivery()
         wait = self._options.delivery_timeout if timeout is None else timeout
         ends = self._loop.time() + wait
-        values = as_column(values)
         transaction = self._transaction()
         if not values:
             return delivery
-        keys = None if keys is None else as_column(keys)
         headers = None if headers is None else as_column(headers)
-        if timestamps is not None and not isinstance(timestamps, int):
-            timestamps = as_column(timestamps)
-        check_columns(values, keys, headers, timestamps)
         if timestamps is None:
             timestamps = self._cluster.clock.wall_ms()
+        elif isinstance(timestamps, int):
+            check_timestamps((timestamps,))
         else:
-            check_timestamps((timestamps,) if isinstance(timestamps, int) else timestamps)
-        sizes: list[int] = []
-        groups: Iterable[tuple[int | None, list[int] | None]] = [(partition, None)]
-        is_long = len(values) > _AT_ONCE
-        if is_long:  # later calls must not overtake it
-            self._check_goes_on(transaction)
-            self._offers.end_all()
-        async with self._lookups.turn(topic, wait) if is_long else nullcontext() as known:
-            async for some in _portions(len(values)):
-                sizes += record_sizes(
-                    values[some], None if keys is None else keys[some],
-                    None if headers is None else headers[some],
-                )  # fmt: skip
-            count = await self._partitions(topic, wait) if known is None else len(known.partitions)
+            timestamps = as_column(timestamps)
+        check_columns(values, keys, headers, timestamps)
+        check = partial(self._checked, topic, values, keys, headers, timestamps)
+        few = await check() if len(values) <= _AT_ONCE else None
+        async with self._turn(topic, None if few is None else few.sizes, wait) as count:
+            records = few or await check()
             if partition is not None:
                 check_partition(topic, partition, count)
-            elif keys is not None:
-                by_key: dict[int | None, list[int]] = {}
-                async for some in _portions(len(keys)):
-                    for target, chosen in self._by_key(topic, keys[some], count).items():
-                        by_key.setdefault(target, []).extend([some.start + i for i in chosen])
-                groups = by_key.items()
-        for target, indexes in groups:
-            await self._put_chosen(
-                indexes, delivery, topic, target, values, keys, headers, timestamps, sizes, ends,
-                transaction,
-            )  # fmt: skip
+            groups: Mapping[int | None, Sequence[int]] = {partition: range(len(values))}
+            if partition is None and records.keys is not None:
+                groups = await self._by_keys(records.keys, count)
+            parts = [(target, chosen, delivery) for target, chosen in groups.items()]
+            await self._put_parts(topic, count, records, parts, ends, transaction)
+        if self._sender.is_kept_waiting:
+            await asyncio.sleep(0)
         return delivery
+
+    async def _checked(
+        self,
+        topic: str,
+        values: Sequence[Any],
+        keys: Sequence[Any] | None,
+        headers: Sequence[Headers] | None,
+        timestamps: Sequence[int] | int,
+    ) -> Columns:
+        """Serialize and check all records of a call, so that none is sent if one is invalid."""
+        # Arrays here and in ``_by_keys``: the garbage collector would take long over long lists.
+        sizes = array("q")
+        data: list[bytes | None] = []
+        key_data: list[bytes | None] = []
+        async for some in _portions(len(values)):
+            some_values, some_keys = self.serializers.columns(
+                topic, values[some], None if keys is None else keys[some], some.start
+            )
+            sizes.fromlist(
+                record_sizes(some_values, some_keys, None if headers is None else headers[some])
+            )
+            if not isinstance(timestamps, int):
+                check_timestamps(timestamps[some])
+            if self._converts:
+                data += some_values
+                key_data += some_keys or ()
+        return Columns(data or values, key_data or keys, headers, timestamps, sizes)
+
+    @asynccontextmanager
+    async def _turn(
+        self, topic: str, sizes: Sequence[int] | None, timeout: float
+    ) -> AsyncIterator[int]:
+        """A block that puts records into batches; yields the number of the topic's partitions.
+
+        If the block may have to pause, later calls for the topic wait until it has ended.
+
+        Args:
+            sizes: of the records; ``None`` if they are not known yet.
+        """
+        count = self.partitions_now(topic)
+        size = inf if sizes is None or len(sizes) > _AT_ONCE else sum(sizes)
+        if count is not None and self._sender.memory.has_room(size):
+            yield count
+        else:
+            self._offers.end_all()
+            async with self._lookups.turn(topic, timeout) as known:
+                yield len(known.partitions)
 
     # -- for the synchronous client, whose records come from another thread
 
@@ -494,26 +534,24 @@ class Producer(Generic[K, V]):
         self._transaction()
         return await self._partitions(topic, self._options.delivery_timeout)
 
-    async def put_row(self, row: Row, timeout: float | None = None) -> None:
+    async def put_row(self, row: Row) -> None:
         """Put the records of ``row`` into batches, and note there where they are.
 
         Raises:
             PegelError: some of them are in no batch.
         """
-        wait = self._options.delivery_timeout if timeout is None else timeout
-        ends = self._loop.time() + wait
+        ends = self._loop.time() + self.delivery_timeout
         transaction = self._transaction()
-        count = await self._partitions(row.topic, wait)
-        groups: Iterable[tuple[int | None, list[int] | None]] = [(None, None)]
+        count = await self._partitions(row.topic, self.delivery_timeout)
+        await self._put_row(row, count, ends, transaction)
+
+    async def _put_row(self, row: Row, count: int, deadline: float, transaction: int) -> None:
+        groups: Mapping[int | None, Sequence[int]] = {None: range(len(row))}
         if row.keys or row.partitions:
-            groups = self._by_key(row.topic, row.keys, count, row.partitions).items()
-        for target, chosen in groups:
-            delivery = ManyDelivery()
-            row.parts.append((chosen, delivery))
-            await self._put_chosen(
-                chosen, delivery, row.topic, target, row.values, row.keys or None,
-                row.headers or None, row.timestamps or row.timestamp, row.sizes, ends, transaction,
-            )  # fmt: skip
+            groups = self._by_key(row.keys, count, row.partitions)
+        parts = [(target, chosen, ManyDelivery()) for target, chosen in groups.items()]
+        row.parts = [(chosen, delivery) for _, chosen, delivery in parts]
+        await self._put_parts(row.topic, count, row.columns, parts, deadline, transaction)
         row.tell()
 
     def lose_row(self, row: Row, error: PegelError) -> None:
@@ -704,14 +742,24 @@ class Producer(Generic[K, V]):
                 return self._sticky.switch(topic, count, now)
         return partition
 
+    async def _by_keys(
+        self, keys: Sequence[bytes | None], count: int
+    ) -> Mapping[int | None, Sequence[int]]:
+        """As ``_by_key``, with pauses."""
+        groups: dict[int | None, array[int]] = defaultdict(partial(array, "q"))
+        async for some in _portions(len(keys)):
+            for target, chosen in self._by_key(keys[some], count, first=some.start).items():
+                groups[target].fromlist(chosen)
+        return groups
+
     def _by_key(
         self,
-        topic: str,
         keys: Sequence[bytes | None],
         count: int,
         partitions: Sequence[int | None] = (),
+        first: int = 0,
     ) -> dict[int | None, list[int]]:
-        """Indexes of the records for each partition, or for any (``None``).
+        """Indexes of the records, from ``first`` on, for each partition, or for any (``None``).
 
         Those in ``partitions`` have been chosen by the caller.
         """
@@ -721,61 +769,49 @@ class Producer(Generic[K, V]):
         if partitions:
             targets = [t if p is None else p for t, p in zip(targets, partitions, strict=True)]
         if count == 1:  # those for any partition keep their places between the others
-            return {0: list(range(len(targets)))}
-        return grouped(targets)
+            return {0: list(range(first, first + len(targets)))}
+        return grouped(targets, first)
 
-    async def _put_chosen(
+    async def _put_parts(
         self,
-        chosen: Sequence[int] | None,
-        delivery: ManyDelivery,
         topic: str,
-        partition: int | None,
-        values: Sequence[bytes | None],
-        keys: Sequence[bytes | None] | None,
-        headers: Sequence[Headers] | None,
-        timestamps: Sequence[int] | int,
-        sizes: Sequence[int],
+        count: int,
+        records: Columns,
+        parts: Iterable[tuple[int | None, Sequence[int], ManyDelivery]],
         deadline: float,
         transaction: int,
     ) -> None:
-        """As ``_put``, for some of the records, by index; ``None``: for all."""
-        if chosen is not None and len(chosen) < len(values):
-            values = list(map(values.__getitem__, chosen))
-            keys = None if keys is None else list(map(keys.__getitem__, chosen))
-            headers = None if headers is None else list(map(headers.__getitem__, chosen))
-            if not isinstance(timestamps, int):
-                timestamps = list(map(timestamps.__getitem__, chosen))
-            sizes = list(map(sizes.__getitem__, chosen))
-        await self._put(
-            delivery, topic, partition, values, keys, headers, timestamps, sizes, deadline,
-            transaction,
-        )  # fmt: skip
+        """As ``_put``, for each partition with the indexes of its records; pauses after many."""
+        since_pause = 0
+        for partition, chosen, delivery in parts:
+            for start in range(0, len(chosen), _PUT_AT_ONCE):
+                if since_pause >= _AT_ONCE:
+                    since_pause = 0
+                    await asyncio.sleep(0)
+                some = records.pick(chosen[start : start + _PUT_AT_ONCE])
+                await self._put(delivery, topic, count, partition, some, deadline, transaction)
+                since_pause += len(some.values)
 
     async def _put(
         self,
         delivery: ManyDelivery,
         topic: str,
+        count: int,
         partition: int | None,
-        values: Sequence[bytes | None],
-        keys: Sequence[bytes | None] | None,
-        headers: Sequence[Headers] | None,
-        timestamps: Sequence[int] | int,
-        sizes: Sequence[int],
+        records: Columns,
         deadline: float,
         transaction: int,
     ) -> None:
-        """Split into batches; without a partition, they are spread over all of them."""
+        """Split into batches; without a partition, they are spread over all ``count`` of them."""
         sender, limit = self._sender, self._options.batch_bytes
-        ends = list(accumulate(sizes))
-        start, total, total_size = 0, len(values), ends[-1]
-        share = limit
-        while start < total:
+        ends = list(accumulate(records.sizes))
+        start, share = 0, limit
+        while start < len(ends):
             base = ends[start - 1] if start else 0
-            first = sizes[start]
+            first = ends[start] - base
             target = partition
             if target is None:
-                count = await self._partitions(topic, deadline - self._loop.time())
-                share = max(_LEAST_SHARE, total_size // count + sizes[start])
+                share = max(_LEAST_SHARE, ends[-1] // count + first)
                 if start:
                     target = self._sticky.switch(topic, count, self._loop.time())
                 else:
@@ -784,26 +820,17 @@ class Producer(Generic[K, V]):
             room = limit if queue.open is None else limit - queue.open.size
             if room < first:
                 room = limit
-            stop = max(start + 1, _last_within(ends, base + min(room, share), start))
+            stop = max(start + 1, bisect_right(ends, base + min(room, share), start))
             size = ends[stop - 1] - base
             if not sender.memory.try_acquire(size):
                 await sender.wait_for_memory(size, deadline - self._loop.time())
             self._check_goes_on(transaction, size)
             # The open batch may have been sent while this call waited, so ask the queue again.
             batch = sender.open_batch(queue, size)
-            whole = start == 0 and stop == total
-            index = batch.extend(
-                values if whole else values[start:stop],
-                keys if whole or keys is None else keys[start:stop],
-                headers if whole or headers is None else headers[start:stop],
-                timestamps if whole or isinstance(timestamps, int) else timestamps[start:stop],
-                size,
-            )
-            delivery.add(batch, index, stop - start)
+            values, keys, headers, timestamps, _ = records.part(start, stop)
+            delivery.add(batch, batch.extend(values, keys, headers, timestamps, size), stop - start)
             sender.wake()
             start = stop
-            if start < total:
-                await asyncio.sleep(0)  # let the full batch be sent before filling more
 
 
 async def _portions(total: int) -> AsyncIterator[slice]:
@@ -820,13 +847,8 @@ def _no_serializer(topic: str, waited: float) -> PegelError:
     )
 
 
-def _last_within(ends: Sequence[int], limit: int, start: int) -> int:
-    """Index after the last record that ends within ``limit``."""
-    low, high = start, len(ends)
-    while low < high:
-        middle = (low + high) // 2
-        if ends[middle] <= limit:
-            low = middle + 1
-        else:
-            high = middle
-    return low
+def _no_turn(metadata: Metadata, memory: Memory, topic: str, waited: float) -> PegelError:
+    """A call has waited for its topic, or behind an earlier one that waits for memory."""
+    if topic in metadata.view.topics and memory.is_used_up:
+        return memory.stayed_full(waited)
+    return metadata.unknown(topic, waited, needs="write")

@@ -17,6 +17,7 @@ from pegel.producer.batch import (
     frozen,
 )
 from pegel.producer.checks import check_timestamps, checked_sizes, record_sizes
+from pegel.producer.columns import Columns
 from pegel.producer.losses import Loss
 from pegel.types import Headers, RecordMetadata
 
@@ -66,8 +67,8 @@ class Row:
         self.headers: list[Headers] = []
         self.timestamps: list[int] = []
         self.callbacks: list[OnDelivery | None] = []
-        # What was put into batches: indexes of records (``None``: all), with their deliveries.
-        self.parts: list[tuple[Sequence[int] | None, ManyDelivery]] = []
+        # What was put into batches: indexes of records, with their deliveries.
+        self.parts: list[tuple[Sequence[int], ManyDelivery]] = []
         self.is_taken = False
         self.error: PegelError | None = None
         self.loss: Loss | None = None
@@ -142,6 +143,12 @@ class Row:
         self.sizes = checked_sizes(self.values, self.keys or None, self.headers or None)
 
     @property
+    def columns(self) -> Columns:
+        """The records, once the row is closed."""
+        times = self.timestamps or self.timestamp
+        return Columns(self.values, self.keys or None, self.headers or None, times, self.sizes)
+
+    @property
     def put(self) -> int:
         """How many records are in batches."""
         return sum(delivery.count for _, delivery in self.parts)
@@ -152,7 +159,7 @@ class Row:
         if not each:
             return ()
         for chosen, delivery in self.parts:
-            delivery.tell(each if chosen is None else [each[index] for index in chosen])
+            delivery.tell([each[index] for index in chosen])
         if self.put == len(each):
             return ()
         return [one for i, one in enumerate(each) if one is not None and self.place(i) is None]
@@ -169,14 +176,9 @@ class Row:
     def place(self, index: int) -> tuple[ProducerBatch, int] | None:
         """The batch that a record is in, and its index there."""
         for chosen, delivery in self.parts:
-            at = index
-            if chosen is not None:
-                at = bisect_left(chosen, index)
-                if at == len(chosen) or chosen[at] != index:
-                    continue
-            found = delivery.find(at)
-            if found is not None:
-                return found
+            at = bisect_left(chosen, index)
+            if at < len(chosen) and chosen[at] == index:
+                return delivery.find(at)
         return None
 
     async def outcome(self, index: int) -> RecordMetadata:

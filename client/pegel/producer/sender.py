@@ -51,7 +51,11 @@ from pegel.protocol.schema import Message
 
 _WATCH_INTERVAL = 0.1
 # A program that adds records without a pause lets the event loop go on after so many seconds.
-_TURN = 0.01
+_TURN = 0.005
+# So many records are encoded in one iteration of the event loop, unless one batch has more.
+# Compressing ``_LIKE_A_RECORD`` bytes counts as one of them.
+_ENCODED_AT_ONCE = 15_000
+_LIKE_A_RECORD = 32
 # The broker's own time-out for replicas expires before the client gives up on the response.
 _BROKER_SHARE = 0.8
 
@@ -108,6 +112,7 @@ class Sender:
         self._acks = options.required_acks
         self._run_scheduled = False
         self._scheduled_at = 0.0
+        self._encoded = 0  # records, in this iteration
         self._unanswered = 0  # produce requests, over all brokers
         self._timer: asyncio.TimerHandle | None = None
         self._watch: asyncio.TimerHandle | None = None
@@ -282,8 +287,11 @@ class Sender:
                 self._cluster.metadata.request_refresh()
                 continue
             by_leader.setdefault(leader, []).append(queue)
+        self._encoded = 0
         for endpoint, queues in by_leader.items():
             next_time = min(next_time, self._send_to(endpoint, queues, now))
+        if self._encoded >= _ENCODED_AT_ONCE:
+            self.wake()
         self._set_timer(next_time)
 
     def _due(self, queue: PartitionQueue, now: float) -> float:
@@ -346,12 +354,15 @@ class Sender:
             batches: dict[tuple[str, int], tuple[PartitionQueue, ProducerBatch]] = {}
             size = 0
             for queue in queues:
-                if len(batches) == AT_ONCE or self._due(queue, now) > now:
+                if len(batches) == AT_ONCE or self._encoded >= _ENCODED_AT_ONCE:
+                    break
+                if self._due(queue, now) > now:
                     continue
                 if size and size + queue.pending[0].size > self._options.request_bytes:
                     continue
                 batch = queue.take()
                 size += batch.size
+                self._encoded += len(batch) + (batch.size // _LIKE_A_RECORD if self._codec else 0)
                 key = (queue.topic, queue.partition)
                 batches[key] = (queue, batch)
                 self._active.pop(key)  # to the end, so that others go first in the next request

@@ -118,15 +118,19 @@ class Serializers(Generic[K, V]):
                 raise
 
     def columns(
-        self, topic: str, values: Iterable[V | None], keys: Iterable[K | None] | None
+        self,
+        topic: str,
+        values: Iterable[V | None],
+        keys: Iterable[K | None] | None,
+        first: int = 0,
     ) -> tuple[Any, Any]:
-        """As ``record``, for many."""
+        """As ``record``, for many; ``first`` is the index of the first one in its call."""
         if not self.are_needed:
             return values, keys
         of_key, of_value = self._by_topic.get(topic) or self._functions(topic)
         return (
-            _column(topic, "value", values, of_value),
-            keys if keys is None else _column(topic, "key", keys, of_key),
+            _column(topic, "value", values, of_value, first),
+            keys if keys is None else _column(topic, "key", keys, of_key, first),
         )
 
 
@@ -137,7 +141,7 @@ def _function(serializer: Serializer[Any] | None, topic: str, field: Field) -> _
 
 
 def _column(
-    topic: str, what: str, column: Iterable[Any], convert: Callable[[Any], bytes] | None
+    topic: str, what: str, column: Iterable[Any], convert: Callable[[Any], bytes] | None, first: int
 ) -> Any:
     if convert is None:
         return column
@@ -146,6 +150,6 @@ def _column(
         try:
             found.append(None if each is None else convert(each))
         except Exception as error:
-            error.add_note(f"while serializing {what} {len(found)} of a call, for {topic}")
+            error.add_note(f"while serializing {what} {first + len(found)} of a call, for {topic}")
             raise
     return found

@@ -13,18 +13,20 @@ from pegel.client import AsyncClient
 from pegel.config import ClientOptions
 from pegel.errors import (
     BrokerError,
+    BufferFullError,
     ClosedError,
     ConnectionFailedError,
     DeliveryTimeoutError,
     RecordTooLargeError,
     TopicNotFoundError,
 )
+from pegel.producer.interceptors import ProducerInterceptor
 from pegel.producer.producer import Producer
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.init_producer_id import InitProducerIdRequest
 from pegel.protocol.messages.produce import ProduceRequest
-from pegel.protocol.record_batch import read_header
+from pegel.protocol.record_batch import encode_batch, read_header
 from pegel.protocol.schema import Message
 from pegel.runtime.clock import RealClock
 from tests.support.fake_apis import HANDLERS
@@ -159,11 +161,102 @@ def test_later_calls_do_not_overtake_long_columns(is_known: bool) -> None:
     _run(body)
 
 
+@pytest.mark.parametrize(
+    "interceptors", [[], [ProducerInterceptor()]], ids=["plain", "intercepted"]
+)
+@pytest.mark.parametrize(
+    ("size", "options"),
+    [
+        (300, {"batch_bytes": 1000}),
+        (300, {"batch_bytes": 1000, "buffer_bytes": 2000}),
+        (45_000, {}),
+    ],
+    ids=["several batches", "more than the buffer holds", "several portions"],
+)
+def test_concurrent_calls_keep_their_order_in_every_partition(size, options, interceptors) -> None:
+    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+        keys = [b"%d" % (n % 10) for n in range(size)]
+        async with client.producer(interceptors=interceptors, **options) as producer:
+            await producer.send("t", b"0", key=b"0")
+            await asyncio.gather(
+                producer.send_many("t", [b"1"] * size, keys=keys),
+                producer.send_many("t", [b"2"] * size, keys=keys),
+                *(producer.send("t", b"3", key=key) for key in keys[:10]),
+            )
+        found = [_values(cluster, partition) for partition in range(2)]
+        assert sum(map(len, found)) == 2 * size + 11
+        for values in found:
+            assert values == sorted(values)
+            assert {b"1", b"2", b"3"} <= set(values)
+
+    _run(body, brokers=2, options=ClientOptions())
+
+
+def test_a_call_behind_one_that_waits_for_the_buffer_says_that_the_buffer_is_full() -> None:
+    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+        producer = client.producer(batch_bytes=1000, buffer_bytes=2000)
+        await producer.send("t", b"")
+        cluster.brokers[1].stop()
+        first = asyncio.create_task(producer.send_many("t", [b"x" * 100] * 100))
+        await asyncio.sleep(0)
+        while not producer._sender.memory.is_used_up:
+            await asyncio.sleep(0)
+        with pytest.raises(BufferFullError, match="raise buffer_bytes"):
+            await producer.send("t", b"", timeout=0.01)
+        with pytest.raises(ClosedError):
+            await producer.close(timeout=0)
+        with pytest.raises(ClosedError):
+            await first
+
+    _run(body)
+
+
+def test_one_iteration_of_the_event_loop_encodes_a_bounded_number_of_records(monkeypatch) -> None:
+    encoded = [0]
+
+    def encode(values, **more):
+        encoded[-1] += len(values)
+        return encode_batch(values, **more)
+
+    async def count() -> None:
+        while True:
+            encoded.append(0)
+            await asyncio.sleep(0)
+
+    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+        cluster.add_topic("wide", partitions=20)
+        async with client.producer(linger_ms=60_000, batch_bytes=60_000) as producer:
+            for partition in range(20):
+                await producer.send_many_soon("wide", [b""] * 4000, partition=partition)
+            counting = asyncio.create_task(count())
+            await producer.flush()
+            counting.cancel()
+
+    monkeypatch.setattr("pegel.producer.batch.encode_batch", encode)
+    _run(body, options=ClientOptions())
+    assert sum(encoded) == 80_000
+    assert max(encoded) <= 32_000  # the sender may run twice between two turns of ``count``
+
+
+def test_a_value_that_cannot_be_serialized_is_named_by_its_place_in_a_long_call() -> None:
+    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+        async with client.producer(value_serializer=str.encode) as producer:
+            with pytest.raises(TypeError) as caught:
+                await producer.send_many("t", ["text"] * 7000 + [7])
+            assert "while serializing value 7000 of a call, for t" in caught.value.__notes__
+            with pytest.raises(TypeError, match="give a list"):
+                await producer.send_many("t", "one value")
+            await producer.send_many("t", map(str, range(7000)))
+        assert _values(cluster) == [b"%d" % n for n in range(7000)]
+
+    _run(body)
+
+
 def test_a_producer_closed_during_a_call_takes_no_more_of_its_records() -> None:
     async def body(cluster: FakeCluster, client: AsyncClient) -> None:
         keys = [b"%d" % n for n in range(20_000)]
-        for turns in range(1, 16):
-            producer = client.producer(batch_bytes=16384)
+        for turns in range(1, 16):  # the call has to wait for the buffer again and again
+            producer = client.producer(batch_bytes=16384, buffer_bytes=32768)
             await producer.send("t", b"")
             call = asyncio.create_task(producer.send_many("t", keys, keys=keys))
             for _ in range(turns):
