@@ -120,14 +120,8 @@ class SendResult:
         return sum(r.count for r in self.ranges)
 
 
-class _Typed(Generic[K, V]):
-    """The common base that lets objects of one record class become objects of another."""
-
-    __slots__ = ()
-
-
 @dataclass(frozen=True, slots=True)
-class ConsumerRecord(_Typed[K, V]):
+class ConsumerRecord(Generic[K, V]):
     """One record; ``timestamp`` in milliseconds since the epoch."""
 
     topic: str
@@ -139,14 +133,17 @@ class ConsumerRecord(_Typed[K, V]):
     headers: tuple[tuple[str, bytes | None], ...]
 
 
-class _OpenRecord(_Typed[Any, Any]):
-    """The same fields, but mutable, and without a constructor that would have to be called.
+class _OpenRecord(ConsumerRecord[Any, Any]):
+    """Mutable, and without a constructor that would have to be called.
 
     Filling one and converting it to a ``ConsumerRecord`` takes a quarter of the time of setting
     frozen fields.
     """
 
-    __slots__ = ConsumerRecord.__slots__
+    __slots__ = ()
+    __init__ = object.__init__
+    __setattr__ = object.__setattr__
+    __delattr__ = object.__delattr__
 
 
 class ConsumerBatch(Generic[K, V]):

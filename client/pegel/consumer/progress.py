@@ -11,7 +11,7 @@ import asyncio
 import logging
 import threading
 from collections.abc import Awaitable, Callable, Iterator, Mapping
-from typing import Any, Generic, NamedTuple, TypeVar, cast
+from typing import Any, Generic, NamedTuple, TypeVar
 
 from pegel.consumer.fetched import columns_from
 from pegel.consumer.subscription import UNKNOWN, PartitionState, Subscription
@@ -74,7 +74,7 @@ class RecordLoop(Loop[T]):
 
     async def __anext__(self) -> T:
         for record in self._reader.records:
-            return cast("T", record)
+            return record  # type: ignore[no-any-return]  # ``cast`` would be a call
         ask, reader = self._ask, self._reader
         del self  # the traceback of an error would keep this loop from ending
         return await ask(reader)
