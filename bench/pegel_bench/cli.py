@@ -458,8 +458,9 @@ def footprint(**options: Any) -> None:
 
 
 @bench.command("clients")
-@click.option("--doing", "doings", default="send_many,send_soon,send,batches,records",
-              show_default=True, help="Ways to write or read records.")  # fmt: skip
+@click.option("--doing", "doings", show_default=True,
+              default="send_many,send_soon,send,batches,records,batches_in_group,records_in_group",
+              help="Ways to write or read records.")  # fmt: skip
 @click.option("--records", type=click.IntRange(min=20_000), default=500_000, show_default=True,
               help="Records per measurement; 1/200 of that if each one is waited "
                    "for.")  # fmt: skip
@@ -474,6 +475,10 @@ def clients(**options: Any) -> None:
 
     Each is used as its users would: producer.send_many, and send_soon in a loop, against produce;
     an awaited send against produce and flush; batches against consume; single records against poll.
+    In a group, the consumer is the only member, and commits automatically.
+
+    librdkafka is tuned: it has a larger queue for producing, and fetch.queue.backoff.ms=10, without
+    which it stops fetching for a second whenever its queue is full.
     """
     from pegel_bench.load.clients import CLIENTS, DOINGS
 
@@ -483,11 +488,16 @@ def clients(**options: Any) -> None:
     compared = choices(setup["compared"], CLIENTS, "--client")
     check_drivers(compared)
     spec = replace(_spec(setup, shared["seed"]), lines=setup["lines"])
+    spec.client_settings["fetch.queue.backoff.ms"] = "10"
     setup["first_warm_up"] = 0.0
 
-    from pegel_bench.workloads.clients import clients
+    from pegel_bench.workloads.clients import clients, goals
 
-    run(shared, setup, lambda bench: clients(bench, spec, doings, setup["records"], compared))
+    def work(bench: Any) -> None:
+        bench.report.goals += goals(doings, compared)
+        clients(bench, spec, doings, setup["records"], compared)
+
+    run(shared, setup, work)
 
 
 @bench.command()

@@ -102,7 +102,7 @@ def test_every_client_library_writes_and_reads_everything() -> None:
         options = ("clients", "-b", cluster.bootstrap, "--records", "20000")
         rows = rows_of(*options)
         lines = rows_of(*options, "--lines", "--doing", "send_soon,records")
-    assert (len(rows), len(lines)) == (20, 8)
+    assert (len(rows), len(lines)) == (28, 8)
     for row in rows + lines:
         assert row["verified"]
         assert row["figures"]["records_per_s"] > 0

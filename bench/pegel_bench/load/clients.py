@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import gc
+import uuid
+from dataclasses import replace
 
 from pegel_bench.load.asking import Asker
 from pegel_bench.load.called import aio, confluent, pegel_async, pegel_sync
@@ -17,8 +19,11 @@ _CLIENTS = {
     "aiokafka": aio.TASKS,
 }
 CLIENTS = tuple(_CLIENTS)
-DOINGS = tuple(pegel_async.TASKS)
-WRITING = DOINGS[:3]
+WRITING = ("send_many", "send_soon", "send")
+_READING = ("batches", "records")
+# Reading as the only member of a group, with automatic commits.
+_IN_GROUP = "_in_group"
+DOINGS = (*WRITING, *_READING, *(doing + _IN_GROUP for doing in _READING))
 
 
 def run(spec: LoadSpec, control: Control) -> LoadResult:
@@ -30,6 +35,8 @@ def run(spec: LoadSpec, control: Control) -> LoadResult:
     gc.enable()  # as in an application
     meter = Meter(spec)
     control.wait_for_go()
+    if spec.doing.endswith(_IN_GROUP):
+        spec = replace(spec, doing=spec.doing.removesuffix(_IN_GROUP), group=uuid.uuid4().hex)
     _CLIENTS[spec.driver][spec.doing](spec, meter)
     result = meter.result
     result.sent = result.requests = result.acknowledged

@@ -24,7 +24,7 @@ class LoadSpec:
         in_flight: unanswered requests per connection, in a closed loop.
         connections: connections to each leader; for "transactions", "groups", "rebalance" and
             "queue": producers, members and workers, each with its own.
-        group: the one of a "rebalance" or "queue".
+        group: the one of a "rebalance" or "queue", or of a "client" that reads in one.
         reader_each: for "end-to-end" with "raw": one consumer per partition instead of per leader.
         fetch_bytes: maximum bytes of one partition in a fetch.
         committed: whether "raw" reads with read_committed.

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
+from itertools import product
 
 import pegel
 from pegel_bench.bench import Bench
+from pegel_bench.goals import Against, Goal
 from pegel_bench.load.access import access
 from pegel_bench.load.called.meter import CALL, columns
 from pegel_bench.load.clients import WRITING
@@ -61,6 +63,21 @@ def clients(
                         bench.add(row)
     finally:
         bench.replication, bench.min_insync = replication, min_insync
+
+
+def goals(doings: Sequence[str], compared: Sequence[str]) -> Iterator[Goal]:
+    """Pegel's clients write faster than the others, and read twice as fast."""
+    ours = [client for client in compared if client.startswith("pegel")]
+    others = [client for client in compared if client not in ours]
+    for doing, client, other in product(doings, ours, others):
+        goal = Goal(
+            workload="clients", where={"doing": doing, "client": client}, figure="records_per_s",
+            bound=1.0 if doing in WRITING else 2.0, less=False, against=Against.CASE,
+            over={"client": other},
+        )  # fmt: skip
+        yield goal
+        if (client, other) == ("pegel", "aiokafka") and doing != "send":
+            yield replace(goal, figure="standstill_ms", bound=1.0, less=True)
 
 
 def _fill_with_lines(spec: LoadSpec) -> None:

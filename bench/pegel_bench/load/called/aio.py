@@ -52,8 +52,9 @@ async def _consumer(spec: LoadSpec) -> AsyncIterator[Any]:
 
     _check_plain()
     async with AIOKafkaConsumer(
-        spec.topic, bootstrap_servers=spec.bootstrap, auto_offset_reset="earliest"
-    ) as consumer:
+        spec.topic, bootstrap_servers=spec.bootstrap, group_id=spec.group or None,
+        auto_offset_reset="earliest",
+    ) as consumer:  # fmt: skip
         yield consumer
 
 

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import uuid
 from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any
@@ -52,13 +51,18 @@ def _produce_and_flush(spec: LoadSpec, meter: Meter) -> None:
 
 @contextmanager
 def _consumer(spec: LoadSpec) -> Iterator[Any]:
-    from confluent_kafka import Consumer
+    from confluent_kafka import OFFSET_BEGINNING, Consumer, TopicPartition
 
     consumer = Consumer({
-        "bootstrap.servers": spec.bootstrap, **of_librdkafka(), "group.id": uuid.uuid4().hex,
-        "auto.offset.reset": "earliest", "enable.auto.commit": False, **spec.client_settings,
+        "bootstrap.servers": spec.bootstrap, **of_librdkafka(),
+        "group.id": spec.group or "unused", "enable.auto.commit": bool(spec.group),
+        "auto.offset.reset": "earliest", **spec.client_settings,
     })  # fmt: skip
-    consumer.subscribe([spec.topic])
+    if spec.group:
+        consumer.subscribe([spec.topic])
+    else:
+        partitions = range(spec.partitions)
+        consumer.assign([TopicPartition(spec.topic, p, OFFSET_BEGINNING) for p in partitions])
     try:
         yield consumer
     finally:
@@ -79,15 +83,22 @@ def _poll(spec: LoadSpec, meter: Meter) -> None:
         _some(consumer.poll(WAIT))
         meter.begin()
         for _ in range(spec.records - 1):
-            _some(consumer.poll(WAIT)).value()
+            message = consumer.poll(WAIT)
+            if message is None:
+                raise _nothing()
+            message.value()
         meter.end(spec.records - 1)
 
 
 def _some(found: Any) -> Any:
     """Raises PegelError if there is nothing. A message without content is false as well."""
     if found is None or found == []:
-        raise PegelError(f"librdkafka had nothing to read for {WAIT:g} s")
+        raise _nothing()
     return found
+
+
+def _nothing() -> PegelError:
+    return PegelError(f"librdkafka had nothing to read for {WAIT:g} s")
 
 
 TASKS: Tasks = {

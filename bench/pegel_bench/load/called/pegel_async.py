@@ -55,7 +55,7 @@ async def _send(spec: LoadSpec, meter: Meter) -> None:
 async def _consumer(spec: LoadSpec) -> AsyncIterator[pegel.AsyncConsumer]:
     async with (
         pegel.AsyncClient(spec.bootstrap, **access()) as client,
-        client.consumer(spec.topic, offset_reset="earliest") as consumer,
+        client.consumer(spec.topic, group=spec.group or None, offset_reset="earliest") as consumer,
     ):
         yield consumer
 

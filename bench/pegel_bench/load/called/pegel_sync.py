@@ -47,7 +47,7 @@ def _send(spec: LoadSpec, meter: Meter) -> None:
 def _consumer(spec: LoadSpec) -> Iterator[pegel.Consumer]:
     with (
         pegel.Client(spec.bootstrap, **access()) as client,
-        client.consumer(spec.topic, offset_reset="earliest") as consumer,
+        client.consumer(spec.topic, group=spec.group or None, offset_reset="earliest") as consumer,
     ):
         yield consumer
 
