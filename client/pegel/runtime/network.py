@@ -8,6 +8,7 @@ import ipaddress
 import logging
 import socket
 import struct
+import sys
 from collections.abc import Callable, Sequence
 from typing import Protocol, TypeVar
 
@@ -30,6 +31,28 @@ _TCP_OPTIONS = {
     "TCP_KEEPINTVL": KEEPALIVE_INTERVAL,
     "TCP_KEEPCNT": KEEPALIVE_PROBES,
 }
+
+# So many retransmissions in a row take 1.4 s on a fast network. The pause doubles after each.
+_RETRANSMISSIONS = 3
+_RETRANSMITS_AT = 2  # the byte of ``tcpi_retransmits`` in Linux's ``struct tcp_info``
+
+
+def can_tell_losses(transport: asyncio.BaseTransport) -> bool:
+    """Whether ``is_unheard`` can be asked about this connection."""
+    return sys.platform == "linux" and transport.get_extra_info("socket") is not None
+
+
+def is_unheard(transport: asyncio.BaseTransport) -> bool:
+    """Whether data is sent again and again without reaching the peer's host.
+
+    The host of a peer that is slow, hangs, or does not read, still acknowledges what it gets.
+    """
+    connected = transport.get_extra_info("socket")
+    try:
+        info: bytes = connected.getsockopt(socket.IPPROTO_TCP, socket.TCP_INFO, _RETRANSMITS_AT + 1)
+    except OSError:  # sandboxes may not provide it
+        return False
+    return info[_RETRANSMITS_AT] >= _RETRANSMISSIONS
 
 
 def discard_unsent(transport: asyncio.BaseTransport) -> None:

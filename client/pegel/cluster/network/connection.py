@@ -34,7 +34,7 @@ from pegel.protocol.schema import Message
 from pegel.runtime import Clock, Network
 from pegel.runtime.encryption import speaks_tls
 from pegel.runtime.handshakes import PASSING, Cause, HandshakeError
-from pegel.runtime.network import discard_unsent
+from pegel.runtime.network import can_tell_losses, discard_unsent, is_unheard
 from pegel.runtime.parsing.addresses import write_address
 from pegel.runtime.patience import refuse, within
 from pegel.runtime.plurals import span
@@ -49,6 +49,8 @@ CLIENT_NAME = "pegel"
 DEFAULT_TIMEOUT = 30.0
 # How long a replaced connection is kept for overdue responses.
 OVERDUE_MAX = 300.0
+# While responses are outstanding, seconds between checks that the requests reach the broker's host.
+_WATCH_INTERVAL = 0.5
 # A request that is cancelled after this share of its time has timed out.
 _NEARLY = 0.9
 # Requests that do harm if they arrive after they were sent again on another connection: an old
@@ -108,6 +110,10 @@ class _Wire(FrameProtocol):
         self._connection = connection
         self._oversized: int | None = None
 
+    def on_connected(self) -> None:
+        assert self.transport is not None
+        self._connection._needs_watch = can_tell_losses(self.transport)
+
     def on_frame(self, frame: memoryview) -> None:
         self._connection._on_frame(frame)
 
@@ -158,6 +164,7 @@ class Connection:
         # The ApiVersions version that was used.
         self.greeting = NEWEST_GREETING
         self._retiring = False
+        self._needs_watch = False  # the next request starts the timer of ``_watch``
         # API key → lowest and highest common version.
         self.versions: Mapping[int, tuple[int, int]] = {}
         # The cluster's finalized features (KIP-584) and their epoch; -1: not reported.
@@ -349,6 +356,24 @@ class Connection:
             raise self._too_old(api_key, error) from None
         self._pending[correlation_id] = _Pending(on_answer, RESPONSES[api_key], version)
         self._wire.write(buffers)
+        if self._needs_watch:
+            self._needs_watch = False
+            asyncio.get_running_loop().call_later(_WATCH_INTERVAL, self._watch)
+
+    def _watch(self) -> None:
+        """Give up a connection whose packets get lost, so that a new one is made.
+
+        The broker may have come back with a new address, while this connection was idle. Or the
+        network has been repaired, and TCP would only try again after a long pause.
+        """
+        transport = self._wire.transport
+        if self.closed or transport is None or not self._pending:
+            self._needs_watch = True
+        elif is_unheard(transport):
+            self._fail("cannot be reached: its host does not acknowledge packets")
+            self.withdraw()
+        else:
+            asyncio.get_running_loop().call_later(_WATCH_INTERVAL, self._watch)
 
     def send_no_response(self, message: Message, version: int | None = None) -> None:
         """Send a request that has no response (Produce with acks=0).
