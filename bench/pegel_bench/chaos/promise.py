@@ -66,5 +66,7 @@ def take_at_its_word(cluster: HostsCluster, random: Random) -> Span | None:
     cluster.vanish(host)
     time.sleep(GOES_ON_WITHIN + 1)
     span.ended = time.time()
-    cluster.restart(host)
+    cluster.begin(host)
+    cluster.network.heal()  # a broker cannot register while its link to the controller is cut
+    cluster.await_ready(host)
     return span
