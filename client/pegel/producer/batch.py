@@ -8,7 +8,7 @@ from abc import ABC, abstractmethod
 from collections.abc import Awaitable, Callable, Generator, Sequence
 from inspect import isawaitable
 from types import TracebackType
-from typing import NamedTuple, TypeVar, cast
+from typing import Final, NamedTuple, TypeVar, cast
 
 from pegel.producer.idempotence import NO_IDENTITY, NO_SEQUENCE, SEQUENCES, ProducerIdentity
 from pegel.producer.losses import Loss
@@ -20,7 +20,7 @@ T = TypeVar("T")
 _log = logging.getLogger("pegel.producer")
 
 # Lengths, deltas and attributes: an upper bound of the overhead of a small record.
-RECORD_OVERHEAD = 12
+RECORD_OVERHEAD: Final = 12
 
 
 class BatchResult(NamedTuple):

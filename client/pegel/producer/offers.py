@@ -69,14 +69,15 @@ class Offers:
         self.thread = 0
         self._spaces: dict[tuple[str, int], Space] = {}
         # By topic and key, as far as they are known; the key is ``None`` for records without one.
-        self._by_key: dict[tuple[str, bytes | None], Space] = {}
+        self._by_key: dict[str, dict[bytes | None, Space]] = {}
         self._memory, self._batch_bytes = memory, batch_bytes
 
     def put(self, topic: Any, value: Any, key: Any) -> Delivery | None:
         """Add a record where others with its key went; ``None`` if it has to take the long way."""
         if key is not None and type(key) is not bytes:  # others may be equal to bytes
             return None
-        space = self._by_key.get((topic, key))
+        by_key = self._by_key.get(topic)
+        space = None if by_key is None else by_key.get(key)
         return None if space is None else space.put(value, key)
 
     def put_into(
@@ -87,7 +88,7 @@ class Offers:
         if space is None:
             return None
         if remember:
-            self._by_key[topic, key] = space
+            self._by_key[topic][key] = space
         return space.put(value, key)
 
     def make(self, batch: ProducerBatch, index: int, *, keyless: bool) -> None:
@@ -99,8 +100,9 @@ class Offers:
         if room > 0 and self._memory.try_acquire(room):
             batch.offer(room, now)
             space = self._spaces[batch.topic, batch.partition] = Space(batch, room)
+            by_key = self._by_key.setdefault(batch.topic, {})
             if keyless:
-                self._by_key[batch.topic, None] = space
+                by_key[None] = space
             self.thread = threading.get_ident()
 
     def end(self, batch: ProducerBatch) -> None:
@@ -109,8 +111,9 @@ class Offers:
         if space is not None:
             self._memory.release(space.batch.settle(space.room))
             space.room = 0  # keys may still lead here
-            if self._by_key.get((batch.topic, None)) is space:
-                del self._by_key[batch.topic, None]
+            by_key = self._by_key[batch.topic]
+            if by_key.get(None) is space:
+                del by_key[None]
 
     def end_all(self) -> None:
         """End all reservations: before sending, and when leaders, topics or the producer change."""

@@ -24,7 +24,7 @@ from pegel.producer.row import Row
 from pegel.runtime.clock import RealClock
 from pegel.runtime.plurals import span
 from pegel.sync.handed import Handed, handed
-from pegel.sync.open_rows import OpenRows
+from pegel.sync.open_rows import OpenRow, OpenRows
 from pegel.sync.portal import Caller, Pending, Portal
 from pegel.types import Headers, ProducerRecord, RecordMetadata
 
@@ -34,7 +34,6 @@ T = TypeVar("T")
 _ROW_SECONDS = 0.005
 # Bytes that may wait to be taken, besides the producer's ``buffer_bytes``.
 _MOST_BYTES = 1024 * 1024
-_NO_ROW = None, 0.0
 # Seconds after which a call that waits checks whether the client is still there.
 _LOOK_AGAIN = 1.0
 # Seconds that a caller runs the event loop at once, where that has no thread.
@@ -216,10 +215,11 @@ class Handover(Caller):
         if self._chooses and key is not None and partition is None:
             partition = self._producer.choose_now(topic, key)
         with self._lock:
-            row, ends = self._open.rows.get(topic, _NO_ROW)
+            found = self._open.find(topic)
+            row = None if found is None else found.row
             if row is not None and partition is not None and row.partition_count is None:
                 row = None
-            if row is not None and self._open.room > 0 and self._now() < ends:
+            if row is not None and self._open.room > 0:
                 if partition is not None and row.partition_count is not None:
                     check_partition(topic, partition, row.partition_count)
                 index = row.add(value, key, partition, headers, timestamp, on_delivery)
@@ -259,7 +259,7 @@ class Handover(Caller):
                 self._taking = True
             self._rows.append(row)
             self._open.room -= size
-            self._open.rows[row.topic] = row, self._now() + _ROW_SECONDS
+            self._open.rows[row.topic] = OpenRow(row, self._now() + _ROW_SECONDS)
         self._portal.finish_sends()
 
     # -- in the producer's thread
@@ -280,7 +280,8 @@ class Handover(Caller):
                         self._taking = False
                         return
                     row = self._rows[0]
-                    if self._open.rows.get(row.topic, (None, 0.0))[0] is row:
+                    found = self._open.rows.get(row.topic)
+                    if found is not None and found.row is row:
                         del self._open.rows[row.topic]
                 row.close()
                 try:

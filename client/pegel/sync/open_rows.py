@@ -12,11 +12,21 @@ from pegel.sync.handed import Handed
 from pegel.sync.portal import Caller
 
 
+class OpenRow:
+    """A row that may grow until the time ``ends``, with the columns that most records need."""
+
+    __slots__ = ("ends", "keys", "row", "values")
+
+    def __init__(self, row: Row, ends: float) -> None:
+        self.row, self.ends = row, ends
+        self.values: list[bytes | None] = row.values
+        self.keys: list[bytes | None] = row.keys
+
+
 class OpenRows:
     """The open row of each topic. Hold ``lock`` when using anything but ``put``.
 
     Attributes:
-        rows: by topic, with the time until which they may grow.
         room: bytes that rows may still grow by.
     """
 
@@ -24,8 +34,13 @@ class OpenRows:
 
     def __init__(self, portal: Caller, now: Callable[[], float], room: int) -> None:
         self._portal, self._now, self.room = portal, now, room
-        self.rows: dict[str, tuple[Row, float]] = {}
+        self.rows: dict[str, OpenRow] = {}
         self.lock = threading.Lock()
+
+    def find(self, topic: Any) -> OpenRow | None:
+        """The topic's row, if it may still grow."""
+        found = self.rows.get(topic)
+        return found if found is not None and self._now() < found.ends else None
 
     def put(self, topic: Any, value: Any, key: Any) -> Handed | None:
         """Add a record that has only these; ``None`` if that needs a new row, or a closer look."""
@@ -37,15 +52,14 @@ class OpenRows:
                 return None
             size += len(key)
         with self.lock:
-            found = self.rows.get(topic)
+            found = self.find(topic)
             room = self.room - size
-            if found is None or room <= 0 or self._now() >= found[1]:
+            if found is None or room <= 0:
                 return None
-            row = found[0]
-            values = row.values
+            values = found.values
             index = len(values)
             if key is not None:
-                keys = row.keys
+                keys = found.keys
                 if len(keys) != index:
                     keys[index:] = [None] * (index - len(keys))
                 keys.append(key)
@@ -53,5 +67,5 @@ class OpenRows:
             self.room = room
         # As ``handed``, whose call would take longer.
         pending = Handed()
-        pending._portal, pending._row, pending._index = self._portal, row, index
+        pending._portal, pending._row, pending._index = self._portal, found.row, index
         return pending

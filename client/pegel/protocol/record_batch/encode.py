@@ -1,8 +1,8 @@
 """Encodes many records into one batch.
 
-One loop collects the pieces of all records, with their numbers looked up in a table, and a single
-``join`` copies them. Values of the same size need even less: they are joined by the bytes between
-them, and the numbers are then written across all records at once.
+One loop collects the pieces of all records, with their numbers looked up in a table, and ``join``
+copies them. Values of the same size need even less: they are joined by the bytes between them, and
+the numbers are then written across all records at once.
 """
 
 from __future__ import annotations
@@ -28,6 +28,8 @@ _NO_HEADER = bytes(HEADER_SIZE)
 # The length of a key or value that is null, and the headers of a record that has none.
 _NULL: Final = b"\x01"
 _NONE: Final = b"\x00"
+# A join takes 80 bytes for each piece; so many fit into the processor's cache.
+_JOINED_AT_ONCE: Final = 400
 # With this many records per timestamp, it is faster to search for them together than one by one.
 _RUN = 16
 # Offset deltas below these limits take one, two, three … bytes.
@@ -120,7 +122,8 @@ def _join_any(
 ) -> bytearray:
     """Records of any form, with their headers already encoded."""
     small, known = _small(), TABLE_SIZE
-    pieces = [_NO_HEADER]  # inserting it later would copy everything
+    batch = bytearray(HEADER_SIZE)  # inserting the header later would copy everything
+    pieces: list[bytes] = []
     base_time = last_time = times[0]
     stamp = b"\x00\x00"  # attributes and timestamp delta
     offsets = _offset_deltas(0, len(values))
@@ -149,7 +152,11 @@ def _join_any(
         if value is not None:
             pieces.append(value)
         pieces.append(tail)
-    return bytearray().join(pieces)
+        if len(pieces) > _JOINED_AT_ONCE:
+            batch += b"".join(pieces)
+            pieces = []
+    batch += b"".join(pieces)
+    return batch
 
 
 def _encode_headers(headers: Headers) -> bytes:
