@@ -16,6 +16,7 @@ _MODULES = [
         "producer/partitioner",
         "protocol/record_batch/encode",
         "protocol/record_batch/plain",
+        "protocol/record_batch/series",
         "protocol/record_batch/varied",
         "protocol/record_batch/varint",
         "sync/open_rows",

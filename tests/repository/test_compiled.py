@@ -21,11 +21,11 @@ from itertools import islice
 import asyncio
 import pegel
 from pegel.producer import offers, partitioner
-from pegel.protocol.record_batch import encode, plain, varied, varint
+from pegel.protocol.record_batch import encode, plain, series, varied, varint
 from pegel.sync import open_rows
 from pegel.testing import LocalCluster
 
-for module in (encode, offers, open_rows, partitioner, plain, varied, varint):
+for module in (encode, offers, open_rows, partitioner, plain, series, varied, varint):
     assert not module.__file__.endswith(".py"), module
 values = [b"x" * (i % 300) for i in range(3000)]
 headers = [[("name", b"%d" % i)] if i % 7 == 0 else [] for i in range(3000)]
@@ -72,6 +72,9 @@ def test_a_compiled_wheel_reads_and_writes_the_same_records(tmp_path: Path) -> N
     used = {"PYTHONPATH": str(installed)}
     assert run(*python, "pegel", "--version", **used).endswith(" (compiled)\n")
     run(sys.executable, "-c", _READ, **used)
-    tests = ("protocol/record_batch", "producer/test_partitioner.py", "producer/test_rows.py")
+    tests = (
+        "protocol/record_batch", "producer/test_partitioner.py", "producer/test_rows.py",
+        "consumer/test_small_batches.py", "sync/test_handover.py",
+    )  # fmt: skip
     paths = [str(ROOT / "tests" / "client" / path) for path in tests]
     run(*python, "pytest", "-q", "-p", "no:cacheprovider", *paths, **used)

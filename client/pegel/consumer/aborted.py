@@ -21,6 +21,10 @@ class AbortedTransactions:
         self._aborted = sorted(aborted or (), key=lambda a: a.first_offset, reverse=True)
         self._aborting: set[int] = set()
 
+    def __bool__(self) -> bool:
+        """Whether any of the batches to come may have been aborted."""
+        return bool(self._aborting or self._aborted)
+
     def cover(self, header: BatchHeader) -> bool:
         """Whether this batch of records was aborted."""
         while self._aborted and self._aborted[-1].first_offset <= header.last_offset:
@@ -29,7 +33,7 @@ class AbortedTransactions:
 
     def on_control(self, buffer: Buffer, at: int, header: BatchHeader) -> None:
         """The batch at ``at`` is a control batch: it may end a transaction."""
-        if not self._aborting and not self._aborted:
+        if not self:
             return
         self.cover(header)
         key = next(iter(decode_batch(buffer, at).keys), None)

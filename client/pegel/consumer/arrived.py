@@ -9,14 +9,20 @@ from __future__ import annotations
 from collections import deque
 from typing import NamedTuple
 
+from pegel.config import ConsumerOptions
 from pegel.consumer.fetched import Fetched
 from pegel.consumer.fetcher import Fetcher
+from pegel.consumer.pace import Pace
 from pegel.consumer.subscription import PartitionState
 from pegel.errors import CorruptResponseError
 from pegel.metrics.clients import ConsumerStats
 from pegel.protocol.record_batch import CorruptBatchError
 from pegel.runtime.clock import Clock
 from pegel.types import ConsumerBatch, TopicPartition
+
+# A program that has chosen smaller batches than these wants a commit after so many records.
+_USUAL_RECORDS = ConsumerOptions().max_records
+_DECODED_AT_ONCE = 10_000
 
 
 class _Rest(NamedTuple):
@@ -48,21 +54,35 @@ class Arrived:
     ) -> None:
         self._fetcher, self._stats, self._clock = fetcher, stats, clock
         self._max_records = max_records
+        self._pace = Pace()
         self._current: Fetched | None = None
         self._rests: dict[TopicPartition, _Rest] = {}
         self._paused: dict[TopicPartition, deque[Fetched]] = {}
         self._paused_bytes = 0
         self._most_paused_bytes = most_paused_bytes
 
-    def next_batch(self) -> ConsumerBatch | None:
+    def next_batch(self, *, singly: bool = False) -> ConsumerBatch | None:
         """The next batch already fetched; ``None`` if there is none.
+
+        Args:
+            singly: it is read record by record: a quick reader may get more than ``max_records``.
 
         Raises:
             CorruptResponseError: the batch is malformed; its partition is stopped.
             Exception: nothing has been fetched, because of an error of the fetcher or the group.
         """
+        self._pace.on_back(self._clock.monotonic())
+        most = self._max_records
+        if singly and most >= _USUAL_RECORDS:
+            most = max(most, min(self._pace.in_a_moment, _DECODED_AT_ONCE))
+        batch = self._next_batch(most)
+        if batch is not None:
+            self._pace.on_taken(len(batch), self._clock.monotonic())
+        return batch
+
+    def _next_batch(self, most: int) -> ConsumerBatch | None:
         fetcher = self._fetcher
-        rest = self._next_rest() if self._rests else None
+        rest = self._next_rest(most) if self._rests else None
         if rest is not None:
             return rest
         while True:
@@ -78,7 +98,7 @@ class Arrived:
                     self._keep(current)
                     continue
                 try:
-                    columns = current.next_columns(self._max_records)
+                    columns = current.next_columns(most, self._pace.wanted)
                 except CorruptBatchError as error:
                     self._current = None
                     fetcher.stop(
@@ -106,14 +126,17 @@ class Arrived:
         self._rests[state.topic_partition] = rest
         state.position = batch.offsets[0]
 
-    def _next_rest(self) -> ConsumerBatch | None:
+    def _next_rest(self, most: int) -> ConsumerBatch | None:
         for tp, (state, generation, batch, end) in list(self._rests.items()):
             if state.fetch_generation != generation:
                 del self._rests[tp]
             elif not state.paused:
                 del self._rests[tp]
                 state.position = end
-                return batch
+                if len(batch) <= most:
+                    return batch
+                self.put_back(state, batch.part(most))
+                return batch.part(0, most)
         return None
 
     # -- paused partitions

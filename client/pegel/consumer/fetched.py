@@ -8,19 +8,30 @@ from collections.abc import Sequence
 from pegel.consumer.aborted import AbortedTransactions
 from pegel.consumer.subscription import PartitionState
 from pegel.protocol.messages.fetch import AbortedTransaction
-from pegel.protocol.record_batch import BatchHeader, RecordColumns
+from pegel.protocol.record_batch import BatchHeader, CorruptBatchError, RecordColumns
 from pegel.protocol.record_batch.legacy import StoredReader, iter_stored, open_stored
+from pegel.protocol.record_batch.series import find_last, read_series
 from pegel.protocol.schema import Buffer
+
+# No more batches are joined once they have been decompressed to so many bytes. Each counts as
+# ``_OPENING`` more, which limits the time as well.
+_JOINED_BYTES = 1024 * 1024
+_OPENING = 4096
 
 
 class Fetched:
     """Record batches of one response, not yet decoded.
 
+    Attributes:
+        last: header of the last complete batch.
+
     Raises (from the constructor and from ``next_columns``):
         CorruptBatchError: the broker sent malformed data.
     """
 
-    __slots__ = ("_aborted", "_at", "_batches", "_buffer", "_open", "generation", "size", "state")
+    __slots__ = (
+        "_aborted", "_at", "_buffer", "_error", "_open", "generation", "last", "size", "state",
+    )  # fmt: skip
 
     def __init__(
         self,
@@ -31,58 +42,82 @@ class Fetched:
         self.state = state
         self.generation = state.fetch_generation
         self.size = len(buffer)
-        self._buffer = buffer
-        self._batches: list[tuple[int, BatchHeader]] = list(iter_stored(buffer))
-        self._at = 0
+        self._buffer = data = bytes(buffer)
+        self.last: BatchHeader | None = None
+        for _, header in iter_stored(data, find_last(data)):
+            self.last = header
+        self._at = 0  # position of the first batch that has not been opened
         self._open: tuple[StoredReader, BatchHeader] | None = None  # partly returned
+        self._error: CorruptBatchError | None = None  # behind the records returned last
         self._aborted = AbortedTransactions(aborted)
-
-    @property
-    def last(self) -> BatchHeader | None:
-        """Header of the last complete batch."""
-        return self._batches[-1][1] if self._batches else None
 
     @property
     def stale(self) -> bool:
         """Whether the reader has sought elsewhere since, or the data was dropped."""
         return self.generation != self.state.fetch_generation
 
-    def next_columns(self, most: int) -> RecordColumns | None:
+    def next_columns(self, most: int, wanted: int = 0) -> RecordColumns | None:
         """The next ``most`` records of a batch, or its last ones; advances the position.
 
         ``None`` at the end.
+
+        Args:
+            wanted: if there are fewer records, those of the following batches are added.
         """
-        state = self.state
+        if self._error is not None:
+            raise self._error
         while self._open is not None or self._find_batch():
-            assert self._open is not None
-            reader, header = self._open
-            columns = reader.read(most)
-            if not reader.left:
-                self._open = None
-            position = state.position
-            end = columns.offsets[-1] + 1 if reader.left else header.next_offset
-            state.position = max(position, end)
-            state.position_epoch = header.partition_leader_epoch
-            columns = columns_from(columns, position)
+            columns = self._read(most)
             if columns.offsets:
+                try:
+                    self._fill(columns, min(wanted, most))
+                except CorruptBatchError as error:
+                    self._error = error
                 return columns
         return None
 
-    def _find_batch(self) -> bool:
-        """Open the next batch with readable records; False if there is none."""
+    def _read(self, most: int) -> RecordColumns:
+        """Records of the open batch; none if they are before the position."""
+        assert self._open is not None
+        state, (reader, header) = self.state, self._open
+        columns = reader.read(most)
+        if not reader.left:
+            self._open = None
+        position = state.position
+        end = columns.offsets[-1] + 1 if reader.left else header.next_offset
+        state.position = max(position, end)
+        state.position_epoch = header.partition_leader_epoch
+        return columns_from(columns, position)
+
+    def _fill(self, columns: RecordColumns, wanted: int) -> None:
+        """Add records of the same leader epoch: it is committed with the offset of any of them."""
+        state, room = self.state, _JOINED_BYTES
+        while self._open is None and len(columns) < wanted and room > 0:
+            self._at, state.position = read_series(
+                self._buffer, self._at, state.position, wanted - len(columns), columns,
+                aborts=bool(self._aborted),
+            )  # fmt: skip
+            if len(columns) == wanted or (opened := self._find_batch()) is None:
+                return
+            reader, header = opened
+            room -= reader.size + _OPENING
+            if header.partition_leader_epoch == state.position_epoch:
+                columns.extend(self._read(wanted - len(columns)))
+
+    def _find_batch(self) -> tuple[StoredReader, BatchHeader] | None:
+        """Open the next batch with readable records, if there is one."""
         state = self.state
-        while self._at < len(self._batches):
-            at, header = self._batches[self._at]
-            self._at += 1
+        for at, header in iter_stored(self._buffer, self._at):
+            self._at = at + header.size
             if header.next_offset <= state.position:
                 continue
             if header.is_control:
                 self._aborted.on_control(self._buffer, at, header)
             elif not self._aborted.cover(header):
                 self._open = open_stored(self._buffer, at, header), header
-                return True
+                return self._open
             state.position = header.next_offset
-        return False
+        return None
 
 
 def columns_from(columns: RecordColumns, position: int) -> RecordColumns:

@@ -99,6 +99,6 @@ def test_exactly_the_committed_records_are_returned(seed: int) -> None:
         if not buffer:
             break
         fetched = Fetched(state, buffer, aborted)
-        while (columns := fetched.next_columns(rng.randrange(1, 9))) is not None:
+        while (columns := fetched.next_columns(rng.randrange(1, 9), rng.randrange(9))) is not None:
             seen += zip(columns.offsets, columns.values, strict=True)
     assert seen == [(o, v) for o, v in sorted(log.committed.items()) if o >= start]

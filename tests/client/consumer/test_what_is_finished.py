@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import AsyncIterator, Callable
+from functools import partial
 
 import pytest
 
@@ -11,9 +12,12 @@ from pegel.client import AsyncClient
 from pegel.consumer.consumer import Consumer
 from pegel.sync.client import Client
 from pegel.types import ConsumerBatch, ConsumerRecord
-from tests.client.consumer.test_group import T, drain, fill, member, run
+from tests.client.consumer import test_group
+from tests.client.consumer.test_group import T, drain, fill, run
 from tests.client.sync.served import served
 from tests.support.fake_broker import FakeCluster
+
+member = partial(test_group.member, max_records=10)
 
 
 class Broken(Exception):

@@ -35,7 +35,7 @@ class Record:
 
 @immutable
 class RecordColumns:
-    """The records of a batch as one list per field, all of the same length."""
+    """Records as one list per field, all of the same length; ``header``: of their first batch."""
 
     header: BatchHeader
     offsets: list[int]
@@ -58,6 +58,14 @@ class RecordColumns:
             self.values[chosen],
             self.headers[chosen],
         )
+
+    def extend(self, more: RecordColumns) -> None:
+        """Append the records of a later batch."""
+        self.offsets.extend(more.offsets)
+        self.timestamps.extend(more.timestamps)
+        self.keys.extend(more.keys)
+        self.values.extend(more.values)
+        self.headers.extend(more.headers)
 
     def records(self) -> Iterator[Record]:
         columns = (self.offsets, self.timestamps, self.keys, self.values, self.headers)
@@ -87,12 +95,13 @@ class BatchReader:
 
     Attributes:
         left: how many records have not been read.
+        size: bytes of all records, decompressed.
 
     Raises (from the constructor and from ``read``):
         CorruptBatchError: the batch is malformed in any way.
     """
 
-    __slots__ = ("_at", "_data", "_delta", "_header", "_stretch", "_unusual", "left")
+    __slots__ = ("_at", "_data", "_delta", "_header", "_stretch", "_unusual", "left", "size")
 
     def __init__(
         self,
@@ -107,7 +116,7 @@ class BatchReader:
             check_batch(buffer, position, header)
         self._data = records_section(buffer, position, header, max_bytes)
         self._at = self._delta = 0
-        self.left = header.record_count
+        self.left, self.size = header.record_count, len(self._data)
         # How many records to read before looking for some of the same length again. It grows while
         # there are none, so that this costs nothing if no two records are alike.
         self._stretch = MIN_RUN
@@ -158,20 +167,21 @@ class BatchReader:
         """Read records of any form, up to the next attempt to find some of the same length."""
         header = self._header
         wanted = min(wanted, self._stretch)
-        self._stretch *= 4
+        self._stretch *= 16
         left = wanted
         while left:
             # Offsets beyond the batch are an error that the plain decoder reports.
             most = min(left, header.last_offset_delta + 1 - self._delta)
-            found = read_varied(self._data, self._at, most, self._delta, header.base_timestamp)
-            count = len(found.values)
+            before = len(columns.values)
+            self._at = read_varied(
+                self._data, self._at, most, self._delta, header.base_timestamp,
+                columns.timestamps, columns.keys, columns.values,
+            )  # fmt: skip
+            count = len(columns.values) - before
             first = header.base_offset + self._delta
             columns.offsets.extend(range(first, first + count))
-            columns.timestamps.extend(found.timestamps)
-            columns.keys.extend(found.keys)
-            columns.values.extend(found.values)
             columns.headers.extend([()] * count)
-            self._at, self._delta = found.end, self._delta + count
+            self._delta += count
             left -= count
             if left:
                 self._unusual = 1 if count > self._unusual else 2 * self._unusual

@@ -44,13 +44,13 @@ _LOG_APPEND_TIME = 0x08
 _CODEC = 0x07
 
 
-def iter_stored(buffer: Buffer) -> Iterator[tuple[int, BatchHeader]]:
+def iter_stored(buffer: Buffer, position: int = 0) -> Iterator[tuple[int, BatchHeader]]:
     """Position and header of each complete batch or message; omits an incomplete one at the end.
 
     Raises:
         CorruptBatchError: an impossible length.
     """
-    position, end = 0, len(buffer)
+    end = len(buffer)
     while end - position > MAGIC_AT:
         if buffer[position + MAGIC_AT] < MAGIC:
             if end - position < _HEAD.size:
@@ -75,10 +75,11 @@ class OldReader:
     These are decoded at once: a client only meets them in logs that are many years old.
     """
 
-    __slots__ = ("_columns", "left")
+    __slots__ = ("_columns", "left", "size")
 
     def __init__(self, columns: RecordColumns) -> None:
         self._columns, self.left = columns, len(columns)
+        self.size = sum(len(each or b"") for each in (*columns.keys, *columns.values))
 
     def read(self, most: int | None = None) -> RecordColumns:
         """The next ``most`` records, or all that are left."""

@@ -13,13 +13,12 @@ from pegel.protocol.record_batch import CorruptBatchError, decode_batch, encode_
 from pegel.protocol.record_batch import decode as decoding
 from pegel.protocol.record_batch.batch import read_header
 from pegel.protocol.record_batch.decode import BatchReader, RecordColumns
-from pegel.protocol.record_batch.varied import Varied
 
 
 def _plainly(data: bytes, monkeypatch: pytest.MonkeyPatch, *, check: bool = True) -> RecordColumns:
     with monkeypatch.context() as patch:
         patch.setattr(decoding, "read_run", lambda *_: None)
-        patch.setattr(decoding, "read_varied", lambda _data, at, *_: Varied(at, [], [], []))
+        patch.setattr(decoding, "read_varied", lambda _data, at, *_: at)
         return decode_batch(data, check=check)
 
 

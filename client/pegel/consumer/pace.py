@@ -1,0 +1,38 @@
+"""How many records a reader wants at once, judging by how long it took for the last ones."""
+
+from __future__ import annotations
+
+# Small batches are joined as long as the reader is expected to take at most so many seconds for
+# them: until it is back, nothing is committed, and a rebalance waits.
+_LONGEST = 1.0
+# The expectation may be wrong, so it grows in steps.
+_GROWTH = 4
+# Records that are read one by one are decoded together if they take no longer than this.
+_MOMENT = 0.004
+
+
+class Pace:
+    """Times are in seconds, on any clock.
+
+    Attributes:
+        wanted: up to so many records, small batches are joined.
+        in_a_moment: so many records take the reader next to no time.
+    """
+
+    __slots__ = ("_taken", "_taken_at", "in_a_moment", "wanted")
+
+    def __init__(self) -> None:
+        self.wanted = self.in_a_moment = self._taken = 0
+        self._taken_at = 0.0
+
+    def on_taken(self, records: int, now: float) -> None:
+        """The reader gets so many records."""
+        self._taken, self._taken_at = records, now
+
+    def on_back(self, now: float) -> None:
+        """The reader asks for more; it may do so repeatedly."""
+        taken, self._taken = self._taken, 0
+        if taken:
+            per_second = taken / max(now - self._taken_at, 1e-9)
+            self.wanted = min(max(self.wanted, _GROWTH * taken), int(per_second * _LONGEST))
+            self.in_a_moment = min(self.wanted, int(per_second * _MOMENT))
