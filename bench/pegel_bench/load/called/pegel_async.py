@@ -52,17 +52,19 @@ async def _send(spec: LoadSpec, meter: Meter) -> None:
 
 
 @asynccontextmanager
-async def _consumer(spec: LoadSpec) -> AsyncIterator[pegel.AsyncConsumer]:
+async def _consumer(spec: LoadSpec, **options: Any) -> AsyncIterator[pegel.AsyncConsumer]:
     async with (
         pegel.AsyncClient(spec.bootstrap, **access()) as client,
-        client.consumer(spec.topic, group=spec.group or None, offset_reset="earliest") as consumer,
+        client.consumer(
+            spec.topic, group=spec.group or None, offset_reset="earliest", **options
+        ) as consumer,
     ):
         yield consumer
 
 
 async def _batches(spec: LoadSpec, meter: Meter) -> None:
-    """Accesses the values as a column."""
-    async with _consumer(spec) as consumer:
+    """Accesses the values as a column; batches are as large as those of the other clients."""
+    async with _consumer(spec, max_records=CALL) as consumer:
         seen = len((await anext(consumer.batches())).values)
         skipped = seen
         meter.begin()

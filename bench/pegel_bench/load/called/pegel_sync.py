@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from contextlib import contextmanager
+from typing import Any
 
 import pegel
 from pegel_bench.load.access import access
@@ -44,17 +45,19 @@ def _send(spec: LoadSpec, meter: Meter) -> None:
 
 
 @contextmanager
-def _consumer(spec: LoadSpec) -> Iterator[pegel.Consumer]:
+def _consumer(spec: LoadSpec, **options: Any) -> Iterator[pegel.Consumer]:
     with (
         pegel.Client(spec.bootstrap, **access()) as client,
-        client.consumer(spec.topic, group=spec.group or None, offset_reset="earliest") as consumer,
+        client.consumer(
+            spec.topic, group=spec.group or None, offset_reset="earliest", **options
+        ) as consumer,
     ):
         yield consumer
 
 
 def _batches(spec: LoadSpec, meter: Meter) -> None:
-    """Accesses the values as a column."""
-    with _consumer(spec) as consumer:
+    """Accesses the values as a column; batches are as large as those of the other clients."""
+    with _consumer(spec, max_records=CALL) as consumer:
         seen = len(next(consumer.batches()).values)
         skipped = seen
         meter.begin()
