@@ -12,6 +12,7 @@ from hatchling.builders.hooks.plugin.interface import BuildHookInterface
 _MODULES = [
     f"client/pegel/{name}.py"
     for name in (
+        "producer/headers",
         "producer/offers",
         "producer/partitioner",
         "protocol/record_batch/encode",

@@ -20,12 +20,12 @@ _READ = """
 from itertools import islice
 import asyncio
 import pegel
-from pegel.producer import offers, partitioner
+from pegel.producer import headers, offers, partitioner
 from pegel.protocol.record_batch import encode, plain, series, varied, varint
 from pegel.sync import open_rows
 from pegel.testing import LocalCluster
 
-for module in (encode, offers, open_rows, partitioner, plain, series, varied, varint):
+for module in (encode, headers, offers, open_rows, partitioner, plain, series, varied, varint):
     assert not module.__file__.endswith(".py"), module
 values = [b"x" * (i % 300) for i in range(3000)]
 headers = [[("name", b"%d" % i)] if i % 7 == 0 else [] for i in range(3000)]

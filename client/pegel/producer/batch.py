@@ -4,12 +4,13 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from abc import ABC, abstractmethod
-from collections.abc import Awaitable, Callable, Generator, Sequence
+from collections.abc import Awaitable, Callable, Generator, Iterator, Sequence
+from contextvars import Context, copy_context
 from inspect import isawaitable
 from types import TracebackType
-from typing import Final, NamedTuple, TypeVar, cast
+from typing import Final, NamedTuple, TypeVar
 
+from pegel.producer.headers import frozen
 from pegel.producer.idempotence import NO_IDENTITY, NO_SEQUENCE, SEQUENCES, ProducerIdentity
 from pegel.producer.losses import Loss
 from pegel.protocol.record_batch import Codec, encode_batch
@@ -45,6 +46,7 @@ class ProducerBatch:
         error: why it failed.
         alone: records without a delivery; the call that sent them is waiting for them.
         awaited: records whose delivery somebody has awaited.
+        callbacks: those of its records, if there are any, until they are called.
         loss: once it has failed, counts the records whose failure nobody has been told about.
         number, span: its place in the order of the partition; halves share the span.
         maybe_written: an attempt with the current identity and sequence ended with an unknown
@@ -53,7 +55,6 @@ class ProducerBatch:
     """
 
     __slots__ = (
-        "_headers",
         "_loop",
         "_offered_at",
         "_offered_from",
@@ -62,12 +63,14 @@ class ProducerBatch:
         "_waiters",
         "alone",
         "awaited",
+        "callbacks",
         "created",
         "deadline",
         "done",
         "encoded",
         "error",
         "halves",
+        "headers",
         "identity",
         "keys",
         "loss",
@@ -94,7 +97,7 @@ class ProducerBatch:
         self.values: list[bytes | None] = []
         # Columns that are rarely used end with the last record that has a value in them.
         self.keys: list[bytes | None] = []
-        self._headers: list[Headers] = []
+        self.headers: list[Headers] = []
         self.timestamps: list[int] | int = -1
         self.size = 0
         self.created, self.deadline = created, deadline
@@ -110,6 +113,7 @@ class ProducerBatch:
         self._offered_from = self._offered_at = 0
         self.alone = 0
         self.awaited = 0
+        self.callbacks: Callbacks | None = None
         self.loss: Loss | None = None
         self.maybe_written = False
         self.number = 0
@@ -131,7 +135,7 @@ class ProducerBatch:
         if key is not None:
             _fill(self.keys, index, None).append(key)
         if headers:
-            _fill(self._headers, index, ()).append(frozen(headers))
+            _fill(self.headers, index, ()).append(frozen(headers))
         self.values.append(value)
         self.size += size
         return index
@@ -150,7 +154,7 @@ class ProducerBatch:
         if keys is not None:
             _fill(self.keys, first, None).extend(keys)
         if headers is not None:
-            _fill(self._headers, first, ()).extend(map(frozen, headers))
+            _fill(self.headers, first, ()).extend(map(frozen, headers))
         self.values += values
         self.size += size
         return first
@@ -192,7 +196,7 @@ class ProducerBatch:
             self.encoded = encode_batch(
                 self.values,
                 keys=_fill(self.keys, count, None) if self.keys else None,
-                headers=_fill(self._headers, count, ()) if self._headers else None,
+                headers=_fill(self.headers, count, ()) if self.headers else None,
                 timestamps=self.timestamps,
                 codec=codec,
                 level=level,
@@ -290,7 +294,7 @@ class ProducerBatch:
             half.extend(
                 self.values[start:end],
                 self.keys[start:end],
-                self._headers[start:end],
+                self.headers[start:end],
                 times if isinstance(times, int) else times[start:end],
                 self.size * (end - start) // len(self.values),
             )
@@ -309,12 +313,8 @@ class ProducerBatch:
     def metadata(self, index: int, result: BatchResult) -> RecordMetadata:
         offset = -1 if result.base_offset < 0 else result.base_offset + index
         time = result.log_append_time if result.log_append_time >= 0 else self.timestamp(index)
-        return RecordMetadata(self.topic, self.partition, offset, time)
-
-
-def frozen(headers: Headers) -> Headers:
-    """A copy: a program may use the same list for its next record before this one is sent."""
-    return cast("Headers", tuple(map(tuple, headers))) if headers else ()
+        # The constructor of a named tuple is a function in Python, and takes twice as long.
+        return tuple.__new__(RecordMetadata, (self.topic, self.partition, offset, time))
 
 
 def _fill(column: list[T], count: int, nothing: T) -> list[T]:
@@ -389,8 +389,8 @@ _callbacks: set[asyncio.Task[None]] = set()
 OnDelivery = Callable[[Exception | None, RecordMetadata | None], object]
 
 
-class Watcher(ABC):
-    """An ``on_delivery`` that need not be the user's.
+class Watcher:
+    """An ``on_delivery`` that need not be the user's. Not an ``ABC``, whose checks are slow.
 
     Attributes:
         takes_errors: the user's function gets the error, so ``flush`` does not raise it.
@@ -400,8 +400,8 @@ class Watcher(ABC):
 
     takes_errors: bool
 
-    @abstractmethod
-    def __call__(self, error: Exception | None, metadata: RecordMetadata | None) -> None: ...
+    def __call__(self, error: Exception | None, metadata: RecordMetadata | None) -> None:
+        raise NotImplementedError
 
 
 def takes_errors(on_delivery: OnDelivery) -> bool:
@@ -409,24 +409,52 @@ def takes_errors(on_delivery: OnDelivery) -> bool:
     return not isinstance(on_delivery, Watcher) or on_delivery.takes_errors
 
 
-def tell(batch: ProducerBatch, first: int, each: Sequence[OnDelivery | None]) -> None:
-    """Call each of these once the outcome of its record is known; the first has index ``first``."""
-    batch.on_awaited(sum(one is not None and takes_errors(one) for one in each))
+class Callbacks:
+    """Those of one batch, with the index of each one's record, and the context of its caller."""
 
-    def on_done(_: asyncio.Future[None]) -> None:
-        if batch.halves is not None:
-            left, right = batch.halves
-            in_left = max(0, len(left) - first)
-            tell(left, first, each[:in_left])
-            tell(right, max(0, first - len(left)), each[in_left:])
-            return
-        error = batch.error
-        for index, on_delivery in enumerate(each, first):
-            if on_delivery is not None:
-                found = None if error is not None else batch.metadata(index, batch.result())
-                call_back(on_delivery, error, found)
+    __slots__ = ("_batch", "contexts", "functions", "indexes")
 
-    batch.waiter().add_done_callback(on_done)
+    def __init__(self, batch: ProducerBatch) -> None:
+        self._batch = batch
+        self.indexes: list[int] = []
+        self.functions: list[OnDelivery] = []
+        self.contexts: list[Context] = []
+        batch.waiter().add_done_callback(self._on_done)
+
+    def _on_done(self, _: asyncio.Future[None]) -> None:
+        self._batch.callbacks = None
+        self._call(zip(self.indexes, self.functions, self.contexts, strict=False))
+
+    def _call(self, each: Iterator[tuple[int, OnDelivery, Context]]) -> None:
+        batch = self._batch
+        try:
+            if batch.halves is not None:
+                left, right = batch.halves
+                for index, on_delivery, context in each:
+                    place = (left, index) if index < len(left) else (right, index - len(left))
+                    tell(*place, on_delivery, context)
+            elif batch.error is not None:
+                for _index, on_delivery, context in each:
+                    context.run(call_back, on_delivery, batch.error, None)
+            else:
+                result, metadata = batch.result(), batch.metadata
+                for index, on_delivery, context in each:
+                    context.run(call_back, on_delivery, None, metadata(index, result))
+        except BaseException:  # such as ``SystemExit`` from one of them: the others are still due
+            asyncio.get_running_loop().call_soon(self._call, each)
+            raise
+
+
+def tell(batch: ProducerBatch, index: int, on_delivery: OnDelivery, context: Context) -> None:
+    """Call ``on_delivery`` once the outcome of the record with this index is known."""
+    callbacks = batch.callbacks
+    if callbacks is None:
+        callbacks = batch.callbacks = Callbacks(batch)
+    callbacks.indexes.append(index)
+    callbacks.functions.append(on_delivery)
+    callbacks.contexts.append(context)
+    if takes_errors(on_delivery):
+        batch.on_awaited(1)
 
 
 def call_back(
@@ -516,9 +544,11 @@ class ManyDelivery:
 
     def tell(self, each: Sequence[OnDelivery | None]) -> None:
         """Call each of these with the outcome of its record."""
-        start = 0
+        start, context = 0, copy_context()
         for part in self._parts:
-            tell(part.batch, part.first, each[start : start + part.count])
+            for index, on_delivery in enumerate(each[start : start + part.count], part.first):
+                if on_delivery is not None:
+                    tell(part.batch, index, on_delivery, context)
             start += part.count
 
     def find(self, index: int) -> tuple[ProducerBatch, int] | None:

@@ -15,6 +15,7 @@ from typing import TypeVar
 from pegel.config import MAX_BATCH_BYTES
 from pegel.errors import RecordTooLargeError
 from pegel.producer.batch import RECORD_OVERHEAD
+from pegel.producer.headers import HEADER_OVERHEAD, usual_size
 from pegel.runtime.parsing.times import LIKE_SECONDS
 from pegel.runtime.plurals import no_partition
 from pegel.types import Headers, check_partition_number
@@ -49,6 +50,9 @@ def record_size(
 
 
 def _headers_size(headers: Headers) -> int:
+    size = usual_size(headers)
+    if size >= 0:
+        return size
     if not isinstance(headers, Sequence):
         raise TypeError(
             f"headers are a list of pairs (name, value), not {type(headers).__name__}; "
@@ -63,7 +67,7 @@ def _headers_size(headers: Headers) -> int:
             raise TypeError(f"the name of a header is text, not {type(name).__name__}")
         if value is not None and type(value) is not bytes:
             raise _not_bytes("header's value", value)
-        size += len(name.encode()) + len(value or b"") + 6
+        size += len(name.encode()) + len(value or b"") + HEADER_OVERHEAD
     return size
 
 
@@ -102,19 +106,6 @@ def record_sizes(
         kinds = set(map(type, column))
         if not kinds <= _BYTES_OR_NONE:
             raise _not_bytes(name, next(m for m in column if type(m) not in _BYTES_OR_NONE))
-    sizes = checked_sizes(values, keys, headers)
-    largest = max(sizes)
-    if largest > MAX_BATCH_BYTES:
-        raise _too_large(largest)
-    return sizes
-
-
-def checked_sizes(
-    values: Sequence[bytes | None],
-    keys: Sequence[bytes | None] | None,
-    headers: Sequence[Headers] | None,
-) -> list[int]:
-    """The same for records that have been checked."""
     given = repeat(b"") if keys is None else keys
     try:  # looking for ``None`` first would take half as long again
         sizes = [RECORD_OVERHEAD + len(v) + len(k) for v, k in zip(values, given, strict=False)]  # type: ignore[arg-type]
@@ -123,6 +114,9 @@ def checked_sizes(
         sizes = [RECORD_OVERHEAD + len(value or b"") + len(key or b"") for value, key in pairs]
     if headers is not None:
         sizes = [s + _headers_size(h) for s, h in zip(sizes, headers, strict=True)]
+    largest = max(sizes)
+    if largest > MAX_BATCH_BYTES:
+        raise _too_large(largest)
     return sizes
 
 

@@ -1,7 +1,7 @@
 """A fast path for records sent one after another: reserves space for them in the open batch.
 
-Partition, memory and time are determined once for about 32 KB of records, instead of for each
-record. A reservation lasts for at most one iteration of the event loop.
+Memory and time are determined once for up to 32 KB of records, instead of for each record. A
+reservation lasts for at most one iteration of the event loop.
 """
 
 from __future__ import annotations
@@ -11,49 +11,61 @@ from typing import Any
 
 from pegel.producer.accumulator import Memory
 from pegel.producer.batch import RECORD_OVERHEAD, Delivery, ProducerBatch
+from pegel.producer.headers import frozen, usual_size
+from pegel.producer.partitioner import KeyPartitioner
+from pegel.types import Headers
 
-# Small enough that others can spare the memory for one iteration; for this many batches.
-_ROOM_BYTES = 32 * 1024
-_MOST = 64
+# Small enough that others can spare the memory for one iteration: for a batch, and for all batches.
+_LEAST_BYTES = 2 * 1024
+_MOST_BYTES = 32 * 1024
+_ALL_BYTES = 2 * 1024 * 1024
 # Space is reserved if a record follows the previous one this closely. Reserved records share one
 # timestamp; otherwise, the clock is read for each.
 _ROW_MS = 5
 
 
+def plain_size(value: Any, key: Any, headers: Any) -> int:
+    """As ``record_size``; -1 if the record needs a closer look."""
+    if type(value) is not bytes:
+        return -1
+    size = len(value) + RECORD_OVERHEAD
+    if key is not None:
+        if type(key) is not bytes:
+            return -1
+        size += len(key)
+    if headers:
+        more = usual_size(headers)
+        return -1 if more < 0 else size + more
+    return size
+
+
+def put_at(column: list[Any], index: int, item: Any, nothing: Any) -> None:
+    """Append to a column that ends with the last record that has something in it."""
+    if len(column) != index:
+        column[index:] = [nothing] * (index - len(column))  # it is longer after an interrupt
+    column.append(item)
+
+
 class Space:
     """Bytes reserved at the end of a batch, to which nothing else may be done meanwhile."""
 
-    __slots__ = ("batch", "keys", "room", "values")
+    __slots__ = ("batch", "headers", "keys", "room", "size", "values")
 
     def __init__(self, batch: ProducerBatch, room: int) -> None:
-        self.batch, self.room = batch, room
+        self.batch, self.size, self.room = batch, room, room
         self.values: list[bytes | None] = batch.values
         self.keys: list[bytes | None] = batch.keys
+        self.headers: list[Headers] = batch.headers
 
-    def put(self, value: Any, key: Any) -> Delivery | None:
-        """Add a record; ``None`` if it does not fit, or needs a closer look."""
-        if type(value) is not bytes:
-            return None
-        room = self.room - len(value) - RECORD_OVERHEAD
-        if key is not None:
-            if type(key) is not bytes:
-                return None
-            room -= len(key)
-        if room < 0:
-            return None
-        self.room = room
-        values = self.values
-        index = len(values)
-        # As ``deliver``, whose call would take longer than everything else here.
-        delivery = Delivery()
-        delivery._batch, delivery._index, delivery._awaited = self.batch, index, False
-        if key is not None:
-            keys = self.keys
-            if len(keys) != index:
-                keys[index:] = [None] * (index - len(keys))  # longer after an interrupt
-            keys.append(key)
-        values.append(value)
-        return delivery
+
+class _Topic:
+    """The spaces by partition; that of ``None`` takes records for which any partition will do."""
+
+    __slots__ = ("partitions", "spaces")
+
+    def __init__(self, partitions: int) -> None:
+        self.partitions = partitions
+        self.spaces: dict[int | None, Space] = {}
 
 
 class Offers:
@@ -61,65 +73,87 @@ class Offers:
 
     Attributes:
         thread: the one whose event loop the reservations belong to; 0 if there are none.
+        keys: chooses the partitions of keys; ``None`` if that is left to the caller.
     """
 
-    __slots__ = ("_batch_bytes", "_by_key", "_memory", "_spaces", "thread")
+    __slots__ = ("_batch_bytes", "_memory", "_reserved", "_topics", "keys", "thread")
 
     def __init__(self, memory: Memory, batch_bytes: int) -> None:
-        self.thread = 0
-        self._spaces: dict[tuple[str, int], Space] = {}
-        # By topic and key, as far as they are known; the key is ``None`` for records without one.
-        self._by_key: dict[str, dict[bytes | None, Space]] = {}
+        self.thread = self._reserved = 0
+        self.keys: KeyPartitioner | None = None
+        self._topics: dict[str, _Topic] = {}
         self._memory, self._batch_bytes = memory, batch_bytes
 
-    def put(self, topic: Any, value: Any, key: Any) -> Delivery | None:
-        """Add a record where others with its key went; ``None`` if it has to take the long way."""
-        if key is not None and type(key) is not bytes:  # others may be equal to bytes
-            return None
-        by_key = self._by_key.get(topic)
-        space = None if by_key is None else by_key.get(key)
-        return None if space is None else space.put(value, key)
-
-    def put_into(
-        self, topic: str, partition: int, value: Any, key: bytes, *, remember: bool
+    def put(
+        self, topic: Any, value: Any, key: Any, partition: Any, headers: Any
     ) -> Delivery | None:
-        """As ``put``, into this partition; ``remember``: all records with this key go there."""
-        space = self._spaces.get((topic, partition))
-        if space is None:
+        """Add a record; ``None`` if it has to take the long way."""
+        offered = self._topics.get(topic)
+        size = plain_size(value, key, headers)
+        if offered is None or size < 0:
             return None
-        if remember:
-            self._by_key[topic][key] = space
-        return space.put(value, key)
+        if partition is not None:
+            if type(partition) is not int:  # others may be equal to one
+                return None
+        elif key is not None:
+            if self.keys is None:
+                return None
+            partition = self.keys.partition(key, offered.partitions)
+        space = offered.spaces.get(partition)
+        if space is None or size > space.room:
+            return None
+        space.room -= size
+        index = len(space.values)
+        # As ``deliver``, whose call would take longer than everything else here.
+        delivery = Delivery()
+        delivery._batch, delivery._index, delivery._awaited = space.batch, index, False
+        if key is not None:
+            put_at(space.keys, index, key, None)
+        if headers:
+            put_at(space.headers, index, frozen(headers), ())
+        space.values.append(value)
+        return delivery
 
-    def make(self, batch: ProducerBatch, index: int, *, keyless: bool) -> None:
-        """Reserve space behind the record at ``index``, the last one in an open batch."""
+    def make(self, batch: ProducerBatch, index: int, partitions: int, *, sticky: bool) -> None:
+        """Reserve space behind the record at ``index``, the last one in an open batch.
+
+        Args:
+            partitions: how many the topic has.
+            sticky: any of them would have done for that record.
+        """
         now = batch.timestamp(index)
-        if index == 0 or now - batch.timestamp(index - 1) > _ROW_MS or len(self._spaces) >= _MOST:
+        if index == 0 or now - batch.timestamp(index - 1) > _ROW_MS:
             return
-        room = min(_ROOM_BYTES, self._batch_bytes - batch.size)
+        room = _MOST_BYTES if sticky else max(_LEAST_BYTES, _ALL_BYTES // partitions)
+        room = min(room, _MOST_BYTES, self._batch_bytes - batch.size, _ALL_BYTES - self._reserved)
         if room > 0 and self._memory.try_acquire(room):
             batch.offer(room, now)
-            space = self._spaces[batch.topic, batch.partition] = Space(batch, room)
-            by_key = self._by_key.setdefault(batch.topic, {})
-            if keyless:
-                by_key[None] = space
+            self._reserved += room
+            offered = self._topics.setdefault(batch.topic, _Topic(partitions))
+            space = offered.spaces[batch.partition] = Space(batch, room)
+            if sticky:
+                offered.spaces[None] = space
             self.thread = threading.get_ident()
 
     def end(self, batch: ProducerBatch) -> None:
         """End the reservation in ``batch``, if there is one, so that it can be changed."""
-        space = self._spaces.pop((batch.topic, batch.partition), None)
-        if space is not None:
+        offered = self._topics.get(batch.topic)
+        space = None if offered is None else offered.spaces.pop(batch.partition, None)
+        if offered is not None and space is not None:
+            if offered.spaces.get(None) is space:
+                del offered.spaces[None]
+            self._reserved -= space.size
             self._memory.release(space.batch.settle(space.room))
-            space.room = 0  # keys may still lead here
-            by_key = self._by_key[batch.topic]
-            if by_key.get(None) is space:
-                del by_key[None]
 
     def end_all(self) -> None:
         """End all reservations: before sending, and when leaders, topics or the producer change."""
-        self.thread = 0
-        self._by_key.clear()  # also of spaces that have ended: they hold on to their batches
-        if self._spaces:
-            left = [space.batch.settle(space.room) for space in self._spaces.values()]
-            self._spaces.clear()
+        self.thread = self._reserved = 0
+        if self._topics:
+            left = [
+                space.batch.settle(space.room)
+                for offered in self._topics.values()
+                for partition, space in offered.spaces.items()
+                if partition is not None
+            ]
+            self._topics.clear()
             self._memory.release(sum(left))

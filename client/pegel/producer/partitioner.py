@@ -10,13 +10,17 @@ import random
 import struct
 from collections import deque
 from collections.abc import Callable, Sequence
+from typing import TYPE_CHECKING, Final
 from zlib import crc32
 
-_SEED = 0x9747B28C
-_M = 0x5BD1E995
-_MASK = 0xFFFFFFFF
+if TYPE_CHECKING:  # an ``int`` for Python; compiled, it is a machine word
+    from mypy_extensions import i64
+
+_SEED: Final = 0x9747B28C
+_M: Final = 0x5BD1E995
+_MASK: Final = 0xFFFFFFFF
 # Keys whose hash is cached: hashing in Python takes microseconds, and keys repeat.
-_REMEMBERED_KEYS = 16384
+_REMEMBERED_KEYS: Final = 16384
 STAY = 0.01
 # So many keys of the same length are hashed one by one.
 _FEW = 4
@@ -25,14 +29,18 @@ _FEW = 4
 def murmur2(data: bytes) -> int:
     """Kafka's 32-bit murmur2, as an unsigned number."""
     length = len(data)
-    h = (_SEED ^ length) & _MASK
+    h: i64 = (_SEED ^ length) & _MASK
     whole = length & ~3
     for i in range(0, whole, 4):
-        k = int.from_bytes(data[i : i + 4], "little") * _M & _MASK
+        k: i64 = data[i] + 256 * (data[i + 1] + 256 * (data[i + 2] + 256 * data[i + 3]))
+        k = k * _M & _MASK
         k = (k ^ (k >> 24)) * _M & _MASK
         h = (h * _M & _MASK) ^ k
     if whole != length:
-        h = (h ^ int.from_bytes(data[whole:], "little")) * _M & _MASK
+        k = 0
+        for i in range(length - 1, whole - 1, -1):
+            k = 256 * k + data[i]
+        h = (h ^ k) * _M & _MASK
     h = (h ^ (h >> 13)) * _M & _MASK
     return h ^ (h >> 15)
 

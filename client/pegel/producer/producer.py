@@ -8,6 +8,7 @@ from bisect import bisect_right
 from collections import defaultdict
 from collections.abc import AsyncIterator, Callable, Iterable, Mapping, Sequence
 from contextlib import asynccontextmanager, suppress
+from contextvars import copy_context
 from functools import partial
 from itertools import accumulate
 from math import inf
@@ -98,6 +99,7 @@ class Producer(Generic[K, V]):
         self._offers = self._sender.offers
         self._keys = key_partitioner(options.partitioner)
         self._chooses = callable(options.partitioner)
+        self._offers.keys = None if self._chooses else self._keys
         self._converts = self.serializers.are_needed
         self._loop = asyncio.get_running_loop()
         self._loop_runs = self._loop.is_running
@@ -224,18 +226,13 @@ class Producer(Generic[K, V]):
             if self.serializers.depend_on_topics:
                 await self._find_serializers(topic, (value,), (key,), None)
             data, key_data = self.serializers.record(topic, value, key)
-        plain = partition is None and timestamp is None and not headers
-        if plain:  # usually follows another record, see ``Offers``
-            delivery = offers.put(topic, data, key_data)
-            if delivery is None and key_data is not None and offers.thread:
+        if timestamp is None and offers.thread:  # it usually follows another record
+            if self._chooses and partition is None and key_data is not None:
                 partition = self._partition_of(topic, key_data)
-                if partition is not None:
-                    delivery = offers.put_into(
-                        topic, partition, data, key_data, remember=not self._chooses
-                    )
+            delivery = offers.put(topic, data, key_data, partition, headers)
             if delivery is not None:
                 if on_delivery is not None:
-                    tell(delivery._batch, delivery._index, (on_delivery,))
+                    tell(delivery._batch, delivery._index, on_delivery, copy_context())
                 return delivery
         size = record_size(data, key_data, headers, timestamp)
         queue, batch, index = self._put_now(
@@ -243,12 +240,14 @@ class Producer(Generic[K, V]):
         ) or await self._put_later(topic, data, key_data, partition, headers, timestamp, size, None)
         delivery = deliver(batch, index)
         if on_delivery is not None:
-            tell(batch, index, (on_delivery,))
+            tell(batch, index, on_delivery, copy_context())
         self._sender.wake()
         if (index == 0 and queue.pending[0] is not batch) or self._sender.is_kept_waiting:
             await asyncio.sleep(0)  # send what there is, and let others work, before accepting more
-        elif plain and not (self._transactor or queue.attempts or self._lookups.hold(topic)):
-            offers.make(batch, index, keyless=key_data is None)
+        elif timestamp is None and not (self._transactor or queue.attempts):
+            count = self.partitions_now(topic)
+            if count is not None:
+                offers.make(batch, index, count, sticky=partition is None and key_data is None)
         return delivery
 
     async def _find_serializers(

@@ -14,11 +14,12 @@ from pegel.producer.batch import (
     OnDelivery,
     ProducerBatch,
     deliver,
-    frozen,
 )
-from pegel.producer.checks import check_timestamps, checked_sizes, record_sizes
+from pegel.producer.checks import check_timestamps, record_sizes
 from pegel.producer.columns import Columns
+from pegel.producer.headers import frozen
 from pegel.producer.losses import Loss
+from pegel.producer.offers import put_at
 from pegel.types import Headers, RecordMetadata
 
 T = TypeVar("T")
@@ -35,7 +36,7 @@ class Row:
     Attributes:
         partition_count: ``None``: not known yet, and no record names its partition.
         timestamp: of the records that have none of their own, in milliseconds.
-        sizes: upper bounds of the encoded sizes, in bytes; known once the row is closed.
+        sizes: upper bounds of the encoded sizes, in bytes.
         is_taken: the producer has put the records into batches, or has given up.
         error: why it has given up, and ``loss``, which counts the records that this concerns.
     """
@@ -85,25 +86,22 @@ class Row:
         headers: Headers,
         timestamp: int | None,
         on_delivery: OnDelivery | None,
+        size: int,
     ) -> int:
-        """Add a record, which ``record_size`` accepts; returns its index."""
+        """Add a record, whose ``size`` is from ``record_size``; returns its index."""
         index = len(self.values)
         if key is not None:
-            _fit(self.keys, index, None)
-            self.keys.append(key)
+            put_at(self.keys, index, key, None)
         if partition is not None:
-            _fit(self.partitions, index, None)
-            self.partitions.append(partition)
+            put_at(self.partitions, index, partition, None)
         if headers:
-            _fit(self.headers, index, ())
-            self.headers.append(frozen(headers))
+            put_at(self.headers, index, frozen(headers), ())
         if timestamp is not None:
-            _fit(self.timestamps, index, self.timestamp)
-            self.timestamps.append(timestamp)
+            put_at(self.timestamps, index, timestamp, self.timestamp)
+        put_at(self.sizes, index, size, 0)
         self.values.append(value)
         if on_delivery is not None:
-            _fit(self.callbacks, index, None)
-            self.callbacks.append(on_delivery)
+            put_at(self.callbacks, index, on_delivery, None)
         return index
 
     def fill(
@@ -140,7 +138,7 @@ class Row:
             _fit(self.timestamps, count, self.timestamp)
         if self.callbacks:
             _fit(self.callbacks, count, None)
-        self.sizes = checked_sizes(self.values, self.keys or None, self.headers or None)
+        _fit(self.sizes, count, 0)
 
     @property
     def columns(self) -> Columns:

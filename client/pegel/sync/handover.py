@@ -51,7 +51,7 @@ def _after_fork() -> None:
 os.register_at_fork(after_in_child=_after_fork)
 
 
-def _put_nothing(topic: Any, value: Any, key: Any) -> None:
+def _put_nothing(*record: Any) -> None:
     """For producers whose records need more than being added to a row."""
 
 
@@ -62,7 +62,7 @@ class Handover(Caller):
         put: adds an ordinary record to an open row, at the least cost; ``None``: use ``send_soon``.
     """
 
-    put: Callable[[Any, Any, Any], Handed | None]
+    put: Callable[[Any, Any, Any, Any, Any, Any], Handed | None]
     _intercepts = False
 
     def __init__(self, portal: Portal, producer: Producer[Any, Any]) -> None:
@@ -191,11 +191,8 @@ class Handover(Caller):
         """As ``Producer.send_soon``."""
         if self._converts:
             value, key = self._serializers.record(topic, value, key)
-        if (
-            partition is None and timestamp is None and on_delivery is None and not headers
-            and (key is None or not self._chooses)
-        ):  # fmt: skip
-            pending = self._open.put(topic, value, key)
+        if timestamp is None and (key is None or not self._chooses):
+            pending = self._open.put(topic, value, key, partition, headers, on_delivery)
             if pending is not None:
                 return pending
         return self._hand(topic, value, key, partition, headers, timestamp, on_delivery)
@@ -222,7 +219,7 @@ class Handover(Caller):
             if row is not None and self._open.room > 0:
                 if partition is not None and row.partition_count is not None:
                     check_partition(topic, partition, row.partition_count)
-                index = row.add(value, key, partition, headers, timestamp, on_delivery)
+                index = row.add(value, key, partition, headers, timestamp, on_delivery, size)
                 self._open.room -= size
                 return handed(self._portal, row, index)
         self._portal.check(waits=False)
@@ -236,7 +233,7 @@ class Handover(Caller):
         if partition is not None and count is not None:
             check_partition(topic, partition, count)
         row = Row(topic, count, self._clock.wall_ms())
-        row.add(value, key, partition, headers, timestamp, on_delivery)
+        row.add(value, key, partition, headers, timestamp, on_delivery, size)
         self._begin(row, size)
         return handed(self._portal, row, 0)
 

@@ -6,7 +6,8 @@ import threading
 from collections.abc import Callable
 from typing import Any
 
-from pegel.producer.batch import RECORD_OVERHEAD
+from pegel.producer.headers import frozen
+from pegel.producer.offers import plain_size, put_at
 from pegel.producer.row import Row
 from pegel.sync.handed import Handed
 from pegel.sync.portal import Caller
@@ -15,12 +16,13 @@ from pegel.sync.portal import Caller
 class OpenRow:
     """A row that may grow until the time ``ends``, with the columns that most records need."""
 
-    __slots__ = ("ends", "keys", "row", "values")
+    __slots__ = ("ends", "keys", "row", "sizes", "values")
 
     def __init__(self, row: Row, ends: float) -> None:
         self.row, self.ends = row, ends
         self.values: list[bytes | None] = row.values
         self.keys: list[bytes | None] = row.keys
+        self.sizes: list[int] = row.sizes
 
 
 class OpenRows:
@@ -42,29 +44,31 @@ class OpenRows:
         found = self.rows.get(topic)
         return found if found is not None and self._now() < found.ends else None
 
-    def put(self, topic: Any, value: Any, key: Any) -> Handed | None:
-        """Add a record that has only these; ``None`` if that needs a new row, or a closer look."""
-        if type(value) is not bytes:
+    def put(
+        self, topic: Any, value: Any, key: Any, partition: Any, headers: Any, on_delivery: Any
+    ) -> Handed | None:
+        """As ``Row.add``; ``None`` if the record needs a new row, or a closer look."""
+        size = plain_size(value, key, headers)
+        if size < 0 or not (partition is None or type(partition) is int):
             return None
-        size = len(value) + RECORD_OVERHEAD
-        if key is not None:
-            if type(key) is not bytes:
-                return None
-            size += len(key)
         with self.lock:
             found = self.find(topic)
-            room = self.room - size
-            if found is None or room <= 0:
+            if found is None or size >= self.room:
                 return None
-            values = found.values
-            index = len(values)
+            index = len(found.values)
+            if partition is not None:
+                if not 0 <= partition < (found.row.partition_count or 0):
+                    return None
+                put_at(found.row.partitions, index, partition, None)
             if key is not None:
-                keys = found.keys
-                if len(keys) != index:
-                    keys[index:] = [None] * (index - len(keys))
-                keys.append(key)
-            values.append(value)
-            self.room = room
+                put_at(found.keys, index, key, None)
+            if headers:
+                put_at(found.row.headers, index, frozen(headers), ())
+            put_at(found.sizes, index, size, 0)
+            found.values.append(value)
+            self.room -= size
+            if on_delivery is not None:
+                put_at(found.row.callbacks, index, on_delivery, None)
         # As ``handed``, whose call would take longer.
         pending = Handed()
         pending._portal, pending._row, pending._index = self._portal, found.row, index

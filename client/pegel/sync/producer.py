@@ -107,8 +107,8 @@ class Producer(ABC, Generic[K, V]):
         Raises:
             TopicNotFoundError, RecordTooLargeError, BufferFullError, ClosedError.
         """
-        if partition is None and timestamp is None and on_delivery is None and not headers:
-            pending = self._portal.put(topic, value, key)
+        if timestamp is None:
+            pending = self._portal.put(topic, value, key, partition, headers, on_delivery)
             if pending is not None:
                 return pending
         return self._portal.send_soon(topic, value, key, partition, headers, timestamp, on_delivery)

@@ -9,6 +9,7 @@ import random
 import sys
 from collections.abc import Callable, Coroutine
 from concurrent.futures import ThreadPoolExecutor
+from contextvars import ContextVar
 from functools import partial
 from itertools import count
 
@@ -17,6 +18,7 @@ import pytest
 from pegel.client import AsyncClient
 from pegel.errors import BrokerError, ClosedError
 from pegel.producer.batch import Delivery
+from pegel.producer.partitioner import murmur2
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.record_batch import Record, decode_batch
@@ -57,19 +59,22 @@ def _log(cluster: FakeCluster, partition: int) -> list[Record]:
             for r in decode_batch(data).records()]  # fmt: skip
 
 
-@pytest.mark.parametrize("seed", range(9))
-def test_whatever_is_between_them_records_are_written_in_the_order_of_the_calls(seed: int) -> None:
+@pytest.mark.parametrize("share", [0.05, 0.5])
+@pytest.mark.parametrize("seed", range(6))
+def test_whatever_is_between_them_records_are_written_in_the_order_of_the_calls(
+    seed: int, share: float
+) -> None:
     rng = random.Random(seed)
 
     async def body(cluster: FakeCluster, client: AsyncClient) -> None:
-        sent: list[tuple[Delivery, bytes, bytes | None, Headers]] = []
+        sent: list[tuple[Delivery, bytes, bytes | None, Headers, int | None]] = []
         batch_bytes = (300, 3_000, 500_000)[seed % 3]
         async with client.producer(batch_bytes=batch_bytes, buffer_bytes=10_000) as producer:
             for number in range(800):
                 value = b"%d" % number
                 key = rng.choice([None, None, b"a", b"b", b"%d" % rng.randrange(50)])
-                headers: Headers = [("h", value)] if rng.random() < 0.05 else ()
-                partition = rng.randrange(PARTITIONS) if rng.random() < 0.05 else None
+                headers: Headers = [(rng.choice("hä"), value)] if rng.random() < share else ()
+                partition = rng.randrange(PARTITIONS) if rng.random() < share else None
                 if rng.random() < 0.02:
                     await producer.send_many_soon("t", [b"many"] * 3)
                 if rng.random() < 0.02:
@@ -77,12 +82,15 @@ def test_whatever_is_between_them_records_are_written_in_the_order_of_the_calls(
                 delivery = await producer.send_soon(
                     "t", value, key=key, headers=headers, partition=partition
                 )
-                sent.append((delivery, value, key, headers))
+                if partition is None and key is not None:
+                    partition = (murmur2(key) & 0x7FFFFFFF) % PARTITIONS
+                sent.append((delivery, value, key, headers, partition))
         assert producer._sender.memory.used == 0
         logs = [_log(cluster, partition) for partition in range(PARTITIONS)]
         ends = [0] * PARTITIONS
-        for delivery, value, key, headers in sent:
+        for delivery, value, key, headers, partition in sent:
             where = await delivery
+            assert partition in {None, where.partition}
             record = logs[where.partition][where.offset]
             assert (record.value, record.key, list(record.headers)) == (value, key, list(headers))
             assert record.timestamp == where.timestamp
@@ -129,6 +137,12 @@ def test_a_row_ends_with_its_producer_and_with_what_no_record_holds() -> None:
                 await producer.send_soon("t", "v")  # type: ignore[arg-type]
             with pytest.raises(TypeError, match="encode"):
                 await producer.send_soon("t", b"v", key="k")  # type: ignore[arg-type]
+            for partition, error in ((PARTITIONS, ValueError), (True, TypeError), (1.0, TypeError)):
+                with pytest.raises(error, match="partition"):
+                    await producer.send_soon("t", b"v", partition=partition)
+            for headers in ({"h": b""}, [("h", "text")], [(b"h", b"")], [("h",)]):
+                with pytest.raises(TypeError, match="header"):
+                    await producer.send_soon("t", b"v", headers=headers)
             await producer.close()
 
         async def too_late() -> None:
@@ -138,6 +152,25 @@ def test_a_row_ends_with_its_producer_and_with_what_no_record_holds() -> None:
 
         await asyncio.gather(row(), too_late())  # in one turn of the loop
         assert sum(len(_log(cluster, partition)) for partition in range(PARTITIONS)) == 21
+
+    _run(body)
+
+
+def test_each_callback_runs_in_the_context_of_its_own_call() -> None:
+    request: ContextVar[int] = ContextVar("request")
+    told = []
+
+    async def body(_cluster: FakeCluster, client: AsyncClient) -> None:
+        headers = [("h", b"")]
+        async with client.producer() as producer:
+            for number in range(50):
+                request.set(number)
+                await producer.send_soon(
+                    "t", b"%d" % number, key=b"k", headers=headers,
+                    on_delivery=lambda _, where: told.append((request.get(), where.offset)),
+                )  # fmt: skip
+        first = told[0][1]
+        assert told == [(number, first + number) for number in range(50)]
 
     _run(body)
 

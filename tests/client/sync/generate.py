@@ -159,8 +159,8 @@ BODIES = {
             on_delivery: OnDelivery | None = None,
         ) -> Pending[RecordMetadata]:
             DOC
-            if partition is None and timestamp is None and on_delivery is None and not headers:
-                pending = self._portal.put(topic, value, key)
+            if timestamp is None:
+                pending = self._portal.put(topic, value, key, partition, headers, on_delivery)
                 if pending is not None:
                     return pending
             return self._portal.send_soon(

@@ -211,7 +211,7 @@ def test_an_interrupt_at_any_point_leaves_a_producer_that_works() -> None:
 def test_what_an_interrupted_call_leaves_in_a_row_is_ignored() -> None:
     row = Row("t", 1, 7)
     for value in (b"0", b"1"):
-        row.add(value, value, None, [("h", value)], None, None)
+        row.add(value, value, None, [("h", value)], None, None, 30)
         row.keys.append(b"of a record that has no value")
         row.headers.append(())
     row.close()
@@ -266,6 +266,26 @@ def test_a_callback_for_each_record() -> None:
             producer.flush()
         assert [type(error) for error, _ in told] == [BrokerError, type(None)]
         assert [where and where.offset for _, where in told] == [None, 1]
+
+
+def test_a_callback_that_exits_does_not_keep_the_others_from_being_called() -> None:
+    offsets: list[int] = []
+    done = threading.Event()
+
+    def on_delivery(_error, where):
+        offsets.append(where.offset)
+        if where.offset == 3:
+            raise SystemExit
+        if where.offset == 9:
+            done.set()
+
+    with served() as cluster, Client(cluster.bootstrap) as client:
+        client.create_topic("t")
+        with client.producer(linger_ms=60_000) as producer:
+            for _ in range(10):
+                producer.send_soon("t", b"", on_delivery=on_delivery)
+        assert done.wait(60)
+    assert offsets == list(range(10))
 
 
 def test_a_callback_sends_to_a_topic_that_is_new_to_the_client() -> None:

@@ -91,7 +91,7 @@ def encode_batch(
         batch = _join_any(
             list(values),
             [None] * count if keys is None else list(keys),
-            [_NONE] * count if headers is None else list(map(_encode_headers, headers)),
+            [_NONE] * count if headers is None else _encode_headers(headers),
             [base_timestamp] * count if times is None else list(times),
         )
     if codec is not Codec.NONE:
@@ -159,15 +159,25 @@ def _join_any(
     return batch
 
 
-def _encode_headers(headers: Headers) -> bytes:
-    if not headers:
-        return _NONE
-    pieces = [VARINTS[len(headers)]]
-    for name, value in headers:
-        encoded = name.encode()
-        pieces += (VARINTS[len(encoded)], encoded)
-        pieces += (_NULL,) if value is None else (VARINTS[len(value)], value)
-    return b"".join(pieces)
+def _encode_headers(column: Sequence[Headers]) -> list[bytes]:
+    small, known = _small(), TABLE_SIZE
+    found: list[bytes] = []
+    for headers in column:
+        if not headers:
+            found.append(_NONE)
+            continue
+        count = len(headers)
+        pieces = [small[count] if count < known else VARINTS[count]]
+        for header in headers:
+            name: bytes = header[0].encode()
+            for part in (name, header[1]):
+                if part is None:
+                    pieces.append(_NULL)
+                else:
+                    pieces.append(small[len(part)] if len(part) < known else VARINTS[len(part)])
+                    pieces.append(part)
+        found.append(b"".join(pieces))
+    return found
 
 
 def _offset_deltas(start: int, end: int) -> list[bytes]:
