@@ -168,6 +168,13 @@ shared-state: $(STAMP) ## kill, pause and restart nodes for SECONDS=600 (HOSTS=1
 compare-etcd: $(STAMP) ## compare locks and shared values with those of etcd, in turns (ARGS=--quick)
 	@$(BIN)/python -m pegel_bench.etcd $(if $(ETCD),--etcd $(ETCD)) $(ARGS)
 
+# ARGS="--doing records --stored-bytes 600" measures a part; ARGS=--help for the rest.
+.PHONY: compare-clients
+compare-clients: $(STAMP) ## compare the compiled client with confluent-kafka and aiokafka (needs a C compiler; ARGS="--rounds 1")
+	@echo "compiling the client"; folder=$$(mktemp -d); trap 'rm -rf "$$folder"' EXIT; \
+	HATCH_BUILD_HOOKS_ENABLE=1 $(BIN)/python -m pip install --quiet --no-deps --target "$$folder" . \
+	&& PYTHONPATH="$$folder" $(BIN)/python -m pegel bench clients --lines --rounds 5 $(ARGS)
+
 .PHONY: compare-celery
 compare-celery: $(STAMP) ## compare jobs of queues with those of Celery and Redis (ARGS="--celery PYTHON --redis PROGRAM")
 	@$(BIN)/python -m pegel_bench.jobs $(ARGS)

@@ -459,8 +459,12 @@ def footprint(**options: Any) -> None:
 
 @bench.command("clients")
 @click.option("--doing", "doings", show_default=True,
-              default="send_many,send_soon,send,batches,records,batches_in_group,records_in_group",
+              default="send_many,send_soon,on_delivery,send,batches,records,batches_in_group,"
+                      "records_in_group",
               help="Ways to write or read records.")  # fmt: skip
+@click.option("--stored-bytes", type=click.IntRange(1, 1_000_000), default=500_000,
+              show_default=True,
+              help="Size of the batches in which the records to read were written.")  # fmt: skip
 @click.option("--records", type=click.IntRange(min=20_000), default=500_000, show_default=True,
               help="Records per measurement; 1/200 of that if each one is waited "
                    "for.")  # fmt: skip
@@ -473,9 +477,10 @@ def footprint(**options: Any) -> None:
 def clients(**options: Any) -> None:
     """Compare Pegel's clients with confluent-kafka and aiokafka, on the same brokers.
 
-    Each is used as its users would: producer.send_many, and send_soon in a loop, against produce;
-    an awaited send against produce and flush; batches against consume; single records against poll.
-    In a group, the consumer is the only member, and commits automatically.
+    Each is used as its users would: producer.send_many, and send_soon in a loop (on_delivery: with
+    a callback), against produce; an awaited send against produce and flush; batches against
+    consume; single records against poll. In a group, the consumer is the only member, and commits
+    automatically.
 
     librdkafka is tuned: it has a larger queue for producing, and fetch.queue.backoff.ms=10, without
     which it stops fetching for a second whenever its queue is full.
@@ -495,7 +500,7 @@ def clients(**options: Any) -> None:
 
     def work(bench: Any) -> None:
         bench.report.goals += goals(doings, compared)
-        clients(bench, spec, doings, setup["records"], compared)
+        clients(bench, spec, doings, setup["records"], compared, setup["stored_bytes"])
 
     run(shared, setup, work)
 

@@ -101,8 +101,10 @@ def test_every_client_library_writes_and_reads_everything() -> None:
     with LocalCluster(brokers=1) as cluster:
         options = ("clients", "-b", cluster.bootstrap, "--records", "20000")
         rows = rows_of(*options)
-        lines = rows_of(*options, "--lines", "--doing", "send_soon,records")
-    assert (len(rows), len(lines)) == (28, 8)
+        lines = rows_of(
+            *options, "--lines", "--doing", "send_soon,records", "--stored-bytes", "600"
+        )
+    assert (len(rows), len(lines)) == (32, 8)
     for row in rows + lines:
         assert row["verified"]
         assert row["figures"]["records_per_s"] > 0

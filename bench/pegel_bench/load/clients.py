@@ -19,7 +19,7 @@ _CLIENTS = {
     "aiokafka": aio.TASKS,
 }
 CLIENTS = tuple(_CLIENTS)
-WRITING = ("send_many", "send_soon", "send")
+WRITING = ("send_many", "send_soon", "on_delivery", "send")
 _READING = ("batches", "records")
 # Reading as the only member of a group, with automatic commits.
 _IN_GROUP = "_in_group"

@@ -27,10 +27,12 @@ def clients(
     doings: Sequence[str],
     records: int,
     compared: Sequence[str] = _COMPARED,
+    stored_bytes: int = 500_000,
 ) -> None:
     """A row for each way to write or read and each client, on the first target only.
 
-    Topics have one replica, because it is the client that is measured.
+    Topics have one replica, because it is the client that is measured. What is read has been
+    written in batches of up to ``stored_bytes``.
 
     Raises:
         PegelError.
@@ -40,7 +42,7 @@ def clients(
     bench.replication = bench.min_insync = 1
     spec = replace(
         spec, kind="client", bootstrap=target.bootstrap, partitions=_PARTITIONS,
-        batch_records=records_in(500_000, spec.record_bytes),
+        batch_records=records_in(stored_bytes, spec.record_bytes),
     )  # fmt: skip
     try:
         for doing in doings:
@@ -52,7 +54,7 @@ def clients(
                     with bench.topic(target, _PARTITIONS) as topic:
                         one = replace(spec, topic=topic, driver=driver, doing=doing, records=count)
                         if doing not in WRITING and spec.lines:
-                            _fill_with_lines(one)
+                            _fill_with_lines(one, stored_bytes)
                         elif doing not in WRITING:
                             fill(bench, target, one, topic, count * spec.record_bytes / 1e6)
                         case: dict[str, object] = {"doing": doing, "client": driver}
@@ -80,9 +82,12 @@ def goals(doings: Sequence[str], compared: Sequence[str]) -> Iterator[Goal]:
             yield replace(goal, figure="standstill_ms", bound=1.0, less=True)
 
 
-def _fill_with_lines(spec: LoadSpec) -> None:
+def _fill_with_lines(spec: LoadSpec, batch_bytes: int) -> None:
     """Write somewhat more records than will be read. Raises PegelError."""
     keys, values = columns(spec, CALL)
-    with pegel.Client(spec.bootstrap, **access()) as client:
+    with (
+        pegel.Client(spec.bootstrap, **access()) as client,
+        client.producer(batch_bytes=batch_bytes) as producer,
+    ):
         for _ in range(spec.records // CALL + 1):
-            client.send_many(spec.topic, values, keys=keys)
+            producer.send_many(spec.topic, values, keys=keys)

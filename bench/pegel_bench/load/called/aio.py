@@ -39,6 +39,13 @@ async def _send(spec: LoadSpec, meter: Meter) -> None:
             await producer.send(topic, value, key=key)
 
 
+async def _on_delivery(spec: LoadSpec, meter: Meter) -> None:
+    topic, on_delivery = spec.topic, meter.on_delivery
+    async with _producer(spec, meter, 5) as producer:
+        for key, value in meter.each(spec.records):
+            (await producer.send(topic, value, key=key)).add_done_callback(on_delivery)
+
+
 async def _send_and_wait(spec: LoadSpec, meter: Meter) -> None:
     topic = spec.topic
     async with _producer(spec, meter, 0) as producer:
@@ -97,6 +104,7 @@ def _check_plain() -> None:
 TASKS: Tasks = {
     "send_many": in_loop(_send),
     "send_soon": in_loop(_send),
+    "on_delivery": in_loop(_on_delivery),
     "send": in_loop(_send_and_wait),
     "batches": in_loop(_getmany),
     "records": in_loop(_getone),

@@ -41,6 +41,15 @@ def _produce(spec: LoadSpec, meter: Meter) -> None:
                 producer.poll(0)
 
 
+def _on_delivery(spec: LoadSpec, meter: Meter) -> None:
+    topic, on_delivery = spec.topic, meter.on_delivery
+    with _producer(spec, meter, 5) as producer:
+        for number, (key, value) in enumerate(meter.each(spec.records)):
+            producer.produce(topic, value, key=key, on_delivery=on_delivery)
+            if number % 1000 == 0:
+                producer.poll(0)
+
+
 def _produce_and_flush(spec: LoadSpec, meter: Meter) -> None:
     topic = spec.topic
     with _producer(spec, meter, 0) as producer:
@@ -104,6 +113,7 @@ def _nothing() -> PegelError:
 TASKS: Tasks = {
     "send_many": _produce,
     "send_soon": _produce,
+    "on_delivery": _on_delivery,
     "send": _produce_and_flush,
     "batches": _consume,
     "records": _poll,

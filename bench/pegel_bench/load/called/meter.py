@@ -35,6 +35,9 @@ class Meter:
         """The key and value of so many records."""
         return islice(cycle(zip(self.keys, self.values, strict=True)), count)
 
+    def on_delivery(self, *_outcome: object) -> None:
+        """A callback for each record, which does nothing."""
+
     def begin(self) -> None:
         if self.standstill is not None:
             self.standstill.begin()

@@ -44,6 +44,13 @@ async def _send_soon(spec: LoadSpec, meter: Meter) -> None:
             await producer.send_soon(topic, value, key=key)
 
 
+async def _on_delivery(spec: LoadSpec, meter: Meter) -> None:
+    topic, on_delivery = spec.topic, meter.on_delivery
+    async with _producer(spec, meter) as producer:
+        for key, value in meter.each(spec.records):
+            await producer.send_soon(topic, value, key=key, on_delivery=on_delivery)
+
+
 async def _send(spec: LoadSpec, meter: Meter) -> None:
     topic = spec.topic
     async with _producer(spec, meter) as producer:
@@ -110,6 +117,7 @@ def in_loop(work: _Work) -> Callable[[LoadSpec, Meter], None]:
 TASKS: Tasks = {
     "send_many": in_loop(_send_many),
     "send_soon": in_loop(_send_soon),
+    "on_delivery": in_loop(_on_delivery),
     "send": in_loop(_send),
     "batches": in_loop(_batches),
     "records": in_loop(_records),

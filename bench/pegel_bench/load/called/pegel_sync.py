@@ -37,6 +37,13 @@ def _send_soon(spec: LoadSpec, meter: Meter) -> None:
             producer.send_soon(topic, value, key=key)
 
 
+def _on_delivery(spec: LoadSpec, meter: Meter) -> None:
+    topic, on_delivery = spec.topic, meter.on_delivery
+    with _producer(spec, meter) as producer:
+        for key, value in meter.each(spec.records):
+            producer.send_soon(topic, value, key=key, on_delivery=on_delivery)
+
+
 def _send(spec: LoadSpec, meter: Meter) -> None:
     topic = spec.topic
     with _producer(spec, meter) as producer:
@@ -84,6 +91,7 @@ def _records(spec: LoadSpec, meter: Meter) -> None:
 TASKS: Tasks = {
     "send_many": _send_many,
     "send_soon": _send_soon,
+    "on_delivery": _on_delivery,
     "send": _send,
     "batches": _batches,
     "records": _records,
