@@ -13,7 +13,7 @@ from pegel_controller.raft.messages import (
 )
 from pegel_controller.raft.options import RaftOptions
 from pegel_controller.raft.progress import Progress, ProgressState
-from pegel_controller.raft.quorum import quorum_time
+from pegel_controller.raft.quorum import quorum_size, quorum_time
 from pegel_controller.raft.role import Role
 from pegel_controller.raft.rounds import Rounds
 from pegel_controller.raft.server_state import ServerState
@@ -208,13 +208,17 @@ class Replication:
     def advance_commit(self) -> None:
         """Commit what a quorum has, if this node leads."""
         server, leader = self._server, self._role.state
-        if not isinstance(leader, Leader):
+        commit = server.log.commit_index
+        if not isinstance(leader, Leader) or commit == server.log.last_index:
             return
         held = {peer: progress.match_index for peer, progress in leader.progress.items()}
         held[server.node_id] = server.disk.index  # not what is only in memory
+        ahead = [index for index in held.values() if index > commit]
+        if len(ahead) < quorum_size(len(server.memberships.newest.voters)):
+            return  # the usual case: it does not matter yet which of them count
         index = self._rounds.reached(leader, held)
         # Entries of older terms are only committed along with one of the current term (5.4.2).
-        if index > server.log.commit_index and server.log.term_at(index) == server.term:
+        if index > commit and server.log.term_at(index) == server.term:
             server.log.commit_to(index)
             self._rounds.release_reads(leader)
 

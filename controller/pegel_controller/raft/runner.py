@@ -5,9 +5,11 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections.abc import Callable, Mapping, Sequence
+from functools import partial
 from random import Random
 
 from pegel.runtime import World
+from pegel.runtime.disk import Outcome
 from pegel.runtime.shortage import passes
 from pegel_controller.raft import views
 from pegel_controller.raft.errors import RaftClosedError, RaftError
@@ -349,13 +351,13 @@ class RaftRunner:
             return
         self._syncing = True
         self._sync_began = self._world.clock.monotonic()
-        self._storage.save(batch).add_done_callback(lambda done: self._persisted(done, batch))
+        self._storage.save(batch, partial(self._persisted, batch))
 
-    def _persisted(self, done: asyncio.Future[None], batch: Sequence[Ready]) -> None:
+    def _persisted(self, batch: Sequence[Ready], outcome: Outcome[None]) -> None:
         self._syncing = False
-        if done.cancelled() or self._closed:
+        if self._closed:
             return
-        error = done.exception()
+        error = outcome.error
         if error is not None:
             self._die(error if isinstance(error, Exception) else RaftError(repr(error)))
             return

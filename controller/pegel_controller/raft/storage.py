@@ -106,27 +106,24 @@ class RaftStorage:
         for ready in batch:
             self._unsaved_commit = ready.hard_state or self._unsaved_commit
 
-    def save(self, batch: Sequence[Ready]) -> asyncio.Future[None]:
-        """Save all of ``batch`` with one sync."""
-        steps = self._steps(batch)
-        future: asyncio.Future[None] = self._loop.create_future()
-        self._queue.insist(lambda: _take_all(steps), lambda outcome: outcome.settle(future))
-        return future
+    def save(self, batch: Sequence[Ready], done: Callable[[Outcome[None]], None]) -> None:
+        """Save all of ``batch`` with one sync; then the event loop calls ``done``."""
+        self._queue.insist(partial(_take_all, self._steps(batch)), done)
 
     def _steps(self, batch: Sequence[Ready]) -> deque[Step]:
         """The steps for the disk queue, in the order that ``Ready`` prescribes."""
         steps: deque[Step] = deque()
         wal = self._wal
         unsaved, self._unsaved_commit = self._unsaved_commit, None
-        if unsaved is not None:
-            steps.append(partial(wal.append, None, (), unsaved, sync=False))
         for ready in batch:
+            # Each write costs the thread a turn at the interpreter's lock: none for a commit index.
+            hard_state, unsaved = ready.hard_state or unsaved, None
             snapshot = ready.snapshot
             if snapshot is not None:
                 steps.append(partial(wal.save_snapshot, snapshot))
             steps.append(
                 partial(
-                    wal.append, ready.truncate_from, ready.entries, ready.hard_state,
+                    wal.append, ready.truncate_from, ready.entries, hard_state,
                     sync=ready is batch[-1],
                     compacted=snapshot.index if snapshot is not None else None,
                 )

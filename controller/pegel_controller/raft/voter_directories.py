@@ -13,6 +13,8 @@ from collections.abc import Collection, Mapping
 
 from pegel_controller.raft.voters import ANY_DIRECTORY, NO_DIRECTORY, Membership
 
+_NOT_NAMED = frozenset({ANY_DIRECTORY, NO_DIRECTORY})
+
 
 def next_directories(
     membership: Membership, caught_up: Mapping[int, bytes], settled: Collection[int]
@@ -53,9 +55,10 @@ def unknown_voters(membership: Membership, without_ids: Collection[int]) -> list
     Args:
         without_ids: servers whose release does not have directory ids.
     """
-    not_named = (ANY_DIRECTORY, NO_DIRECTORY)
+    if membership.directories and _NOT_NAMED.isdisjoint(membership.directories):
+        return []
     return [
         voter
         for voter in membership.voters
-        if membership.directory_of(voter) in not_named and voter not in without_ids
+        if membership.directory_of(voter) in _NOT_NAMED and voter not in without_ids
     ]
