@@ -6,6 +6,7 @@ controller that has the change also has the response. The newest responses are k
 snapshots.
 """
 
+from collections import OrderedDict
 from collections.abc import Iterable
 
 from pegel.protocol.immutable import immutable
@@ -39,7 +40,8 @@ class Answers:
         count_max: int = ANSWERS_MAX,
         bytes_max: int = ANSWER_BYTES_MAX,
     ) -> None:
-        self._answers: dict[bytes, Answer] = {}  # oldest first
+        # Oldest first. To find its first key, a ``dict`` passes all those that were removed.
+        self._answers: OrderedDict[bytes, Answer] = OrderedDict()
         self._count_max, self._bytes_max = count_max, bytes_max
         self._bytes = 0
         for answer in answers:
@@ -58,5 +60,5 @@ class Answers:
         self._answers[answer.request_id] = answer
         self._bytes += len(answer.body)
         while len(self._answers) > self._count_max or self._bytes > self._bytes_max:
-            oldest = self._answers.pop(next(iter(self._answers)))
+            _, oldest = self._answers.popitem(last=False)
             self._bytes -= len(oldest.body)

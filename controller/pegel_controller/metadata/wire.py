@@ -10,6 +10,8 @@ import types
 import typing
 from collections.abc import Callable, Sequence
 from enum import IntEnum
+from itertools import product
+from operator import methodcaller
 from typing import Self
 from uuid import UUID
 
@@ -85,12 +87,17 @@ def _tuple_codec(arguments: tuple[object, ...]) -> tuple[Convert, Convert]:
         expected = _exact_types.get(decode)
         if expected is not None:
             return _items, _exact_items(expected)
-        return (lambda value: [encode(item) for item in _sequence(value)]), (
-            lambda value: tuple([decode(item) for item in _sequence(value)])
+        return (lambda value: [*map(encode, _sequence(value))]), (
+            lambda value: (*map(decode, _sequence(value)),)
         )
     codecs = [_codec(argument) for argument in arguments]
+    is_plain = all(encode is _same for encode, _ in codecs)
+    # The types of items that need no conversion.
+    ready = {*product(*(_plain_types(argument) for argument in arguments))}
 
     def decode_fixed(value: object) -> object:
+        if type(value) is list and len(value) == len(codecs) and (*map(type, value),) in ready:
+            return (*value,)
         items = _sequence(value)
         if len(items) < len(codecs):
             raise ValueError(f"expected array of {len(codecs)}, got {len(items)}")
@@ -99,7 +106,14 @@ def _tuple_codec(arguments: tuple[object, ...]) -> tuple[Convert, Convert]:
     def encode_fixed(value: object) -> object:
         return [c[0](item) for c, item in zip(codecs, _sequence(value), strict=True)]
 
-    return encode_fixed, decode_fixed
+    return _items if is_plain else encode_fixed, decode_fixed
+
+
+def _plain_types(annotation: object) -> list[object]:
+    """The types that a value may have, as far as msgpack returns them as they are needed."""
+    is_union = typing.get_origin(annotation) in (types.UnionType, typing.Union)
+    allowed = typing.get_args(annotation) if is_union else (annotation,)
+    return [one for one in allowed if one in (int, str, bool, bytes, type(None))]
 
 
 def _codec(annotation: object) -> tuple[Convert, Convert]:
@@ -110,7 +124,7 @@ def _codec(annotation: object) -> tuple[Convert, Convert]:
         inner = [a for a in typing.get_args(annotation) if a is not type(None)]
         assert len(inner) == 1, f"only X | None is supported, not {annotation}"
         encode, decode = _codec(inner[0])
-        return (lambda v: None if v is None else encode(v)), (
+        return _same if encode is _same else (lambda v: None if v is None else encode(v)), (
             lambda v: None if v is None else decode(v)
         )
     assert isinstance(annotation, type), f"unsupported annotation {annotation}"
@@ -121,8 +135,7 @@ def _codec(annotation: object) -> tuple[Convert, Convert]:
     if annotation in (int, str, bool, bytes):
         return _same, _exact(annotation)
     if issubclass(annotation, Wire):
-        wire = annotation
-        return (lambda v: typing.cast(Wire, v).to_wire()), wire.from_wire
+        return methodcaller("to_wire"), annotation.from_wire
     if issubclass(annotation, IntEnum):
         enum = annotation
         check = _exact(int)
