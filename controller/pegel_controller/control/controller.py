@@ -33,7 +33,7 @@ from pegel_controller.control.topics import (
 )
 from pegel_controller.metadata import records as r
 from pegel_controller.metadata.history import History
-from pegel_controller.metadata.image import RESOURCE_BROKER, MetadataImage
+from pegel_controller.metadata.image import RESOURCE_BROKER, MetadataImage, changed_state
 from pegel_controller.metadata.wire import Wire
 from pegel_controller.rpc import messages as m
 from pegel_controller.rpc.credential_messages import (
@@ -152,8 +152,14 @@ class Controller:
 
     def replay(self, records: Sequence[r.Record], index: int) -> None:
         """Apply a committed entry; called on every controller, in log order."""
-        self.history.append(self.committed, records, index, is_secret)
-        self.committed = self.committed.apply(records, index)
+        before = self.committed
+        self.history.append(before, records, index, is_secret)
+        step = changed_state if self._proposed is None else self._proposed.on_state_committed
+        only = r.only_state_record(records)
+        if only is not None:
+            self.committed = before.with_state(step(before.state, only), index)
+            return
+        self.committed = before.apply(records, index, step)
         for record in records:
             if not isinstance(record, r.PartitionChangeRecord | r.PartitionRecord):
                 self.brokers.replayed(record, index)

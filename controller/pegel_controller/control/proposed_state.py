@@ -1,5 +1,6 @@
 """The speculative image (committed and proposed records), with indexes by broker and state."""
 
+from collections import deque
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import replace
 from uuid import UUID
@@ -12,6 +13,7 @@ from pegel_controller.metadata.image import (
     MetadataImage,
     PartitionState,
     changed_partition,
+    changed_state,
 )
 from pegel_controller.metadata.records import (
     BrokerFencedRecord,
@@ -21,8 +23,10 @@ from pegel_controller.metadata.records import (
     PartitionChangeRecord,
     PartitionRecord,
     Record,
+    StateRecord,
     TopicRemovedRecord,
 )
+from pegel_controller.metadata.shared_state import SharedState
 
 PartitionKey = tuple[UUID, int]
 
@@ -40,6 +44,8 @@ class ProposedState:
         self._image = image
         # Changed partitions that are not in ``_image`` yet.
         self._changed: dict[PartitionKey, PartitionState] = {}
+        # Records about shared state that are not committed yet, with the state before and after.
+        self._steps: deque[tuple[StateRecord, SharedState, SharedState]] = deque()
         self.static = static
         self._partitions_of: dict[int, dict[PartitionKey, None]] = {}
         # Partitions with a reassignment in progress, oldest first.
@@ -97,6 +103,21 @@ class ProposedState:
             elif isinstance(record, BrokerUnfencedRecord):
                 self.absent.pop(record.node_id, None)
         self._image = image
+
+    def apply_to_state(self, record: StateRecord) -> None:
+        """Like `apply`; the result is kept for `on_state_committed`."""
+        image = self._image
+        after = changed_state(image.state, record)
+        self._image = image.with_state(after, image.index)
+        self._steps.append((record, image.state, after))
+
+    def on_state_committed(self, before: SharedState, record: StateRecord) -> SharedState:
+        """The committed state after `record`. It is worked out only if that was not done before."""
+        if self._steps:
+            proposed, base, after = self._steps.popleft()
+            if proposed is record and base is before:
+                return after
+        return changed_state(before, record)
 
     def _change(self, records: Sequence[PartitionChangeRecord]) -> None:
         """Like `apply`, when only partitions change."""

@@ -128,10 +128,10 @@ class StateControl:
             # Even if nothing changes: the client may have asked another broker before, and that
             # request is yet to come. It could have an effect by then, so it gets this response too.
             self._rates.take(now, 0)
-            records = [
-                StateChangedRecord(revision if outcome.changes else state.revision, outcome.changes)
-            ]
-            proposed.apply(records)
+            revision = revision if outcome.changes else state.revision
+            changed = StateChangedRecord(revision, outcome.changes)
+            proposed.apply_to_state(changed)
+            records.append(changed)
         return records, ChangeStateResponse(
             succeeded=outcome.succeeded,
             revision=proposed.image.state.revision,
@@ -166,7 +166,7 @@ class StateControl:
         opened = StateSessionOpenedRecord(
             session_id, request.ttl_ms, request.name, request.principal, now_ms
         )
-        proposed.apply([opened])
+        proposed.apply_to_state(opened)
         self._set_deadline(session_id, now + request.ttl_ms / 1000)
         return [opened], OpenStateSessionResponse(session_id=session_id)
 
@@ -223,13 +223,13 @@ class StateControl:
         self, proposed: ProposedState, index: int, session_ids: tuple[int, ...], reason: str
     ) -> list[Record]:
         revision = _next_revision(proposed.image.state, index)
-        records: list[Record] = [StateSessionsEndedRecord(revision, session_ids, reason)]
-        proposed.apply(records)
+        ended = StateSessionsEndedRecord(revision, session_ids, reason)
+        proposed.apply_to_state(ended)
         for session_id in session_ids:
             self._deadlines.pop(session_id, None)
         if len(self._queue) > 2 * len(self._deadlines) + CLOSED_MAX:
             self._sort()
-        return records
+        return [ended]
 
     def _check(self, now: float, proposed: ProposedState) -> None:
         check_offered(proposed.image)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Sequence
 
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.shared_state import CompareOperator, CompareTarget, OperationKind, Order
@@ -12,6 +12,9 @@ from pegel_controller.metadata.features import level_of
 from pegel_controller.metadata.image import SHARED_STATE, MetadataImage
 from pegel_controller.metadata.shared_state import SharedState
 from pegel_controller.metadata.state_transaction import Outcome, StateCompare, StateOperation
+
+_TARGETS, _OPERATORS = frozenset(CompareTarget), frozenset(CompareOperator)
+_KINDS, _ORDERS = frozenset(OperationKind), frozenset(Order)
 
 
 class StateError(Exception):
@@ -52,15 +55,18 @@ def check_transaction(
             ErrorCode.INVALID_REQUEST,
             f"A transaction can have at most {limits.operations_max} comparisons and operations.",
         )
+    size = 0
     for compare in compares:
-        _check_one_of(compare.target, CompareTarget, "target of a comparison")
-        _check_one_of(compare.operator, CompareOperator, "operator of a comparison")
+        size += len(compare.value or b"") + len(compare.key)
+        _check_one_of(compare.target, _TARGETS, "target of a comparison")
+        _check_one_of(compare.operator, _OPERATORS, "operator of a comparison")
         _check_key(limits, compare.key)
         if len(compare.value or b"") > limits.value_max:
             raise _too_large("A value", limits.value_max)
     for operation in operations:
-        _check_one_of(operation.kind, OperationKind, "kind of operation")
-        _check_one_of(operation.order, Order, "order")
+        size += len(operation.value) + len(operation.key)
+        _check_one_of(operation.kind, _KINDS, "kind of operation")
+        _check_one_of(operation.order, _ORDERS, "order")
         _check_key(limits, operation.key, is_range=operation.range_end is not None)
         if operation.kind == OperationKind.PUT and operation.range_end is not None:
             raise StateError(ErrorCode.INVALID_REQUEST, "A value is put to one key, not a range.")
@@ -68,14 +74,12 @@ def check_transaction(
             raise StateError(ErrorCode.INVALID_REQUEST, "A deletion is of all entries in a range.")
         if len(operation.value) > limits.value_max:
             raise _too_large("A value", limits.value_max)
-    size = sum(len(o.value) + len(o.key) for o in operations)
-    size += sum(len(c.value or b"") + len(c.key) for c in compares)
     if size > limits.transaction_max:
         raise _too_large("A transaction", limits.transaction_max)
 
 
-def _check_one_of(number: int, known: Iterable[int], what: str) -> None:
-    if number not in [*known]:
+def _check_one_of(number: int, known: frozenset[int], what: str) -> None:
+    if number not in known:
         raise StateError(ErrorCode.INVALID_REQUEST, f"Unknown {what}: {number}")
 
 

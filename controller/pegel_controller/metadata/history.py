@@ -154,6 +154,8 @@ class History:
                 about_state = isinstance(records[-1], r.StateRecord)
                 answers = self.state_answers if about_state else self.answers
                 answers.add(Answer(record.request_id, index, record.answer))
+        if r.only_state_record(records) is not None:
+            return  # it has no events
         self._late.append(partial(self._tell, before, records, index, is_secret))
         if len(self._late) > ENTRIES_LATE:
             self._late.popleft()()

@@ -1,7 +1,8 @@
 """The immutable metadata image; `apply` returns a new one that shares everything unchanged."""
 
-from collections.abc import Iterable, Mapping
-from dataclasses import dataclass, field, replace
+from collections.abc import Callable, Iterable, Mapping
+from dataclasses import dataclass, field, fields, replace
+from operator import attrgetter, is_
 from uuid import UUID
 
 from pegel.protocol.immutable import immutable
@@ -166,6 +167,21 @@ class ScramCredential(Wire):
 
 
 ConfigKeyPair = tuple[int, str]
+StateStep = Callable[[SharedState, StateRecord], SharedState]
+
+
+def changed_state(state: SharedState, record: StateRecord) -> SharedState:
+    """The shared state after this record."""
+    match record:
+        case StateChangedRecord():
+            return state.change(record.revision, record.changes)
+        case StateSessionOpenedRecord(session_id, ttl_ms, name, principal, opened_at_ms):
+            return state.open_session(
+                StateSession(session_id, ttl_ms, name, principal, opened_at_ms)
+            )
+        case StateSessionsEndedRecord(revision, session_ids):
+            return state.end_sessions(revision, session_ids)
+    raise ValueError(f"record {type(record).__name__} has no rule")
 
 
 @immutable
@@ -192,9 +208,24 @@ class MetadataImage:
     removed_topics: Mapping[UUID, None] = field(default_factory=dict, repr=False)
     state: SharedState = field(default=NO_STATE, repr=False)
 
-    def apply(self, records: Iterable[Record], index: int) -> "MetadataImage":
-        """The image after `records`, atomically. Raises `ValueError` if one does not fit."""
-        return _Builder(self).apply(records).build(index)
+    def apply(
+        self, records: Iterable[Record], index: int, step: StateStep = changed_state
+    ) -> "MetadataImage":
+        """The image after `records`, atomically. Raises `ValueError` if one does not fit.
+
+        `step`: like `changed_state`, for a caller that may know the result already.
+        """
+        return _Builder(self).apply(records, step).build(index)
+
+    def with_state(self, state: SharedState, index: int) -> "MetadataImage":
+        """The image after an entry that has changed nothing but the shared state."""
+        return MetadataImage(self.cluster_id, index, *_between_index_and_state(self), state)  # type: ignore[call-arg]
+
+    def is_same_but_state(self, other: "MetadataImage") -> bool:
+        """Whether all but the index and the shared state is taken over from `other`."""
+        return self.cluster_id == other.cluster_id and all(
+            map(is_, _between_index_and_state(self), _between_index_and_state(other))
+        )
 
     def with_partitions(
         self, changed: Mapping[tuple[UUID, int], PartitionState]
@@ -207,6 +238,11 @@ class MetadataImage:
         if state is None or not 0 <= partition < len(state.partitions):
             return None
         return state.partitions[partition]
+
+
+_between_index_and_state: Callable[[MetadataImage], tuple[object, ...]] = attrgetter(
+    *[one.name for one in fields(MetadataImage)][2:-1]
+)
 
 
 class _Builder:
@@ -247,9 +283,9 @@ class _Builder:
         self._last_broker_epoch = base.last_broker_epoch
         self._state = base.state
 
-    def apply(self, records: Iterable[Record]) -> "_Builder":
+    def apply(self, records: Iterable[Record], step: StateStep) -> "_Builder":
         for record in records:
-            self._apply_one(record)
+            self._apply_one(record, step)
         return self
 
     def replace_partitions(self, changed: Mapping[tuple[UUID, int], PartitionState]) -> "_Builder":
@@ -257,7 +293,7 @@ class _Builder:
             self._partitions(topic_id)[number] = state
         return self
 
-    def _apply_one(self, record: Record) -> None:
+    def _apply_one(self, record: Record, step: StateStep) -> None:
         match record:
             case PartitionChangeRecord():
                 self._change_partition(record)
@@ -297,7 +333,7 @@ class _Builder:
             case InterBrokerSecretRecord(secret, renewal):
                 self._secret, self._renewal = secret, renewal
             case StateRecord():
-                self._state = _changed_state(self._state, record)
+                self._state = step(self._state, record)
             case _:
                 self._change_broker(record)
 
@@ -433,16 +469,3 @@ class _Builder:
             removed,
             self._state,
         )
-
-
-def _changed_state(state: SharedState, record: StateRecord) -> SharedState:
-    match record:
-        case StateChangedRecord(revision, changes):
-            return state.change(revision, changes)
-        case StateSessionOpenedRecord(session_id, ttl_ms, name, principal, opened_at_ms):
-            return state.open_session(
-                StateSession(session_id, ttl_ms, name, principal, opened_at_ms)
-            )
-        case StateSessionsEndedRecord(revision, session_ids):
-            return state.end_sessions(revision, session_ids)
-    raise ValueError(f"record {type(record).__name__} has no rule")

@@ -5,7 +5,7 @@ A Raft entry is a msgpack array of records, applied atomically; a record is
 can read a newer record.
 """
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import field
 from typing import ClassVar, TypeVar
 from uuid import UUID
@@ -322,6 +322,14 @@ class StateSessionsEndedRecord(StateRecord):
     revision: int
     session_ids: tuple[int, ...]
     reason: str = ""
+
+
+def only_state_record(records: Sequence[Record]) -> StateRecord | None:
+    """The record of an entry that is about shared state, and about nothing else."""
+    if len(records) == 2 and isinstance(records[0], EntryTimeRecord):
+        record = records[1]
+        return record if isinstance(record, StateRecord) else None
+    return None
 
 
 def encode_records(records: Iterable[Record]) -> bytes:

@@ -150,7 +150,8 @@ def evaluate(
     draft, results = Draft(state, revision), []
     changes: dict[str, StateChange] = {}
     looked_at = 0
-    for operation in success if succeeded else failure:
+    operations = success if succeeded else failure
+    for number, operation in enumerate(operations, 1):
         found = _in_range(draft.entries, operation)
         looked_at += len(found)
         cost = _cost(len(changes), looked_at)
@@ -174,7 +175,8 @@ def evaluate(
                 text = f"A transaction can change each key once, not {change[0]!r} twice."
                 raise TransactionError(text, cost)
             changes[change[0]] = change
-            draft.set(*change)
+            if number < len(operations):  # the draft is only for those that follow
+                draft.set(*change)
     return Outcome(succeeded, tuple(results), tuple(changes.values()), looked_at)
 
 

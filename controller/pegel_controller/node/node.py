@@ -27,6 +27,7 @@ from pegel_controller.metadata import (
 )
 from pegel_controller.metadata.features import level_of
 from pegel_controller.metadata.image import SHARED_STATE
+from pegel_controller.metadata.records import only_state_record
 from pegel_controller.metadata.wire import Wire
 from pegel_controller.node.broker_probes import BrokerProbes
 from pegel_controller.node.controller_addresses import Address, ControllerAddresses, Controllers
@@ -191,7 +192,10 @@ class ControllerNode:
         """
         if index > self.image.index:
             self.raft.on_committed(index, term)
-        return next((i for at, of, i in self._recent if (at, of) == (index, term)), None)
+        for at, of, image in reversed(self._recent):
+            if at == index and of == term:
+                return image
+        return None
 
     @property
     def active(self) -> bool:
@@ -226,6 +230,10 @@ class ControllerNode:
         before = self.image
         self.controller.replay(records, index)
         self._recent.append((index, term, self.image))
+        if only_state_record(records) is not None:  # no more than that depends on it
+            self.feed.append(m.MetadataEntry(index, term, data))
+            self._leadership.on_applied(index)
+            return
         if self.image.controllers is not before.controllers:
             self._take_controllers()
         if level_of(before, SHARED_STATE) > 0 >= level_of(self.image, SHARED_STATE):

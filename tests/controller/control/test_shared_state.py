@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from random import Random
 from typing import Any
 
 import pytest
@@ -15,6 +16,7 @@ from pegel.protocol.shared_state import (
     OperationKind,
     Order,
 )
+from pegel_controller.control.controller import Controller
 from pegel_controller.control.state_limits import StateLimits
 from pegel_controller.metadata.answers import (
     STATE_ANSWER_BYTES_MAX,
@@ -23,6 +25,7 @@ from pegel_controller.metadata.answers import (
 )
 from pegel_controller.metadata.features import NOT_OFFERED, level_of
 from pegel_controller.metadata.image import SHARED_STATE
+from pegel_controller.metadata.records import EntryTimeRecord, decode_records, encode_records
 from pegel_controller.metadata.shared_state import KEY_COST
 from pegel_controller.metadata.snapshot import decode_snapshot, encode_snapshot
 from pegel_controller.metadata.state_transaction import ENTRIES_MAX, StateCompare, StateOperation
@@ -405,3 +408,36 @@ def test_only_a_cluster_with_locks_has_topics_that_demand_one() -> None:
     response = h.commit(h.controller.update_features(h.now, update)).response
     assert response.message.endswith("The topic t needs it: first remove its fencing.lock.")
     assert level_of(h.image, SHARED_STATE) == 1
+
+
+def test_the_active_controller_works_out_each_change_once() -> None:
+    """Also those in an entry with other records; all others come to the same state."""
+    h = started()
+    controller, follower = h.controller, Controller(Random(0))
+    follower.committed = h.image
+    session = OpenStateSessionRequest(1_000, session_id=7)
+    results = [
+        controller.open_state_session(h.now, 0, session),
+        controller.change_state(h.now, ChangeStateRequest((), (put("a", session=7),), ())),
+        controller.tick(h.now + 60),
+        controller.change_state(h.now + 60, ChangeStateRequest((), (put("b"), get("b")), ())),
+    ]
+    assert len(results[2].records) > 1  # the broker's session has expired as well
+    for index, result in enumerate(results, h.index + 1):
+        records = (EntryTimeRecord(0), *result.records)
+        before = controller.committed
+        controller.replay(records, index)
+        follower.replay(decode_records(encode_records(records)), index)
+        assert controller.committed == follower.committed == before.apply(records, index)
+        assert controller.committed.is_same_but_state(before) == (result is not results[2])
+    assert [*h.image.state.entries.keys()] == ["b"]
+    assert h.image.state is controller.proposed.image.state
+
+
+def test_a_change_that_was_never_proposed_does_not_get_into_the_committed_state() -> None:
+    h = started()
+    h.controller.change_state(h.now, ChangeStateRequest((), (put("lost"),), ()))
+    for index, key in enumerate("ab", h.index + 1):
+        result = h.controller.change_state(h.now, ChangeStateRequest((), (put(key),), ()))
+        h.controller.replay((EntryTimeRecord(0), *result.records), index)
+    assert [*h.image.state.entries.keys()] == ["a", "b"]
