@@ -87,11 +87,11 @@ async def transact(request: Request) -> StateTransactionResponse:
     compares = tuple(
         StateCompare(c.key, c.target, c.operator, c.number, c.value) for c in message.compares
     )
-    asked = ChangeStateRequest(
-        compares, _operations(message.success), _operations(message.failure), rights.principal
-    )
     try:
-        asked = asked.under(_request_id(request, message.request_id))
+        asked = ChangeStateRequest(
+            compares, _operations(message.success), _operations(message.failure), rights.principal,
+            request_id=_request_id(request, message.request_id),
+        )  # fmt: skip
         check_offered(request.broker.image)
         check_transaction(_LIMITS, compares, (*asked.success, *asked.failure))
         _check_rights(rights, asked)

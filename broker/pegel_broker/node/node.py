@@ -781,6 +781,9 @@ class Node:
         assert self.coordinators is not None
         before = self.broker.image
         self.broker.on_metadata(delta, image)
+        if image.state is not before.state and image.is_same_but_state(before):
+            self.replicas.on_shared_state(image)
+            return
         if self.listener is not None and (
             before.credentials is not image.credentials
             or before.secret_renewal != image.secret_renewal

@@ -246,6 +246,10 @@ class ReplicaManager:
         else:
             self._fetchers.close_idle()
 
+    def on_shared_state(self, image: MetadataImage) -> None:
+        """Like ``apply``, if only shared state has changed: topics may demand another token."""
+        self._metadata.image = image
+
     # -- requests
 
     def produce(

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from typing import Any
+from unittest.mock import patch
 
 import pytest
 
@@ -253,5 +254,21 @@ def test_who_lowers_the_feature_ends_it_also_for_those_who_wait() -> None:
         refused = await transact(other, get("a"))
         assert refused.error_code == ErrorCode.UNSUPPORTED_VERSION
         assert "`pegel cluster features upgrade state.version`" in refused.error_message
+
+    run(main)
+
+
+def test_replicas_and_coordinators_are_not_bothered_with_shared_state() -> None:
+    async def main(node: NodeUnderTest) -> None:
+        client, broker = await node.connect(), node.node.broker
+        assert broker is not None
+        await transact(client, get("a"))
+        with (
+            patch.object(broker.replicas, "apply", wraps=broker.replicas.apply) as replicas,
+            patch.object(broker.coordinators, "apply", wraps=broker.coordinators.apply) as groups,
+        ):
+            await transact(client, put("a", session_id=await opened(client)))
+            assert (await transact(client, get("a"))).results[0].count == 1
+        assert (replicas.call_count, groups.call_count) == (0, 0)
 
     run(main)

@@ -15,7 +15,7 @@ from pegel_controller.metadata.image import RESOURCE_TOPIC
 
 
 class MetadataCache:
-    """``image`` is immutable. Only ``ReplicaManager.apply`` replaces it.
+    """``image`` is immutable. Only ``ReplicaManager`` replaces it.
 
     ``broker_epoch`` returns the epoch of the current registration. ``static_configs`` come from the
     node's own configuration.
