@@ -97,6 +97,7 @@ class Session:
         self.resigned: tuple[m.HandOver, ...] = ()
         self.stalled = 0.0
         self.untold = False
+        self.reads_state = False
         self.wanted: list[tuple[Wanted, ...]] = []
         self.ends: tuple[LogEnd, ...] = ()
         # The images of this process's controller, by index and term of the entry.
@@ -109,6 +110,7 @@ class Session:
             self.leases.append, self._on_lost, self._on_hand_over, lambda: self.stalled,
             lambda: self.untold, log_ends=self._log_ends,
             image_at=lambda index, term: self.images.get((index, term)),
+            reads_state=lambda: self.reads_state,
         )  # fmt: skip
 
     def _on_lost(self) -> None:

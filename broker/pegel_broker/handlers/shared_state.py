@@ -325,7 +325,8 @@ async def watch(request: Request) -> WatchStateResponse:
     try:
         check_offered(request.broker.image)
         _check_watch(rights, message.ranges, reads)
-        from_revision = from_revision or broker.image.state.revision + 1
+        broker.state.on_read()
+        from_revision = from_revision or broker.state.revision + 1
         while True:
             state = broker.image.state
             if not state.covers(from_revision):

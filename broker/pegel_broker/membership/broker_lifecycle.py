@@ -44,6 +44,8 @@ HEARTBEAT_TIMEOUT_MAX = 4.800
 DISK_STALL_MAX = 10.0
 METADATA_WAIT_MS = 10_000
 METADATA_TIMEOUT = 15.0
+# While shared values keep changing and nobody reads them here, they are fetched at most this often.
+VALUES_WAIT_MS = 10
 # Seconds. A controller that follows the log learns of a commit with the next heartbeat.
 SETTLED_AFTER = 3.0
 KNOWN_MAX = 20
@@ -65,7 +67,8 @@ class BrokerSession:
     whether it has no room for records. ``holds_back()`` says whether the controller must learn
     something before it may elect this broker. ``unreachable()`` returns the nodes that do not
     respond to this one. ``image_at(index, term)`` returns the image after a metadata entry if this
-    process already has it. ``on_failed(reason)`` is called if the session cannot continue.
+    process already has it. ``reads_state()`` says whether clients of this broker read or watch
+    shared state. ``on_failed(reason)`` is called if the session cannot continue.
     """
 
     def __init__(
@@ -87,6 +90,7 @@ class BrokerSession:
         image_at: Callable[[int, int], MetadataImage | None] = lambda _index, _term: None,
         unreachable: Callable[[], tuple[int, ...]] = lambda: (),
         disk_timeout: float = DISK_STALL_MAX,
+        reads_state: Callable[[], bool] = lambda: True,
     ) -> None:
         self.image = MetadataImage()
         self.broker_epoch = -1
@@ -109,6 +113,7 @@ class BrokerSession:
         self._acknowledge = acknowledge
         self._image_at = image_at
         self._unreachable = unreachable
+        self._reads_state = reads_state
         # By how much this broker's wall clock is ahead of the active controller's, at least.
         self.clock_ahead_ms = 0
         # For recent heartbeats: when the response arrived, and the metadata index at that time.
@@ -362,10 +367,11 @@ class BrokerSession:
     # -- metadata
 
     async def _follow(self) -> None:
+        collects = False
         while True:
             request = m.MetadataFetchRequest(
                 self._registration.broker_id, self._fetched.index, METADATA_WAIT_MS,
-                applied_index=self.applied_index,
+                applied_index=self.applied_index, values_wait_ms=VALUES_WAIT_MS if collects else 0,
             )  # fmt: skip
             try:
                 response = await self._channel.call("metadata_fetch", request, METADATA_TIMEOUT)
@@ -376,7 +382,9 @@ class BrokerSession:
                 await asyncio.sleep(EAGER_INTERVAL)
                 continue
             assert isinstance(response, m.MetadataFetchResponse)
+            state = self.image.state
             self._take(response)
+            collects = self.image.state is not state and not self._reads_state()
 
     def _take(self, response: m.MetadataFetchResponse) -> None:
         new = self._fetched

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from operator import attrgetter
 
-from pegel.protocol.shared_state import prefix_end, queue_prefix
+from pegel.protocol.shared_state import ELECTIONS, LOCKS, prefix_end, queue_prefix
+from pegel_controller.metadata.records import StateChangedRecord, StateRecord
 from pegel_controller.metadata.shared_state import SharedState, StateEntry
 
 # The topic config that names the lock whose token producers need.
@@ -19,3 +20,10 @@ def owner(state: SharedState, kind: str, name: str) -> StateEntry | None:
     prefix = queue_prefix(kind, name)
     queue = (entry for _, entry in state.entries.items(prefix, prefix_end(prefix)))
     return min(queue, key=attrgetter("create_revision"), default=None)
+
+
+def concerns_queues(record: StateRecord) -> bool:
+    """Whether a lock or an election may have another owner or candidate after this record."""
+    if not isinstance(record, StateChangedRecord):
+        return True
+    return any(key.startswith((LOCKS, ELECTIONS)) for key, _, _ in record.changes)

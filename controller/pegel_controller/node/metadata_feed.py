@@ -13,7 +13,10 @@ MAX_TAIL_BYTES = 8 * 1024 * 1024
 
 
 class MetadataFeed:
-    """Committed entries with an index above ``base``, and the fetches waiting for the next one."""
+    """Committed entries with an index above ``base``, and the fetches waiting for the next one.
+
+    Entries are urgent unless they only change shared values: those may wait for others.
+    """
 
     def __init__(self) -> None:
         self.base = 0
@@ -21,9 +24,11 @@ class MetadataFeed:
         self._entries: deque[MetadataEntry] = deque()
         self._bytes = 0
         self._bell = Bell()
+        self._urgent_index = 0
+        self._urgent_bell = Bell()
 
-    def append(self, entry: MetadataEntry) -> None:
-        """Add a newly committed entry and wake all waiting fetches."""
+    def append(self, entry: MetadataEntry, *, is_urgent: bool = True) -> None:
+        """Add a newly committed entry and wake the fetches that wait for it."""
         self._entries.append(entry)
         self._bytes += len(entry.data)
         self.index = entry.index
@@ -32,6 +37,14 @@ class MetadataFeed:
             self._bytes -= len(dropped.data)
             self.base = dropped.index
         self._bell.ring()
+        if is_urgent:
+            self.hurry()
+
+    def hurry(self) -> None:
+        """All entries so far are urgent."""
+        if self._urgent_index != self.index:
+            self._urgent_index = self.index
+            self._urgent_bell.ring()
 
     def restart(self, index: int) -> None:
         """Start over after a snapshot at ``index`` has replaced the log."""
@@ -39,6 +52,7 @@ class MetadataFeed:
         self._bytes = 0
         self.base = self.index = index
         self._bell.ring()
+        self.hurry()
 
     def after(self, index: int, max_bytes: int) -> tuple[MetadataEntry, ...] | None:
         """Entries after ``index``, at least one if there is any; None: too old, or unknown."""
@@ -61,3 +75,9 @@ class MetadataFeed:
         """Return at the next entry, or after ``timeout`` seconds."""
         with suppress(TimeoutError):
             await self._bell.wait(timeout)
+
+    async def collect(self, index: int, timeout: float) -> None:
+        """Return once there is an urgent entry after ``index``, or after ``timeout`` seconds."""
+        if self._urgent_index <= index:
+            with suppress(TimeoutError):
+                await self._urgent_bell.wait(timeout)

@@ -27,6 +27,7 @@ from pegel_controller.metadata import (
 )
 from pegel_controller.metadata.features import level_of
 from pegel_controller.metadata.image import SHARED_STATE
+from pegel_controller.metadata.locks import concerns_queues
 from pegel_controller.metadata.records import only_state_record
 from pegel_controller.metadata.wire import Wire
 from pegel_controller.node.broker_probes import BrokerProbes
@@ -129,7 +130,7 @@ class ControllerNode:
         self.requests = ControllerRequests(
             self.controller, self._leadership, self._membership, self.feed, spreading, world.clock,
             self.surroundings,
-            StateRequests(self.controller, self._leadership, spreading, world.clock),
+            StateRequests(self.controller, self._leadership, spreading, self.feed, world.clock),
         )  # fmt: skip
 
     # -- life
@@ -230,8 +231,9 @@ class ControllerNode:
         before = self.image
         self.controller.replay(records, index)
         self._recent.append((index, term, self.image))
-        if only_state_record(records) is not None:  # no more than that depends on it
-            self.feed.append(m.MetadataEntry(index, term, data))
+        only = only_state_record(records)
+        if only is not None:  # no more than this depends on it
+            self.feed.append(m.MetadataEntry(index, term, data), is_urgent=concerns_queues(only))
             self._leadership.on_applied(index)
             return
         if self.image.controllers is not before.controllers:

@@ -209,6 +209,9 @@ class ControllerRequests:
             # Either this controller was suspended and another is active, or the log really did lose
             # its end. Only in the second case must the broker go back.
             await self._leadership.confirm()
+        if request.values_wait_ms > 0:
+            wait = min(request.values_wait_ms / 1000, MAX_METADATA_WAIT)
+            await self._feed.collect(request.from_index, wait)
         entries = self._feed.after(request.from_index, request.max_bytes)
         if entries == ():
             await self._feed.changed(min(request.max_wait_ms / 1000, MAX_METADATA_WAIT))

@@ -12,6 +12,7 @@ from pegel_controller.control.options import ControllerResult
 from pegel_controller.metadata.wire import Wire
 from pegel_controller.node.answered import response_to
 from pegel_controller.node.leadership import Leadership
+from pegel_controller.node.metadata_feed import MetadataFeed
 from pegel_controller.node.propagation import MetadataPropagation
 from pegel_controller.rpc.framing import RpcRefusedError
 from pegel_controller.rpc.state_messages import (
@@ -44,11 +45,13 @@ class StateRequests:
         controller: Controller,
         leadership: Leadership,
         spreading: MetadataPropagation,
+        feed: MetadataFeed,
         clock: Clock,
     ) -> None:
         self._controller = controller
         self._leadership = leadership
         self._spreading = spreading
+        self._feed = feed
         self._clock = clock
         self._changing = 0
         self._demanded = DemandedLocks()
@@ -99,6 +102,7 @@ class StateRequests:
         """Everything committed before the request is at most at the index in the response."""
         await self._confirmed(ConfirmStateResponse())
         index = self._controller.committed.index
+        self._feed.hurry()  # a read waits for it
         if await self._is_everywhere(request.everywhere, index):
             return ConfirmStateResponse(index=index)
         error = ErrorCode.REQUEST_TIMED_OUT

@@ -419,7 +419,8 @@ class UpdateOfflineReplicasResponse(Wire):
 class MetadataFetchRequest(Wire):
     """Committed entries after `from_index` (exclusive); waits up to `max_wait_ms` for one.
 
-    `applied_index`: how far the broker has applied what it fetched.
+    `applied_index`: how far the broker has applied what it fetched. `values_wait_ms`: nobody on
+    this broker needs shared values, so entries that only change those may be collected this long.
     """
 
     broker_id: int
@@ -427,6 +428,7 @@ class MetadataFetchRequest(Wire):
     max_wait_ms: int = 10_000
     max_bytes: int = 4_194_304
     applied_index: int = -1
+    values_wait_ms: int = 0
 
 
 @immutable

@@ -459,3 +459,25 @@ def test_an_image_already_computed_in_this_process_is_reused() -> None:
         assert s.session.image.brokers is image.brokers
 
     run(main)
+
+
+def test_values_may_wait_only_while_they_change_and_nobody_reads_them_here() -> None:
+    async def main(s: Session) -> None:
+        async def wait_after(*entries: m.MetadataEntry) -> int:
+            fetches = len(s.controller.named("metadata_fetch"))
+            s.controller.metadata.put_nowait(m.MetadataFetchResponse(entries=entries))
+            await s.until(lambda: len(s.controller.named("metadata_fetch")) > fetches)
+            return s.controller.named("metadata_fetch")[-1].values_wait_ms
+
+        def change(index: int) -> m.MetadataEntry:
+            return _entry(index, r.StateChangedRecord(index, (("a", b"v", 0),)))
+
+        s.session.start()
+        await s.until(lambda: bool(s.controller.named("metadata_fetch")))
+        assert await wait_after(_entry(1, _registered())) == 0
+        assert await wait_after(change(2)) == broker_lifecycle.VALUES_WAIT_MS
+        assert await wait_after() == 0
+        s.reads_state = True
+        assert await wait_after(change(3)) == 0
+
+    run(main)

@@ -215,3 +215,32 @@ def _finds_state(node: ControllerNode) -> bool:
         if entry.data and entry.kind == 0
         for record in decode_records(entry.data)
     )
+
+
+def test_only_changes_of_values_are_collected_for_a_broker_that_can_wait(tmp_path: Path) -> None:
+    value = ChangeStateRequest((), (StateOperation(OperationKind.PUT, "a", value=b"v"),), ())
+    config = ConfigRecord(RESOURCE_TOPIC, "t", "retention.ms", "1")
+
+    async def test(cluster: Cluster) -> None:
+        node, broker = await offered(cluster)
+        ask = node.requests.dispatch
+        for urgent in (
+            lambda: ask(PUT),
+            lambda: ask(OpenStateSessionRequest(600_000)),
+            lambda: ask(ConfirmStateRequest()),
+            lambda: node._leadership.record(config),
+        ):
+            fetch = m.MetadataFetchRequest(8, node.image.index, values_wait_ms=3_600_000)
+            fetching = asyncio.create_task(ask(fetch))
+            await ask(value)
+            await until(lambda: broker.image.index == node.image.index, "others have it at once")
+            assert not fetching.done()
+            await urgent()
+            assert (await fetching).entries[-1].index == node.image.index
+            assert await ask(fetch) == await fetching  # also if it was there before the fetch
+        fetch = m.MetadataFetchRequest(8, node.image.index, 3_600_000, values_wait_ms=1)
+        await ask(value)
+        assert len((await ask(fetch)).entries) == 1
+
+    with patch("pegel_controller.node.requests.MAX_METADATA_WAIT", 3_600.0):
+        run(tmp_path, test)

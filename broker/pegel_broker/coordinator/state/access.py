@@ -17,6 +17,7 @@ from pegel_controller.metadata.wire import Wire
 from pegel_controller.rpc.change import Change
 from pegel_controller.rpc.framing import RpcError, RpcRefusedError
 from pegel_controller.rpc.state_messages import (
+    ChangeStateResponse,
     ConfirmStateRequest,
     ConfirmStateResponse,
     RenewStateSessionsRequest,
@@ -32,6 +33,8 @@ TIMEOUT = 10.0
 CHANGES_MAX = 16
 # Sessions renewed with one message.
 RENEWED_MAX = 1_000
+# Seconds after a read or a watch in which the next one is expected.
+READ_AGAIN_WITHIN = 1.0
 
 W = TypeVar("W", bound=Wire)
 
@@ -59,6 +62,8 @@ class StateAccess:
         self._clock = clock
         self._image = MetadataImage()
         self._applied = Bell()
+        self._read_at = float("-inf")
+        self._confirmed_revision = 0  # of the newest change that went through this broker
         self._demanded = DemandedLocks()
         self._changes = asyncio.Semaphore(CHANGES_MAX)
         self._confirmations = Combined[None, int](self._confirm)
@@ -66,9 +71,26 @@ class StateAccess:
         self._lists = Combined[None, dict[int, int]](self._list)
 
     def on_metadata(self, image: MetadataImage) -> None:
+        if image.index < self._image.index:  # the metadata log has lost its end
+            self._confirmed_revision = 0
         self._image = image
+        if self.watches.waiting:
+            self.on_read()
         self.watches.on_state(image.state)
         self._applied.ring()
+
+    def on_read(self) -> None:
+        """A client reads or watches."""
+        self._read_at = self._clock.monotonic()
+
+    def is_read(self) -> bool:
+        """Whether this broker needs each change of a value at once."""
+        return self._clock.monotonic() < self._read_at + READ_AGAIN_WITHIN
+
+    @property
+    def revision(self) -> int:
+        """The newest one that this broker has heard of; its copy may not have it yet."""
+        return max(self._image.state.revision, self._confirmed_revision)
 
     async def close(self) -> None:
         await self._confirmations.close()
@@ -90,10 +112,13 @@ class StateAccess:
         """Like ``call``, for a change; waits for its turn."""
         try:
             async with asyncio.timeout(TIMEOUT), self._changes:
-                return await self.call(method, request, expected)
+                response = await self.call(method, request, expected)
         except TimeoutError:
             text = "too many changes of shared state are waiting for the controllers"
             raise StateAccessError(ErrorCode.REQUEST_TIMED_OUT, text) from None
+        if isinstance(response, ChangeStateResponse):
+            self._confirmed_revision = max(self._confirmed_revision, response.revision)
+        return response
 
     async def current(self, everywhere: Sequence[str] = ()) -> MetadataImage:
         """Metadata with everything that was committed before this call (linearizable reads).
@@ -103,6 +128,7 @@ class StateAccess:
         Raises:
             StateAccessError: the controllers did not confirm it in time.
         """
+        self.on_read()
         deadline = self._clock.monotonic() + TIMEOUT
         if everywhere:
             index = await self._confirm((), everywhere)

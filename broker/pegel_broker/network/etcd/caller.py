@@ -56,7 +56,7 @@ class Caller:
         return {
             "cluster_id": str(crc32(image.cluster_id.encode())),
             "member_id": str(self.broker.node_id),
-            "revision": str(revision or image.state.revision),
+            "revision": str(revision or self.broker.state.revision),
         }
 
     def later(self, work: Coroutine[None, None, None]) -> None:

@@ -27,7 +27,7 @@ class Watch:
         self._caller = caller
         self._range = StateRange(key=key, range_end=end)
         start = create.number("start_revision")
-        self._from_revision = max(0, start) or caller.broker.image.state.revision + 1
+        self._from_revision = max(0, start) or caller.broker.state.revision + 1
         self._tells_progress = create.flag("progress_notify")
         self._with_previous = create.flag("prev_kv")
         filters = [Fields({"filter": f}, "filters") for f in create.items("filters")]

@@ -11,7 +11,12 @@ import pytest
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.shared_state import EVERYTHING
 from pegel.runtime.clock import RealClock
-from pegel_broker.coordinator.state.access import CHANGES_MAX, StateAccess, StateAccessError
+from pegel_broker.coordinator.state.access import (
+    CHANGES_MAX,
+    READ_AGAIN_WITHIN,
+    StateAccess,
+    StateAccessError,
+)
 from pegel_broker.coordinator.state.watches import Ranges
 from pegel_controller.metadata import MetadataImage
 from pegel_controller.metadata.image import RESOURCE_TOPIC
@@ -28,6 +33,7 @@ from pegel_controller.rpc.state_messages import (
     StateSessionsRequest,
     StateSessionsResponse,
 )
+from tests.support.broker_session import HandClock
 
 
 class Controllers:
@@ -54,7 +60,7 @@ class Controllers:
                 return RenewStateSessionsResponse(sessions=alive)
             case StateSessionsRequest():
                 return StateSessionsResponse(sessions=((7, 5_000),))
-        return ChangeStateResponse()
+        return ChangeStateResponse(revision=self.index)
 
 
 async def settle() -> None:
@@ -223,5 +229,45 @@ def test_a_change_wakes_only_those_whose_keys_it_concerns() -> None:
         assert not watches._by_key
         assert not watches._by_range
         await watches.changed([("a", None)], 0.001)
+
+    run(test())
+
+
+def test_a_broker_needs_each_value_at_once_while_its_clients_read_or_watch() -> None:
+    async def test() -> None:
+        controllers, clock = Controllers(), HandClock()
+        controllers.may_answer.set()
+        access = StateAccess(controllers, clock)
+        await access.change("change_state", ChangeStateRequest((), (), ()), ChangeStateResponse)
+        assert not access.is_read()
+        await access.current()
+        assert access.is_read()
+        watching = asyncio.create_task(access.watches.changed([("a", None)], 3_600))
+        await settle()
+        clock.now += READ_AGAIN_WITHIN
+        access.on_metadata(image("a"))
+        await watching
+        assert access.is_read()
+        clock.now += READ_AGAIN_WITHIN
+        access.on_metadata(image("a", "b"))
+        assert not access.is_read()
+        await access.close()
+
+    run(test())
+
+
+def test_now_is_after_each_change_that_this_broker_has_confirmed() -> None:
+    """A watch from now on must not begin with what its own client has written before."""
+
+    async def test() -> None:
+        controllers = Controllers()
+        controllers.may_answer.set()
+        access = StateAccess(controllers, RealClock())
+        access.on_metadata(image("a", "b"))
+        controllers.index = 3
+        await access.change("change_state", ChangeStateRequest((), (), ()), ChangeStateResponse)
+        assert access.revision == 3
+        access.on_metadata(image("a"))  # the metadata log was restored from an older copy
+        assert access.revision == 1
 
     run(test())
