@@ -339,7 +339,7 @@ async def watch(request: Request) -> WatchStateResponse:
             left = deadline - clock.monotonic()
             if events or left <= 0:
                 found = WatchStateResponse(revision=last, events=events)
-                if events and not broker.state.demands(_locks(reads)):
+                if events and reads.success and not broker.state.demands(_locks(reads)):
                     found.results = _read(state, rights, reads).results
                 return found
             from_revision = last + 1

@@ -7,7 +7,7 @@ import logging
 import uuid
 from collections.abc import Coroutine
 from dataclasses import dataclass
-from functools import partial
+from functools import lru_cache, partial
 
 import pegel_broker.handlers  # noqa: F401 (registers every handler)
 from pegel.metrics.http import HttpServer
@@ -246,7 +246,8 @@ class Node:
             except NodeConfigError as error:
                 raise NodeError(str(error)) from None
             self._page = new_page(self.world, self._networks, self.parts)
-            self._etcd = EtcdGateway(lambda: self.listener, partial(state_refusal, config))
+            refusal = lru_cache(partial(state_refusal, config))  # these configs never change
+            self._etcd = EtcdGateway(lambda: self.listener, refusal)
             self._http = new_server(
                 world, self.http_counters, self.parts, self.visitors, self._page, self._etcd
             )

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import random
 from collections.abc import Callable, Collection
+from functools import cache
 
 from pegel.client import AsyncClient
 from pegel.config import ClientOptions
@@ -61,6 +62,7 @@ def new_page(world: World, networks: NodeNetworks, look: Callable[[], Parts]) ->
     def open_own() -> AsyncClient:
         return open_client(BrokerCredentials.of(_image(look())))
 
+    @cache  # each request asks, and these configs never change
     def look_up() -> tuple[Access, Collection[str]]:
         return access_of(config), _hosts(config)
 

@@ -105,7 +105,9 @@ class Fields:
 
 def _snake(name: str) -> str:
     """``rangeEnd`` as ``range_end``; the few names in capitals stay as they are."""
-    return name if name.isupper() else re.sub(r"[A-Z]", lambda m: f"_{m[0].lower()}", name)
+    if name.islower() or name.isupper():
+        return name
+    return re.sub(r"[A-Z]", lambda m: f"_{m[0].lower()}", name)
 
 
 def _invalid(message: str) -> EtcdError:

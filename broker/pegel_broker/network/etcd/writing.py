@@ -21,7 +21,7 @@ async def written(document: object) -> bytes:
 
 
 def _parts(value: object) -> Iterator[str]:
-    if isinstance(value, Mapping) and any(map(_is_nested, value.values())):
+    if isinstance(value, Mapping) and _has_list(value):
         before = "{"
         for name, inner in value.items():
             yield f"{before}{json.dumps(name)}: "
@@ -39,5 +39,10 @@ def _parts(value: object) -> Iterator[str]:
         yield json.dumps(value)
 
 
-def _is_nested(value: object) -> bool:
-    return isinstance(value, Mapping | list | Iterator)
+def _has_list(value: object) -> bool:
+    """Otherwise, it is small enough to be written in one part."""
+    if type(value) is str:  # most values, and much cheaper to find out
+        return False
+    if isinstance(value, Mapping):
+        return any(map(_has_list, value.values()))
+    return isinstance(value, list | Iterator)
