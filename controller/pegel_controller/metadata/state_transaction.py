@@ -70,7 +70,8 @@ class StateCompare(Wire):
 class StateOperation(Wire):
     """``range_end``: None for one key, ``EVERYTHING`` for all from ``key`` on, else exclusive.
 
-    ``created_before`` (if not 0) leaves out entries of this create revision and later ones.
+    ``created_before`` (if not 0) leaves out entries of this create revision and later ones. With
+    1, a put does not return the entry that it replaces.
     """
 
     kind: int

@@ -441,3 +441,11 @@ def test_a_change_that_was_never_proposed_does_not_get_into_the_committed_state(
         result = h.controller.change_state(h.now, ChangeStateRequest((), (put(key),), ()))
         h.controller.replay((EntryTimeRecord(0), *result.records), index)
     assert [*h.image.state.entries.keys()] == ["a", "b"]
+
+
+def test_a_put_can_leave_the_replaced_entry_out_of_its_response() -> None:
+    h = started()
+    change(h, put("a"))
+    assert found(change(h, replace(put("a", b"new"), created_before=1))) == [[]]
+    entry = h.image.state.entries.get("a")
+    assert (entry.value, entry.version) == (b"new", 2)

@@ -105,13 +105,12 @@ def read_put(asked: Fields) -> tuple[StateOperation, Tell]:
     wants_previous = asked.flag("prev_kv")
     operation = StateOperation(
         kind=OperationKind.PUT, key=text_of(asked.data("key")), value=asked.data("value"),
-        session_id=asked.number("lease"), keys_only=not wants_previous,
+        session_id=asked.number("lease"), created_before=0 if wants_previous else 1,
     )  # fmt: skip
     asked.finish()
 
     def tell(result: StateResult) -> Json:
-        previous = result.entries if wants_previous else []
-        return {"prev_kv": entry_json(previous[0])} if previous else {}
+        return {"prev_kv": entry_json(result.entries[0])} if result.entries else {}
 
     return operation, tell
 

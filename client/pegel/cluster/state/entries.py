@@ -112,7 +112,8 @@ def transaction(
         failure=failure,
         success=[
             *(
-                StateOperation(kind=OperationKind.PUT, key=key, value=value, keys_only=True)
+                # No entry is that old: the one that is replaced stays out of the response.
+                StateOperation(kind=OperationKind.PUT, key=key, value=value, created_before=1)
                 for key, value in put.items()
             ),
             *(
