@@ -3,6 +3,7 @@
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field, fields, replace
 from operator import attrgetter, is_
+from typing import Any
 from uuid import UUID
 
 from pegel.protocol.immutable import immutable
@@ -219,7 +220,8 @@ class MetadataImage:
 
     def with_state(self, state: SharedState, index: int) -> "MetadataImage":
         """The image after an entry that has changed nothing but the shared state."""
-        return MetadataImage(self.cluster_id, index, *_between_index_and_state(self), state)  # type: ignore[call-arg]
+        values: tuple[Any, ...] = (self.cluster_id, index, *_between_index_and_state(self), state)
+        return MetadataImage(*values)
 
     def is_same_but_state(self, other: "MetadataImage") -> bool:
         """Whether all but the index and the shared state is taken over from `other`."""
