@@ -19,7 +19,7 @@ from statistics import median
 from pegel.errors import PegelError
 from pegel.runtime.version import current_version
 from pegel.testing import ClusterError
-from pegel_bench.etcd import measures
+from pegel_bench.etcd import elections, measures
 from pegel_bench.etcd.cluster import EtcdCluster, find_program, version
 from pegel_bench.etcd.sides import PegelCluster, Side
 
@@ -112,6 +112,10 @@ def _options() -> argparse.Namespace:
     parser.add_argument(
         "--quick", action="store_true", help="one round of a minute, to see that it works"
     )
+    parser.add_argument(
+        "--elections", action="store_true",
+        help="instead, measure whether changes delay elections of partition leaders; needs no etcd",
+    )  # fmt: skip
     given = parser.parse_args()
     if given.rounds < 1 or given.ttl < 2 or given.seconds <= 0:
         parser.error("--rounds and --seconds are positive, and etcd's shortest --ttl is 2")
@@ -124,6 +128,10 @@ def main() -> int:
     """Exit code 1: a node cannot be started, or does not respond."""
     given = _options()
     try:
+        if given.elections:
+            with PegelCluster(brokers=3) as alone:
+                print(asyncio.run(elections.compare(alone, given.rounds)))
+            return 0
         program = find_program(given.etcd)
         print(f"etcd {version(program)}, Pegel {current_version()}, three nodes each", flush=True)
         cluster = PegelCluster(brokers=3)
