@@ -25,8 +25,11 @@ async def process_is_gone(network: Network, host: str, port: int) -> bool:
                 transport, _ = await unencrypted(network).connect(_Silent, host, port)
         except ConnectionRefusedError:
             return True
+        except ConnectionResetError:
+            pass  # it broke before this process learned that it was accepted
         except (OSError, TimeoutError):
             return False
-        transport.abort()
+        else:
+            transport.abort()
         await asyncio.sleep(PAUSE)
     return False

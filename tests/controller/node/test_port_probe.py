@@ -3,20 +3,27 @@
 from __future__ import annotations
 
 import asyncio
+from itertools import chain, repeat
 from typing import Any
 
 from pegel_controller.node.port_probe import process_is_gone
 
 
 class _Network:
-    def __init__(self, error: Exception) -> None:
-        self._error = error
+    def __init__(self, *errors: Exception) -> None:
+        self._errors = chain(errors, repeat(errors[-1]))
 
     async def connect(self, *_: object) -> Any:
-        raise self._error
+        raise next(self._errors)
 
 
 def test_only_a_refused_connection_proves_that_a_process_is_dead() -> None:
-    for error in (ConnectionRefusedError(), TimeoutError(), OSError("no route")):
+    for error in (ConnectionRefusedError(), ConnectionResetError(), TimeoutError(), OSError()):
         gone = asyncio.run(process_is_gone(_Network(error), "h", 1))  # type: ignore[arg-type]
         assert gone is isinstance(error, ConnectionRefusedError), error
+
+
+def test_a_listener_that_closes_during_the_attempt_is_tried_again() -> None:
+    """Otherwise, its partitions would have no leader until its session expires."""
+    network = _Network(ConnectionResetError(), ConnectionRefusedError())
+    assert asyncio.run(process_is_gone(network, "h", 1))  # type: ignore[arg-type]
