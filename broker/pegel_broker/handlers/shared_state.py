@@ -87,11 +87,11 @@ async def transact(request: Request) -> StateTransactionResponse:
     compares = tuple(
         StateCompare(c.key, c.target, c.operator, c.number, c.value) for c in message.compares
     )
-    asked = ChangeStateRequest(
-        compares, _operations(message.success), _operations(message.failure), rights.principal
-    )
     try:
-        asked = asked.under(_request_id(request, message.request_id))
+        asked = ChangeStateRequest(
+            compares, _operations(message.success), _operations(message.failure), rights.principal,
+            request_id=_request_id(request, message.request_id),
+        )  # fmt: skip
         check_offered(request.broker.image)
         check_transaction(_LIMITS, compares, (*asked.success, *asked.failure))
         _check_rights(rights, asked)
@@ -325,7 +325,8 @@ async def watch(request: Request) -> WatchStateResponse:
     try:
         check_offered(request.broker.image)
         _check_watch(rights, message.ranges, reads)
-        from_revision = from_revision or broker.image.state.revision + 1
+        broker.state.on_read()
+        from_revision = from_revision or broker.state.revision + 1
         while True:
             state = broker.image.state
             if not state.covers(from_revision):
@@ -338,7 +339,7 @@ async def watch(request: Request) -> WatchStateResponse:
             left = deadline - clock.monotonic()
             if events or left <= 0:
                 found = WatchStateResponse(revision=last, events=events)
-                if events and not broker.state.demands(_locks(reads)):
+                if events and reads.success and not broker.state.demands(_locks(reads)):
                     found.results = _read(state, rights, reads).results
                 return found
             from_revision = last + 1

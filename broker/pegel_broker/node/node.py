@@ -7,7 +7,7 @@ import logging
 import uuid
 from collections.abc import Coroutine
 from dataclasses import dataclass
-from functools import partial
+from functools import lru_cache, partial
 
 import pegel_broker.handlers  # noqa: F401 (registers every handler)
 from pegel.metrics.http import HttpServer
@@ -246,7 +246,8 @@ class Node:
             except NodeConfigError as error:
                 raise NodeError(str(error)) from None
             self._page = new_page(self.world, self._networks, self.parts)
-            self._etcd = EtcdGateway(lambda: self.listener, partial(state_refusal, config))
+            refusal = lru_cache(partial(state_refusal, config))  # these configs never change
+            self._etcd = EtcdGateway(lambda: self.listener, refusal)
             self._http = new_server(
                 world, self.http_counters, self.parts, self.visitors, self._page, self._etcd
             )
@@ -473,7 +474,7 @@ class Node:
             partial(self.replicas.acknowledge, patience=HAND_OVER_PATIENCE),
             self.controller.image_at if self.controller else lambda _index, _term: None,
             self._unreachable,
-            config.number_at_start("broker.disk.timeout.ms") / 1000,
+            config.number_at_start("broker.disk.timeout.ms") / 1000, self.broker.state.is_read,
         )  # fmt: skip
         self.replicas.pending_replicas.on_all_here = self.session.wake
         self.replicas.pending_replicas.on_failed = self.session.on_untaken
@@ -781,6 +782,9 @@ class Node:
         assert self.coordinators is not None
         before = self.broker.image
         self.broker.on_metadata(delta, image)
+        if image.state is not before.state and image.is_same_but_state(before):
+            self.replicas.on_shared_state(image)
+            return
         if self.listener is not None and (
             before.credentials is not image.credentials
             or before.secret_renewal != image.secret_renewal

@@ -70,7 +70,8 @@ class StateCompare(Wire):
 class StateOperation(Wire):
     """``range_end``: None for one key, ``EVERYTHING`` for all from ``key`` on, else exclusive.
 
-    ``created_before`` (if not 0) leaves out entries of this create revision and later ones.
+    ``created_before`` (if not 0) leaves out entries of this create revision and later ones. With
+    1, a put does not return the entry that it replaces.
     """
 
     kind: int
@@ -150,7 +151,8 @@ def evaluate(
     draft, results = Draft(state, revision), []
     changes: dict[str, StateChange] = {}
     looked_at = 0
-    for operation in success if succeeded else failure:
+    operations = success if succeeded else failure
+    for number, operation in enumerate(operations, 1):
         found = _in_range(draft.entries, operation)
         looked_at += len(found)
         cost = _cost(len(changes), looked_at)
@@ -174,7 +176,8 @@ def evaluate(
                 text = f"A transaction can change each key once, not {change[0]!r} twice."
                 raise TransactionError(text, cost)
             changes[change[0]] = change
-            draft.set(*change)
+            if number < len(operations):  # the draft is only for those that follow
+                draft.set(*change)
     return Outcome(succeeded, tuple(results), tuple(changes.values()), looked_at)
 
 
