@@ -9,7 +9,6 @@ from __future__ import annotations
 from collections import deque
 from typing import NamedTuple
 
-from pegel.config import ConsumerOptions
 from pegel.consumer.fetched import Fetched
 from pegel.consumer.fetcher import Fetcher
 from pegel.consumer.pace import Pace
@@ -19,10 +18,6 @@ from pegel.metrics.clients import ConsumerStats
 from pegel.protocol.record_batch import CorruptBatchError
 from pegel.runtime.clock import Clock
 from pegel.types import ConsumerBatch, TopicPartition
-
-# A program that has chosen smaller batches than these wants a commit after so many records.
-_USUAL_RECORDS = ConsumerOptions().max_records
-_DECODED_AT_ONCE = 10_000
 
 
 class _Rest(NamedTuple):
@@ -61,28 +56,22 @@ class Arrived:
         self._paused_bytes = 0
         self._most_paused_bytes = most_paused_bytes
 
-    def next_batch(self, *, singly: bool = False) -> ConsumerBatch | None:
+    def next_batch(self) -> ConsumerBatch | None:
         """The next batch already fetched; ``None`` if there is none.
-
-        Args:
-            singly: it is read record by record: a quick reader may get more than ``max_records``.
 
         Raises:
             CorruptResponseError: the batch is malformed; its partition is stopped.
             Exception: nothing has been fetched, because of an error of the fetcher or the group.
         """
         self._pace.on_back(self._clock.monotonic())
-        most = self._max_records
-        if singly and most >= _USUAL_RECORDS:
-            most = max(most, min(self._pace.in_a_moment, _DECODED_AT_ONCE))
-        batch = self._next_batch(most)
+        batch = self._next_batch()
         if batch is not None:
             self._pace.on_taken(len(batch), self._clock.monotonic())
         return batch
 
-    def _next_batch(self, most: int) -> ConsumerBatch | None:
+    def _next_batch(self) -> ConsumerBatch | None:
         fetcher = self._fetcher
-        rest = self._next_rest(most) if self._rests else None
+        rest = self._next_rest() if self._rests else None
         if rest is not None:
             return rest
         while True:
@@ -98,7 +87,7 @@ class Arrived:
                     self._keep(current)
                     continue
                 try:
-                    columns = current.next_columns(most, self._pace.wanted)
+                    columns = current.next_columns(self._max_records, self._pace.wanted)
                 except CorruptBatchError as error:
                     self._current = None
                     fetcher.stop(
@@ -126,17 +115,14 @@ class Arrived:
         self._rests[state.topic_partition] = rest
         state.position = batch.offsets[0]
 
-    def _next_rest(self, most: int) -> ConsumerBatch | None:
+    def _next_rest(self) -> ConsumerBatch | None:
         for tp, (state, generation, batch, end) in list(self._rests.items()):
             if state.fetch_generation != generation:
                 del self._rests[tp]
             elif not state.paused:
                 del self._rests[tp]
                 state.position = end
-                if len(batch) <= most:
-                    return batch
-                self.put_back(state, batch.part(most))
-                return batch.part(0, most)
+                return batch
         return None
 
     # -- paused partitions

@@ -275,7 +275,7 @@ class Consumer(Generic[K, V]):
         record = self.next_of_batch(reader)
         if record is not None:
             return record
-        batch = await self._next(None, reader, singly=True)
+        batch = await self._next(None, reader)
         if batch is None:
             raise StopAsyncIteration  # ``stop`` was called
         if self._committing is None and self._group is not None:
@@ -321,10 +321,8 @@ class Consumer(Generic[K, V]):
         """``next_batch`` for ``reader``: a loop, or ``BY_HAND``."""
         return await self._next(timeout, reader)
 
-    async def _next(
-        self, timeout: float | None, reader: object, *, singly: bool = False
-    ) -> ConsumerBatch[K, V] | None:
-        """The next batch, to be returned or to be read record by record (``singly``)."""
+    async def _next(self, timeout: float | None, reader: object) -> ConsumerBatch[K, V] | None:
+        """The next batch, to be returned or to be read record by record."""
         self._progress.enter(reader)
         ends = None if timeout is None else asyncio.get_running_loop().time() + timeout
         try:
@@ -345,7 +343,7 @@ class Consumer(Generic[K, V]):
             progress.come_back(reader)
         batch: ConsumerBatch | None = None
         try:
-            batch = await self._await_batch(fetcher, arrived, ends, singly=singly)
+            batch = await self._await_batch(fetcher, arrived, ends)
         except PegelError:
             await asyncio.sleep(0)  # a caller that retries at once lets other tasks run
             raise
@@ -360,7 +358,7 @@ class Consumer(Generic[K, V]):
         return cast("ConsumerBatch[K, V]", batch)
 
     async def _await_batch(
-        self, fetcher: Fetcher, arrived: Arrived, ends: float | None, *, singly: bool
+        self, fetcher: Fetcher, arrived: Arrived, ends: float | None
     ) -> ConsumerBatch | None:
         group = self._group
         deserializers = self._deserializers
@@ -379,7 +377,7 @@ class Consumer(Generic[K, V]):
                     raise ClosedError("the consumer is closed")
                 if self._stopped:
                     return None
-                batch = arrived.next_batch(singly=singly)
+                batch = arrived.next_batch()
                 if batch is None:
                     await fetcher.wait(ends)
                 elif deserializers is None or deserializers.can_read(batch.columns, fetcher.ring):

@@ -91,23 +91,23 @@ class Fetched:
 
     def _fill(self, columns: RecordColumns, wanted: int) -> None:
         """Add records of the same leader epoch: it is committed with the offset of any of them."""
-        state, room = self.state, _JOINED_BYTES
+        state, room, epoch = self.state, _JOINED_BYTES, self.state.position_epoch
         while self._open is None and len(columns) < wanted and room > 0:
             self._at, state.position = read_series(
                 self._buffer, self._at, state.position, wanted - len(columns), columns,
                 aborts=bool(self._aborted),
             )  # fmt: skip
-            if len(columns) == wanted or (opened := self._find_batch()) is None:
+            if len(columns) == wanted or (reader := self._find_batch(epoch)) is None:
                 return
-            reader, header = opened
             room -= reader.size + _OPENING
-            if header.partition_leader_epoch == state.position_epoch:
-                columns.extend(self._read(wanted - len(columns)))
+            columns.extend(self._read(wanted - len(columns)))
 
-    def _find_batch(self) -> tuple[StoredReader, BatchHeader] | None:
-        """Open the next batch with readable records, if there is one."""
+    def _find_batch(self, epoch: int | None = None) -> StoredReader | None:
+        """Open the next batch with readable records, unless this leader ``epoch`` ends before."""
         state = self.state
         for at, header in iter_stored(self._buffer, self._at):
+            if epoch is not None and header.partition_leader_epoch != epoch:
+                break
             self._at = at + header.size
             if header.next_offset <= state.position:
                 continue
@@ -115,8 +115,8 @@ class Fetched:
                 self._aborted.on_control(self._buffer, at, header)
             elif not self._aborted.cover(header):
                 self._open = open_stored(self._buffer, at, header), header
-                return self._open
-            state.position = header.next_offset
+                return self._open[0]
+            state.position, state.position_epoch = header.next_offset, header.partition_leader_epoch
         return None
 
 

@@ -7,8 +7,6 @@ from __future__ import annotations
 _LONGEST = 1.0
 # The expectation may be wrong, so it grows in steps.
 _GROWTH = 4
-# Records that are read one by one are decoded together if they take no longer than this.
-_MOMENT = 0.004
 
 
 class Pace:
@@ -16,13 +14,12 @@ class Pace:
 
     Attributes:
         wanted: up to so many records, small batches are joined.
-        in_a_moment: so many records take the reader next to no time.
     """
 
-    __slots__ = ("_taken", "_taken_at", "in_a_moment", "wanted")
+    __slots__ = ("_taken", "_taken_at", "wanted")
 
     def __init__(self) -> None:
-        self.wanted = self.in_a_moment = self._taken = 0
+        self.wanted = self._taken = 0
         self._taken_at = 0.0
 
     def on_taken(self, records: int, now: float) -> None:
@@ -35,4 +32,3 @@ class Pace:
         if taken:
             per_second = taken / max(now - self._taken_at, 1e-9)
             self.wanted = min(max(self.wanted, _GROWTH * taken), int(per_second * _LONGEST))
-            self.in_a_moment = min(self.wanted, int(per_second * _MOMENT))

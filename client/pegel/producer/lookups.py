@@ -3,27 +3,39 @@
 from __future__ import annotations
 
 import asyncio
+from collections import OrderedDict
 from collections.abc import AsyncIterator, Callable, Coroutine
 from contextlib import asynccontextmanager
-from functools import partial
+from itertools import islice
 from typing import Any, Generic, TypeVar
 
 from pegel.errors import PegelError
+from pegel.runtime.patience import retrieve
 from pegel.types import check_topic_name
 
 T = TypeVar("T")
+
+# So many calls are woken together. Those behind one that takes long have been woken in vain.
+_WOKEN_AT_ONCE = 100
 
 
 class _Line(Generic[T]):
     """One look-up for a topic, and the calls waiting for it."""
 
-    __slots__ = ("answered", "begun", "task", "waiting")
+    __slots__ = ("task", "waiting")
 
     def __init__(self, task: asyncio.Task[T]) -> None:
         self.task = task
-        self.begun: asyncio.Event | None = None  # set at the end of the turn that has begun
-        self.answered = False  # the waiting calls have been woken
-        self.waiting: dict[asyncio.Future[None], None] = {}
+        # What wakes each call; the first one has the turn, once the task is done.
+        self.waiting: OrderedDict[object, asyncio.Future[None]] = OrderedDict()
+
+    def wake(self) -> None:
+        """Wake the first calls, unless the very first one is awake."""
+        first = next(iter(self.waiting.values()), None)
+        if first is not None and not first.done() and self.task.done():
+            for woken in islice(self.waiting.values(), _WOKEN_AT_ONCE):
+                if not woken.done():
+                    woken.set_result(None)
 
 
 class Lookups(Generic[T]):
@@ -63,40 +75,23 @@ class Lookups(Generic[T]):
         line = self._lines.get(topic)
         if line is None:
             line = self._lines[topic] = _Line(self._loop.create_task(self._ask(topic)))
-            line.task.add_done_callback(partial(self._on_answer, line))
-        turn: asyncio.Future[None] = self._loop.create_future()
-        line.waiting[turn] = None
-        if line.answered:  # earlier calls may not have continued yet
-            self._loop.call_soon(_tell, turn)  # behind them, in the next iteration of the loop
+            line.task.add_done_callback(retrieve)  # its error is raised by those who wait
+            line.task.add_done_callback(lambda _: line.wake())
+        me = object()
         try:
             try:
                 async with asyncio.timeout(timeout):
-                    await turn
-                    while line.begun is not None:
-                        await line.begun.wait()
+                    while True:
+                        line.waiting[me] = woken = self._loop.create_future()
+                        await woken
+                        if next(iter(line.waiting)) is me:
+                            break
             except TimeoutError:
                 raise self._too_late(topic, timeout) from None
-            found = line.task.result()
-            line.begun = ended = asyncio.Event()
-            try:
-                yield found
-            finally:
-                line.begun = None
-                ended.set()
+            yield line.task.result()
         finally:
-            del line.waiting[turn]
+            del line.waiting[me]
+            line.wake()
             if not line.waiting:
                 del self._lines[topic]
                 line.task.cancel()  # nobody is waiting any more, or it is done
-
-    def _on_answer(self, line: _Line[T], task: asyncio.Task[T]) -> None:
-        if not task.cancelled():
-            task.exception()  # raised by those who wait
-        line.answered = True
-        for turn in line.waiting:
-            _tell(turn)
-
-
-def _tell(turn: asyncio.Future[None]) -> None:
-    if not turn.done():
-        turn.set_result(None)

@@ -246,7 +246,7 @@ class Producer(Generic[K, V]):
             await asyncio.sleep(0)  # send what there is, and let others work, before accepting more
         elif timestamp is None and not (self._transactor or queue.attempts):
             count = self.partitions_now(topic)
-            if count is not None:
+            if count is not None and not self._lookups.hold(topic):
                 offers.make(batch, index, count, sticky=partition is None and key_data is None)
         return delivery
 
@@ -407,6 +407,14 @@ class Producer(Generic[K, V]):
         timeout: float | None,
     ) -> ManyDelivery:
         self._check_loop()
+        values: Sequence[Any]
+        keys: Sequence[Any] | None
+        # A generator may change what it has yielded, so that is serialized at once.
+        is_serialized = not self.serializers.depend_on_topics and not (
+            isinstance(given_values, list | tuple) and isinstance(given_keys, list | tuple | None)
+        )
+        if is_serialized:
+            given_values, given_keys = self.serializers.columns(topic, given_values, given_keys)
         values = as_column(given_values)
         keys = None if given_keys is None else as_column(given_keys)
         if self.serializers.depend_on_topics:
@@ -425,7 +433,8 @@ class Producer(Generic[K, V]):
         else:
             timestamps = as_column(timestamps)
         check_columns(values, keys, headers, timestamps)
-        check = partial(self._checked, topic, values, keys, headers, timestamps)
+        converts = self._converts and not is_serialized
+        check = partial(self._checked, topic, values, keys, headers, timestamps, converts=converts)
         few = await check() if len(values) <= _AT_ONCE else None
         async with self._turn(topic, None if few is None else few.sizes, wait) as count:
             records = few or await check()
@@ -447,6 +456,8 @@ class Producer(Generic[K, V]):
         keys: Sequence[Any] | None,
         headers: Sequence[Headers] | None,
         timestamps: Sequence[int] | int,
+        *,
+        converts: bool,
     ) -> Columns:
         """Serialize and check all records of a call, so that none is sent if one is invalid."""
         # Arrays here and in ``_by_keys``: the garbage collector would take long over long lists.
@@ -454,17 +465,18 @@ class Producer(Generic[K, V]):
         data: list[bytes | None] = []
         key_data: list[bytes | None] = []
         async for some in _portions(len(values)):
-            some_values, some_keys = self.serializers.columns(
-                topic, values[some], None if keys is None else keys[some], some.start
-            )
+            some_values, some_keys = values[some], None if keys is None else keys[some]
+            if converts:
+                some_values, some_keys = self.serializers.columns(
+                    topic, some_values, some_keys, some.start
+                )
+                data += some_values
+                key_data += some_keys or ()
             sizes.fromlist(
                 record_sizes(some_values, some_keys, None if headers is None else headers[some])
             )
             if not isinstance(timestamps, int):
                 check_timestamps(timestamps[some])
-            if self._converts:
-                data += some_values
-                key_data += some_keys or ()
         return Columns(data or values, key_data or keys, headers, timestamps, sizes)
 
     @asynccontextmanager
@@ -480,12 +492,16 @@ class Producer(Generic[K, V]):
         """
         count = self.partitions_now(topic)
         size = inf if sizes is None or len(sizes) > _AT_ONCE else sum(sizes)
-        if count is not None and self._sender.memory.has_room(size):
+        if (
+            count is not None
+            and not self._lookups.hold(topic)
+            and self._sender.memory.has_room(size)
+        ):
             yield count
         else:
             self._offers.end_all()
             async with self._lookups.turn(topic, timeout) as known:
-                yield len(known.partitions)
+                yield len(self._view.topics.get(topic, known).partitions)  # it may have grown
 
     # -- for the synchronous client, whose records come from another thread
 
@@ -495,7 +511,7 @@ class Producer(Generic[K, V]):
         return self._options.delivery_timeout
 
     def partitions_now(self, topic: str) -> int | None:
-        """How many partitions a topic has; ``None`` if a call has to wait for that.
+        """How many partitions a topic has; ``None`` if it has to be looked up first.
 
         Raises:
             ClosedError, TransactionError: the producer takes no records now.
@@ -504,7 +520,7 @@ class Producer(Generic[K, V]):
             raise ClosedError("the producer is closed")
         self._transaction()
         known = self._view.topics.get(topic)
-        return None if known is None or self._lookups.hold(topic) else len(known.partitions)
+        return None if known is None else len(known.partitions)
 
     @property
     def has_own_partitioner(self) -> bool:
@@ -719,7 +735,8 @@ class Producer(Generic[K, V]):
             raise ClosedError("the producer is closed")
         known = self._view.topics.get(topic)
         if known is None or self._lookups.hold(topic):
-            known = await self._lookups.wait(topic, timeout)
+            found = await self._lookups.wait(topic, timeout)
+            known = self._view.topics.get(topic, found)  # it may have grown meanwhile
         return len(known.partitions)
 
     def _sticky_partition(self, topic: str, count: int, size: int) -> int:
@@ -847,7 +864,12 @@ def _no_serializer(topic: str, waited: float) -> PegelError:
 
 
 def _no_turn(metadata: Metadata, memory: Memory, topic: str, waited: float) -> PegelError:
-    """A call has waited for its topic, or behind an earlier one that waits for memory."""
-    if topic in metadata.view.topics and memory.is_used_up:
+    """A call has waited for its topic, or behind an earlier one."""
+    if topic not in metadata.view.topics:
+        return metadata.unknown(topic, waited, needs="write")
+    if memory.is_used_up:
         return memory.stayed_full(waited)
-    return metadata.unknown(topic, waited, needs="write")
+    return RequestTimeoutError(
+        f"{topic}: an earlier call with many records was still at work after {span(waited)}; "
+        "nothing was written"
+    )

@@ -8,12 +8,12 @@ import random
 import pytest
 
 from pegel import AsyncClient
-from pegel.consumer import pace
 from pegel.consumer.fetched import Fetched
 from pegel.consumer.pace import Pace
 from pegel.consumer.subscription import Subscription
 from pegel.protocol.record_batch import Codec, CorruptBatchError, encode_batch, read_header
 from pegel.protocol.record_batch.batch import HEADER_SIZE, set_log_append_time, write_header
+from pegel.protocol.record_batch.control import EndMarker, encode_marker
 from pegel.types import TopicPartition
 from tests.support.fake_broker import FakeCluster
 from tests.support.seeds import quick_first
@@ -47,12 +47,16 @@ def random_log(rng):
     return batches
 
 
-def read_all(data, start, most, wanted):
-    """Each record with the epoch that would be committed, the final position, and the error."""
+def state_at(offset):
     subscription = Subscription(1024)
     subscription.add([T0], None)
-    state = subscription.states[T0]
-    state.seek(start)
+    subscription.states[T0].seek(offset)
+    return subscription.states[T0]
+
+
+def read_all(data, start, most, wanted):
+    """Each record with the epoch that would be committed, the final position, and the error."""
+    state = state_at(start)
     records, sizes, error = [], [], None
     try:
         fetched = Fetched(state, memoryview(data), None)
@@ -120,27 +124,41 @@ def test_a_reader_gets_as_many_as_it_handles_in_a_second():
     assert sizes([0, 0, 0, 2, 0, 0]) == [1, 4, 16, 64, 1, 4]
 
 
-def test_what_a_quick_loop_over_records_leaves_comes_in_batches_of_max_records(monkeypatch):
-    monkeypatch.setattr(pace, "_MOMENT", 3600)
-    monkeypatch.setattr(pace, "_LONGEST", 3600)
+def test_the_epoch_that_is_committed_belongs_to_the_position():
+    marker = encode_marker(EndMarker(1, 0, True, 0), 0)
+    write_header(marker, 0, read_header(marker)._replace(base_offset=1, partition_leader_epoch=1))
+    state = state_at(0)
+    fetched = Fetched(state, encode_batch([b""], timestamps=0, leader_epoch=0) + marker, None)
+    assert fetched.next_columns(10, 10).offsets == [0]
+    assert (state.position, state.position_epoch) == (1, 0)
+    assert fetched.next_columns(10, 10) is None
+    assert (state.position, state.position_epoch) == (2, 1)
+
+
+@pytest.mark.parametrize("seed", range(3))
+def test_a_reader_that_is_interrupted_again_and_again_gets_every_record(seed):
+    rng = random.Random(seed)
 
     async def main():
         async with FakeCluster() as cluster, AsyncClient(cluster.bootstrap) as client:
             [log] = cluster.add_topic("t").partitions
-            for _ in range(900):
+            for _ in range(2000):
                 log.append(encode_batch([b""] * 10, timestamps=0))
+            offsets = []
             async with client.consumer("t", group="g", offset_reset="earliest") as consumer:
-                async for record in consumer:
-                    if record.offset == 900:  # of 850 to 3,409, which were decoded together
-                        break
-                offsets, sizes = [], []
-                while len(offsets) < 8100:
-                    batch = await consumer.next_batch()
-                    offsets += batch.offsets
-                    sizes.append(len(batch))
-                    assert await consumer.position(T0) == offsets[-1] + 1
-            assert offsets == list(range(900, 9000))
-            assert sizes[:4] == [1000, 1000, 510, 1000]
-            assert (await client.admin.group_offsets("g"))[T0].offset == 9000 - sizes[-1]
+                while len(offsets) < 20_000:
+                    left = rng.choice([1, 5, 300, 3000])
+                    async for record in consumer:
+                        assert record.offset == len(offsets)
+                        if not left:
+                            break
+                        offsets.append(record.offset)
+                        left -= 1
+                        if len(offsets) == 20_000:
+                            consumer.stop()
+                        elif rng.random() < 0.001:
+                            consumer.pause(T0)
+                            consumer.resume(T0)
+            assert (await client.admin.group_offsets("g"))[T0].offset == 20_000
 
     asyncio.run(main())

@@ -18,6 +18,7 @@ from pegel.errors import (
     ConnectionFailedError,
     DeliveryTimeoutError,
     RecordTooLargeError,
+    RequestTimeoutError,
     TopicNotFoundError,
 )
 from pegel.producer.interceptors import ProducerInterceptor
@@ -244,10 +245,58 @@ def test_a_value_that_cannot_be_serialized_is_named_by_its_place_in_a_long_call(
             with pytest.raises(TypeError) as caught:
                 await producer.send_many("t", ["text"] * 7000 + [7])
             assert "while serializing value 7000 of a call, for t" in caught.value.__notes__
-            with pytest.raises(TypeError, match="give a list"):
-                await producer.send_many("t", "one value")
-            await producer.send_many("t", map(str, range(7000)))
+            await producer.send_many("t", list(map(str, range(7000))))
         assert _values(cluster) == [b"%d" % n for n in range(7000)]
+
+    _run(body)
+
+
+def test_a_generator_may_yield_the_same_object_again_and_again() -> None:
+    def changing():
+        value = bytearray(1)
+        for value[0] in b"abc":
+            yield value
+
+    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+        async with client.producer(value_serializer=bytes) as producer:
+            await producer.send_many("t", changing())
+        assert _values(cluster) == [b"a", b"b", b"c"]
+
+    _run(body)
+
+
+@pytest.mark.parametrize("turns", [2, 3, 4])
+def test_calls_that_arrive_at_any_moment_of_a_long_one_keep_their_order(turns) -> None:
+    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+        async with client.producer() as producer:
+            await producer.send("t", b"")
+            calls = [asyncio.create_task(producer.send_many("t", [b""] * 5000 * turns))]
+            for number in range(250):
+                calls.append(asyncio.create_task(producer.send("t", b"%03d" % number)))
+                if number % 10 == 0:
+                    await asyncio.sleep(0)
+            await asyncio.gather(*calls)
+        assert _values(cluster) == sorted(_values(cluster))
+
+    _run(body, options=ClientOptions())
+
+
+def test_calls_that_wait_in_line_use_partitions_that_were_added_meanwhile() -> None:
+    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+        async with client.producer() as producer:
+            await producer.send("t", b"")
+            async with producer._lookups.turn("t", 60):
+                calls = asyncio.gather(
+                    producer.send_many("t", [b"many"], partition=1),
+                    producer.send("t", b"one", partition=1),
+                )
+                with pytest.raises(RequestTimeoutError, match="an earlier call with many records"):
+                    await producer.send("t", b"", timeout=0.001)
+                grown = cluster.add_topic("other", partitions=2).partitions[1]
+                cluster.topics["t"].partitions.append(grown)
+                await client._cluster.metadata.refresh()
+            await calls
+        assert _values(cluster, 1) == [b"many", b"one"]
 
     _run(body)
 

@@ -309,6 +309,18 @@ def test_a_callback_sends_to_a_topic_that_is_new_to_the_client() -> None:
             assert [type(error) for error in lost] == [TopicNotFoundError]
 
 
+def test_a_callback_names_a_partition_while_a_long_call_has_the_turn() -> None:
+    async def in_a_turn():
+        async with producer._inner._lookups.turn("t", 60):
+            return producer.send_soon("t", b"again", partition=0)
+
+    with served() as cluster, Client(cluster.bootstrap) as client:
+        client.create_topic("t")
+        with client.producer() as producer:
+            producer.send("t", b"first")
+            assert producer._portal.call(in_a_turn()).result(timeout=60).offset == 1
+
+
 def test_a_callback_that_would_wait_for_its_own_thread() -> None:
     with served() as cluster, Client(cluster.bootstrap) as client:
         client.create_topic("t")
