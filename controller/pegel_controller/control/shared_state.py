@@ -162,7 +162,8 @@ class StateControl:
                 raise StateError(ErrorCode.POLICY_VIOLATION, text)
         except StateError as error:
             return [], OpenStateSessionResponse(error.code, error.message, error.throttle_ms)
-        self._rates.take(now, KEY_COST + len(request.name) + len(request.principal))
+        # Two changes: closing it is possible at any rate.
+        self._rates.take(now, KEY_COST + len(request.name) + len(request.principal), changes=2)
         opened = StateSessionOpenedRecord(
             session_id, request.ttl_ms, request.name, request.principal, now_ms
         )

@@ -25,7 +25,7 @@ class StateLimits:
     name_max: int = 1_024
     ttl_min: int = 1_000
     ttl_max: int = 24 * 60 * 60 * 1000
-    changes_per_second: int = 500
-    changes_saved: int = 1_000
+    changes_per_second: int = 800
+    changes_saved: int = 1_500
     bytes_per_second: int = 512 * 1024
     bytes_saved: int = 4 * 1024 * 1024

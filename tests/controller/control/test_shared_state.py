@@ -192,6 +192,13 @@ def test_changes_beyond_the_rate_wait_while_reads_and_ends_of_sessions_do_not() 
     assert not change(h, put("a")).error
 
 
+def test_opening_a_session_pays_for_closing_it() -> None:
+    h = started(changes_per_second=1, changes_saved=9)
+    for _ in range(5):
+        opened(h)
+    assert change(h, put("a")).error == ErrorCode.THROTTLING_QUOTA_EXCEEDED
+
+
 def test_keys_cost_something_however_small_they_are(monkeypatch: pytest.MonkeyPatch) -> None:
     h = started(bytes_per_second=1_000, bytes_saved=1_000)
     keys = [put(f"{number}", b"") for number in range(20)]
@@ -238,9 +245,10 @@ def test_watchers_can_get_only_as_many_events_as_there_is_room_for(
 def test_responses_are_kept_for_as_long_as_changes_are_repeated() -> None:
     limits = StateLimits()
     # The last change may overdraw each allowance, and so may the first of a new controller.
-    changes = limits.changes_per_second * STATE_REPEATED_WITHIN + limits.changes_saved + 2
-    # Sessions can be closed at any rate: those that there were, and those that have been opened.
-    assert 2 * changes + limits.sessions_max <= STATE_ANSWERS_MAX
+    # That one also begins with all that can be saved.
+    changes = limits.changes_per_second * STATE_REPEATED_WITHIN + 2 * (limits.changes_saved + 2)
+    # Sessions can be closed at any rate; for those that have been opened, that is paid for.
+    assert changes + limits.sessions_max <= STATE_ANSWERS_MAX
     most = 2 * limits.transaction_max + KEY_COST * ENTRIES_MAX
     size = limits.bytes_per_second * STATE_REPEATED_WITHIN + limits.bytes_saved + most
     assert size <= STATE_ANSWER_BYTES_MAX
