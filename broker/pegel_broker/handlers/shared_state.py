@@ -326,7 +326,7 @@ async def watch(request: Request) -> WatchStateResponse:
         check_offered(request.broker.image)
         _check_watch(rights, message.ranges, reads)
         broker.state.on_read()
-        from_revision = from_revision or broker.state.revision + 1
+        from_revision = from_revision or await broker.state.revision_now() + 1
         while True:
             state = broker.image.state
             if not state.covers(from_revision):

@@ -19,7 +19,7 @@ ANSWER_BYTES_MAX = 8 * 1024 * 1024
 # rate (``control/state_limits.py``) keep all of their responses for that long.
 STATE_REPEATED_WITHIN = 15
 STATE_ANSWERS_MAX = 30_000
-STATE_ANSWER_BYTES_MAX = 16 * 1024 * 1024
+STATE_ANSWER_BYTES_MAX = 25 * 1024 * 1024
 
 
 @immutable

@@ -26,6 +26,7 @@ from pegel_controller.metadata.image import (
     PartitionState,
 )
 from pegel_controller.metadata.rights import RESOURCE_RIGHTS
+from pegel_controller.metadata.shared_state import NO_STATE
 from pegel_controller.metadata.wire import Wire
 
 EVENTS_MAX = 10_000
@@ -156,6 +157,7 @@ class History:
                 answers.add(Answer(record.request_id, index, record.answer))
         if r.only_state_record(records) is not None:
             return  # it has no events
+        before = before.with_state(NO_STATE, before.index)  # it may be kept for long
         self._late.append(partial(self._tell, before, records, index, is_secret))
         if len(self._late) > ENTRIES_LATE:
             self._late.popleft()()

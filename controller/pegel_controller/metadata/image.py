@@ -242,9 +242,9 @@ class MetadataImage:
         return state.partitions[partition]
 
 
-_between_index_and_state: Callable[[MetadataImage], tuple[object, ...]] = attrgetter(
-    *[one.name for one in fields(MetadataImage)][2:-1]
-)
+_FIELDS = [one.name for one in fields(MetadataImage)]
+assert (*_FIELDS[:2], _FIELDS[-1]) == ("cluster_id", "index", "state"), "see ``with_state``"
+_between_index_and_state: Callable[[MetadataImage], tuple[object, ...]] = attrgetter(*_FIELDS[2:-1])
 
 
 class _Builder:

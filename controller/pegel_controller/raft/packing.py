@@ -13,7 +13,7 @@ _packer = msgpack.Packer()
 def pack(value: object) -> bytes:
     """Like ``msgpack.packb``, which allocates a new packer of a quarter of a megabyte each time.
 
-    Thread-safe, because a packer holds the interpreter's lock from start to end.
+    Only for the event loop's thread: msgpack's fallback in pure Python would mix the bytes of two.
 
     Raises:
         TypeError, ValueError, OverflowError: msgpack cannot represent the value.

@@ -24,7 +24,6 @@ from pegel.runtime.disk import Disk, File
 from pegel.runtime.shortage import lacks_room
 from pegel_controller.raft.errors import RaftError
 from pegel_controller.raft.log_view import Entry, EntryKind
-from pegel_controller.raft.packing import pack
 from pegel_controller.raft.ready import HardState, Snapshot
 from pegel_controller.raft.voters import NO_DIRECTORY
 from pegel_controller.raft.wal_format import frame, scan
@@ -144,7 +143,7 @@ class WriteAheadLog:
                 )
             self._hard_state = hard_state
             records.append([RecordKind.HARD_STATE, *_packed(hard_state)])
-        framed = [frame(pack(record)) for record in records]
+        framed = [frame(bytes(msgpack.packb(record))) for record in records]
         self._file.append(framed)
         self._size += sum(map(len, framed))
         if entries:

@@ -250,7 +250,7 @@ def test_responses_are_kept_for_as_long_as_changes_are_repeated() -> None:
     # Sessions can be closed at any rate; for those that have been opened, that is paid for.
     assert changes + limits.sessions_max <= STATE_ANSWERS_MAX
     most = 2 * limits.transaction_max + KEY_COST * ENTRIES_MAX
-    size = limits.bytes_per_second * STATE_REPEATED_WITHIN + limits.bytes_saved + most
+    size = limits.bytes_per_second * STATE_REPEATED_WITHIN + 2 * (limits.bytes_saved + most)
     assert size <= STATE_ANSWER_BYTES_MAX
 
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Iterable, Sequence
+from contextlib import suppress
 from typing import Protocol, TypeVar
 
 from pegel.protocol.errors import ErrorCode
@@ -35,6 +36,8 @@ CHANGES_MAX = 16
 RENEWED_MAX = 1_000
 # Seconds after a read or a watch in which the next one is expected.
 READ_AGAIN_WITHIN = 1.0
+# Seconds that a new watch waits for the controllers; without them, nothing changes anyway.
+NOW_TIMEOUT = 2.0
 
 W = TypeVar("W", bound=Wire)
 
@@ -91,6 +94,13 @@ class StateAccess:
     def revision(self) -> int:
         """The newest one that this broker has heard of; its copy may not have it yet."""
         return max(self._image.state.revision, self._confirmed_revision)
+
+    async def revision_now(self) -> int:
+        """One that includes all changes that were confirmed before this call, by any broker."""
+        with suppress(StateAccessError, TimeoutError):
+            async with asyncio.timeout(NOW_TIMEOUT):
+                await self.current()
+        return self.revision
 
     async def close(self) -> None:
         await self._confirmations.close()

@@ -26,8 +26,7 @@ class Watch:
         key, end = range_of(create.data("key"), create.data("range_end"))
         self._caller = caller
         self._range = StateRange(key=key, range_end=end)
-        start = create.number("start_revision")
-        self._from_revision = max(0, start) or caller.broker.state.revision + 1
+        self._from_revision = max(0, create.number("start_revision"))  # 0: from now on
         self._tells_progress = create.flag("progress_notify")
         self._with_previous = create.flag("prev_kv")
         filters = [Fields({"filter": f}, "filters") for f in create.items("filters")]
@@ -39,8 +38,12 @@ class Watch:
 
     async def open(self) -> JsonStream:
         """Raises EtcdError if the client may not watch this."""
+        now = 0
+        if not self._from_revision:
+            now = await self._caller.broker.state.revision_now()
+            self._from_revision = now + 1
         await self._caller.changed(self._request(0))
-        return JsonStream({**self._head(), "created": True}, self._results())
+        return JsonStream({**self._head(now), "created": True}, self._results())
 
     def _head(self, revision: int = 0) -> dict[str, object]:
         return {"header": self._caller.header(revision), **self._id}

@@ -256,6 +256,37 @@ def test_a_broker_needs_each_value_at_once_while_its_clients_read_or_watch() -> 
     run(test())
 
 
+def test_now_is_after_each_change_that_another_broker_has_confirmed(monkeypatch) -> None:
+    monkeypatch.setattr("pegel_broker.coordinator.state.access.NOW_TIMEOUT", 3_600)
+
+    async def test() -> None:
+        controllers = Controllers()
+        controllers.may_answer.set()
+        access = StateAccess(controllers, HandClock())
+        access.on_metadata(image("a"))
+        controllers.index = image("a", "b").index
+        asking = asyncio.create_task(access.revision_now())
+        await settle()
+        assert not asking.done()
+        access.on_metadata(image("a", "b"))
+        assert await asking == 2
+        await access.close()
+
+    run(test())
+
+
+def test_without_controllers_now_is_what_this_broker_knows(monkeypatch) -> None:
+    monkeypatch.setattr("pegel_broker.coordinator.state.access.NOW_TIMEOUT", 0.001)
+
+    async def test() -> None:
+        access = StateAccess(Controllers(), HandClock())
+        access.on_metadata(image("a"))
+        assert await access.revision_now() == 1
+        await access.close()
+
+    run(test())
+
+
 def test_now_is_after_each_change_that_this_broker_has_confirmed() -> None:
     """A watch from now on must not begin with what its own client has written before."""
 
