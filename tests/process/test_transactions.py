@@ -38,7 +38,7 @@ class Service(threading.Thread):
                 client.producer(transactional_id=NAME) as producer,
                 client.consumer(
                     "sales", group="billing", offset_reset="earliest", isolation="read_committed",
-                    heartbeat_interval=0.1,
+                    heartbeat_interval=0.1, max_records=RECORDS,
                 ) as consumer,
             ):  # fmt: skip
                 self.obstacle = producer.obstacle

@@ -61,6 +61,7 @@ DEPENDENCIES = {
     "rich",
     "scramp",
     "uvloop",
+    "mypy_extensions",  # for type checkers and the compiler only
     "typing_extensions",  # for type checkers only
 }
 

@@ -90,6 +90,9 @@ class Row:
     ) -> int:
         """Add a record, whose ``size`` is from ``record_size``; returns its index."""
         index = len(self.values)
+        if len(self.sizes) != index:
+            self.trim()
+        self.sizes.append(size)
         if key is not None:
             put_at(self.keys, index, key, None)
         if partition is not None:
@@ -98,11 +101,18 @@ class Row:
             put_at(self.headers, index, frozen(headers), ())
         if timestamp is not None:
             put_at(self.timestamps, index, timestamp, self.timestamp)
-        put_at(self.sizes, index, size, 0)
         self.values.append(value)
         if on_delivery is not None:
             put_at(self.callbacks, index, on_delivery, None)
         return index
+
+    def trim(self) -> None:
+        """Remove what an interrupted call has left, or the next record would get it.
+
+        A record's size is added first, and its value last: so ``sizes`` shows whether there is any.
+        """
+        for column in (self.keys, self.partitions, self.headers, self.timestamps, self.sizes):
+            del column[len(self.values) :]
 
     def fill(
         self,

@@ -55,16 +55,18 @@ class OpenRows:
             found = self.find(topic)
             if found is None or size >= self.room:
                 return None
+            if partition is not None and not 0 <= partition < (found.row.partition_count or 0):
+                return None
             index = len(found.values)
+            if len(found.sizes) != index:
+                found.row.trim()
+            found.sizes.append(size)
             if partition is not None:
-                if not 0 <= partition < (found.row.partition_count or 0):
-                    return None
                 put_at(found.row.partitions, index, partition, None)
             if key is not None:
                 put_at(found.keys, index, key, None)
             if headers:
                 put_at(found.row.headers, index, frozen(headers), ())
-            put_at(found.sizes, index, size, 0)
             found.values.append(value)
             self.room -= size
             if on_delivery is not None:

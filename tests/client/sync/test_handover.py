@@ -28,6 +28,7 @@ from pegel.producer.row import Row
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
 from pegel.sync import handover
+from pegel.sync.open_rows import OpenRow, OpenRows
 from pegel.sync.portal import Pending, Portal
 from pegel.sync.producer import Producer
 from tests.client.sync.served import served
@@ -208,15 +209,23 @@ def test_an_interrupt_at_any_point_leaves_a_producer_that_works() -> None:
     assert set(sent) <= set(found)
 
 
-def test_what_an_interrupted_call_leaves_in_a_row_is_ignored() -> None:
-    row = Row("t", 1, 7)
-    for value in (b"0", b"1"):
-        row.add(value, value, None, [("h", value)], None, None, 30)
-        row.keys.append(b"of a record that has no value")
-        row.headers.append(())
+@pytest.mark.parametrize("is_quick", [True, False])
+def test_what_an_interrupted_call_leaves_in_a_row_is_ignored(is_quick: bool) -> None:
+    row = Row("t", 2, 7)
+    rows = OpenRows(Portal.__new__(Portal), lambda: 0.0, 1000)
+    rows.rows["t"] = OpenRow(row, 1.0)
+    for value, key in ((b"0", b"0"), (b"1", None), (b"2", b"2")):
+        if is_quick:
+            assert rows.put("t", value, key, None, (), None) is not None
+        else:
+            row.add(value, key, None, (), None, None, 30)
+        row.add(b"", b"of a record without a value", 1, [("h", b"")], 8, None, 99)
+        row.values.pop()
     row.close()
-    assert row.keys == row.values == [b"0", b"1"]
-    assert row.headers == [(("h", b"0"),), (("h", b"1"),)]
+    assert (row.values, row.keys) == ([b"0", b"1", b"2"], [b"0", None, b"2"])
+    assert (row.partitions, row.headers, row.timestamps) == ([None] * 3, [()] * 3, [7] * 3)
+    assert len(row.sizes) == 3
+    assert 99 not in row.sizes
 
 
 def test_an_interrupt_before_the_other_thread_is_told(monkeypatch: pytest.MonkeyPatch) -> None:
