@@ -304,12 +304,11 @@ Requests that trigger errors in Kafka:
     "records/Fetch/only what is committed": ["*"]
     "topics/Metadata/by id": ["*<none>*", "*error_code", "*brokers*", "*cluster_id", "*controller_id"]
 
-Controllers are identified by their node ids:
+Voters without a directory id:
   group: rare
   text: >-
-    AddRaftVoter and RemoveRaftVoter compare only the id of a controller, not that of its directory.
-    AddRaftVoter returns an error if there is already a voter with this id, and RemoveRaftVoter if there is
-    none.
+    AddRaftVoter and RemoveRaftVoter may leave out the id of the controller's directory, which Kafka
+    rejects. Then they mean the directory that this controller uses.
   where:
     "cluster/AddRaftVoter/one that is there": ["*error_code"]
     "cluster/RemoveRaftVoter/*": ["*error_code"]
