@@ -12,14 +12,18 @@ from hatchling.builders.hooks.plugin.interface import BuildHookInterface
 _MODULES = [
     f"client/pegel/{name}.py"
     for name in (
+        "consumer/cursor",
+        "consumer/subscription",
         "producer/headers",
         "producer/offers",
         "producer/partitioner",
         "protocol/record_batch/encode",
+        "protocol/record_batch/fields",
         "protocol/record_batch/plain",
         "protocol/record_batch/series",
         "protocol/record_batch/varied",
         "protocol/record_batch/varint",
+        "protocol/record_batch/walk",
         "sync/open_rows",
     )
 ]

@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field, fields
 from typing import TYPE_CHECKING, Any, Generic, NamedTuple, SupportsIndex, cast
 
 from pegel.protocol.record_batch import RecordColumns
+from pegel.protocol.record_batch.fields import Fields, Maker
 
 Headers = Sequence[tuple[str, bytes | None]]
 
@@ -120,30 +121,41 @@ class SendResult:
         return sum(r.count for r in self.ranges)
 
 
-@dataclass(frozen=True, slots=True)
-class ConsumerRecord(Generic[K, V]):
+@dataclass(frozen=True)
+class ConsumerRecord(Fields, Generic[K, V]):
     """One record; ``timestamp`` in milliseconds since the epoch."""
 
-    topic: str
-    partition: int
-    offset: int
-    timestamp: int
-    key: K | None
-    value: V | None
-    headers: tuple[tuple[str, bytes | None], ...]
+    __slots__ = ()
+
+    # Without ``field``, the attributes of a compiled ``Fields`` would be taken for defaults.
+    topic: str = field()
+    partition: int = field()
+    offset: int = field()
+    timestamp: int = field()
+    key: K | None = field()
+    value: V | None = field()
+    headers: tuple[tuple[str, bytes | None], ...] = field()
+
+    def __getstate__(self) -> list[Any]:
+        return [getattr(self, each.name) for each in fields(self)]
+
+    def __setstate__(self, state: list[Any]) -> None:
+        for each, content in zip(fields(self), state, strict=True):
+            object.__setattr__(self, each.name, content)
 
 
 class _OpenRecord(ConsumerRecord[Any, Any]):
-    """Mutable, and without a constructor that would have to be called.
-
-    Filling one and converting it to a ``ConsumerRecord`` takes a quarter of the time of setting
-    frozen fields.
-    """
+    """Mutable, and without a constructor that would have to be called."""
 
     __slots__ = ()
     __init__ = object.__init__
     __setattr__ = object.__setattr__
     __delattr__ = object.__delattr__
+
+
+def record_maker(topic: str, partition: int) -> Maker:
+    """What makes the ``ConsumerRecord``s of a partition."""
+    return Maker(ConsumerRecord, _OpenRecord, topic, partition)
 
 
 class ConsumerBatch(Generic[K, V]):
@@ -192,20 +204,8 @@ class ConsumerBatch(Generic[K, V]):
         return self._records(self.columns.keys, self.columns.values)
 
     def _records(self, keys: Iterable[Any], values: Iterable[Any]) -> Iterator[Any]:
-        topic, partition, columns = self.topic, self.partition, self.columns
-        for offset, timestamp, key, value, headers in zip(
-            columns.offsets, columns.timestamps, keys, values, columns.headers, strict=True
-        ):
-            record: Any = _OpenRecord()
-            record.topic = topic
-            record.partition = partition
-            record.offset = offset
-            record.timestamp = timestamp
-            record.key = key
-            record.value = value
-            record.headers = headers
-            record.__class__ = ConsumerRecord
-            yield record
+        make, columns = record_maker(self.topic, self.partition).make, self.columns
+        return map(make, columns.offsets, columns.timestamps, keys, values, columns.headers)
 
     def __repr__(self) -> str:
         return f"ConsumerBatch({self.topic}-{self.partition}, {len(self)} records)"

@@ -14,6 +14,7 @@ from pegel.cluster.keep_alive import Hearts
 from pegel.cluster.list_offsets import EARLIEST, LATEST, find_offsets
 from pegel.config import ConsumerOptions
 from pegel.consumer.arrived import Arrived
+from pegel.consumer.cursor import Loop
 from pegel.consumer.deserialized import DeserializedBatch, Deserializers
 from pegel.consumer.fetcher import Fetcher
 from pegel.consumer.group import GroupSession, Hooks, set_positions
@@ -21,12 +22,14 @@ from pegel.consumer.heart import Identity
 from pegel.consumer.in_transaction import InTransaction
 from pegel.consumer.offsets import commit_offsets, fetch_offsets, next_offsets
 from pegel.consumer.positions import find_partitions
-from pegel.consumer.progress import BY_HAND, Loop, Mark, Progress, RecordLoop
+from pegel.consumer.progress import BY_HAND, Mark, Progress
 from pegel.consumer.standalone import StandaloneGroup
 from pegel.consumer.subscription import UNKNOWN, PartitionState, Subscription
 from pegel.consumer.topics import Topics, TopicWatch
 from pegel.errors import ClosedError, ConnectionFailedError, PegelError, RequestTimeoutError
 from pegel.metrics import clients
+from pegel.protocol.record_batch.fields import IS_COMPILED
+from pegel.protocol.record_batch.walk import Walk
 from pegel.runtime.parsing.times import to_milliseconds
 from pegel.runtime.plurals import span
 from pegel.types import (
@@ -86,7 +89,8 @@ class Consumer(Generic[K, V]):
         self._group: GroupSession | StandaloneGroup | None = None
         self._arrived: Arrived | None = None
         self._watch: TopicWatch | None = None
-        self._progress = Progress(self._subscription)
+        self._progress = Progress(self._subscription, cluster.clock.monotonic)
+        self._walks = IS_COMPILED and not deserializers  # in Python, columns are faster
         self._stats = clients.watch_consumer(self)
         self._closed = False
         self._departing = False
@@ -183,6 +187,8 @@ class Consumer(Generic[K, V]):
         if self._closed:
             return
         self._closed = True
+        if self._arrived is not None:
+            self._arrived.count_walked()
         clients.retire(self._stats)
         if self._committing is not None:
             self._committing.cancel()
@@ -264,7 +270,7 @@ class Consumer(Generic[K, V]):
 
     def __aiter__(self) -> AsyncIterator[ConsumerRecord[K, V]]:
         """All records, endlessly. A new loop starts with the one that an earlier loop left."""
-        return RecordLoop(self.next_record)
+        return Loop(self.next_record)
 
     async def __anext__(self) -> ConsumerRecord[K, V]:
         """The next record; calling this means that the previous one has been processed."""
@@ -275,13 +281,16 @@ class Consumer(Generic[K, V]):
         record = self.next_of_batch(reader)
         if record is not None:
             return record
-        batch = await self._next(None, reader)
+        batch = await self._next(None, reader, walks=self._walks)
         if batch is None:
             raise StopAsyncIteration  # ``stop`` was called
         if self._committing is None and self._group is not None:
             loop = asyncio.get_running_loop()
             self._committing = loop.call_later(_COMMIT_INTERVAL, self._commit_records, None)
-        return self._progress.open(batch)
+        record = self._progress.open(batch, self._options.max_records)
+        if self._stopped:  # by another thread or a signal, just now
+            self._progress.interrupt()
+        return record
 
     def next_of_batch(self, reader: object = BY_HAND) -> ConsumerRecord[K, V] | None:
         """The next record if that needs no wait, because its batch is already being read."""
@@ -319,9 +328,13 @@ class Consumer(Generic[K, V]):
 
     async def read(self, timeout: float | None, reader: object) -> ConsumerBatch[K, V] | None:
         """``next_batch`` for ``reader``: a loop, or ``BY_HAND``."""
-        return await self._next(timeout, reader)
+        batch = await self._next(timeout, reader, walks=False)
+        assert not isinstance(batch, Walk)
+        return batch
 
-    async def _next(self, timeout: float | None, reader: object) -> ConsumerBatch[K, V] | None:
+    async def _next(
+        self, timeout: float | None, reader: object, *, walks: bool
+    ) -> ConsumerBatch[K, V] | Walk | None:
         """The next batch, to be returned or to be read record by record."""
         self._progress.enter(reader)
         ends = None if timeout is None else asyncio.get_running_loop().time() + timeout
@@ -341,9 +354,9 @@ class Consumer(Generic[K, V]):
             group.came_back()
         else:
             progress.come_back(reader)
-        batch: ConsumerBatch | None = None
+        batch: ConsumerBatch | Walk | None = None
         try:
-            batch = await self._await_batch(fetcher, arrived, ends)
+            batch = await self._await_batch(fetcher, arrived, ends, walks=walks)
         except PegelError:
             await asyncio.sleep(0)  # a caller that retries at once lets other tasks run
             raise
@@ -353,18 +366,16 @@ class Consumer(Generic[K, V]):
         if batch is None:
             return None
         progress.hand(batch, reader)
-        if self._deserializers:
+        if self._deserializers and not isinstance(batch, Walk):
             return DeserializedBatch(batch, self._deserializers)
-        return cast("ConsumerBatch[K, V]", batch)
+        return cast("ConsumerBatch[K, V] | Walk", batch)
 
     async def _await_batch(
-        self, fetcher: Fetcher, arrived: Arrived, ends: float | None
-    ) -> ConsumerBatch | None:
+        self, fetcher: Fetcher, arrived: Arrived, ends: float | None, *, walks: bool
+    ) -> ConsumerBatch | Walk | None:
         group = self._group
         deserializers = self._deserializers
-        rest = self._progress.take_rest()
-        if rest is not None:
-            arrived.put_back(*rest)
+        self._put_back_rest(arrived)
         try:
             while True:
                 if group is not None:
@@ -377,10 +388,15 @@ class Consumer(Generic[K, V]):
                     raise ClosedError("the consumer is closed")
                 if self._stopped:
                     return None
-                batch = arrived.next_batch()
+                self._put_back_rest(arrived)  # of another task that has waited as well
+                batch = arrived.next_batch(walks=walks)
                 if batch is None:
                     await fetcher.wait(ends)
-                elif deserializers is None or deserializers.can_read(batch.columns, fetcher.ring):
+                elif (
+                    deserializers is None
+                    or isinstance(batch, Walk)
+                    or deserializers.can_read(batch.columns, fetcher.ring)
+                ):
                     return batch
                 else:
                     tp = TopicPartition(batch.topic, batch.partition)
@@ -388,6 +404,11 @@ class Consumer(Generic[K, V]):
                     await fetcher.rings(ends)
         except TimeoutError:
             return None
+
+    def _put_back_rest(self, arrived: Arrived) -> None:
+        rest = self._progress.take_rest()
+        if rest is not None:
+            arrived.put_back(*rest)
 
     def _commit_records(self, before: tuple[TopicPartition, CommittedOffset] | None) -> None:
         """A loop over records may take minutes for a batch; commit what it has processed so far."""

@@ -11,7 +11,9 @@ from pegel.protocol.messages.fetch import AbortedTransaction
 from pegel.protocol.record_batch import BatchHeader, CorruptBatchError, RecordColumns
 from pegel.protocol.record_batch.legacy import StoredReader, iter_stored, open_stored
 from pegel.protocol.record_batch.series import find_last, read_series
+from pegel.protocol.record_batch.walk import Walk
 from pegel.protocol.schema import Buffer
+from pegel.types import record_maker
 
 # No more batches are joined once they have been decompressed to so many bytes. Each counts as
 # ``_OPENING`` more, which limits the time as well.
@@ -25,12 +27,13 @@ class Fetched:
     Attributes:
         last: header of the last complete batch.
 
-    Raises (from the constructor and from ``next_columns``):
+    Raises (from the constructor, ``next_columns`` and ``next_walk``):
         CorruptBatchError: the broker sent malformed data.
     """
 
     __slots__ = (
-        "_aborted", "_at", "_buffer", "_error", "_open", "generation", "last", "size", "state",
+        "_aborted", "_at", "_buffer", "_error", "_open", "_walk", "generation", "last", "size",
+        "state",
     )  # fmt: skip
 
     def __init__(
@@ -50,6 +53,7 @@ class Fetched:
         self._open: tuple[StoredReader, BatchHeader] | None = None  # partly returned
         self._error: CorruptBatchError | None = None  # behind the records returned last
         self._aborted = AbortedTransactions(aborted)
+        self._walk: Walk | None = None  # returned last
 
     @property
     def stale(self) -> bool:
@@ -66,6 +70,7 @@ class Fetched:
         """
         if self._error is not None:
             raise self._error
+        self._end_walk()
         while self._open is not None or self._find_batch():
             columns = self._read(most)
             if columns.offsets:
@@ -75,6 +80,36 @@ class Fetched:
                     self._error = error
                 return columns
         return None
+
+    def next_walk(self) -> Walk | None:
+        """The next records, one at a time; ``None`` if that takes ``next_columns``.
+
+        Advances the position by one record. The reader moves it behind the last one that it takes.
+        """
+        if self._error is not None or self._open is not None:
+            return None
+        state, walk = self.state, self._end_walk()
+        if walk is None:
+            _, header = next(iter_stored(self._buffer, self._at), (0, None))
+            if header is None:
+                return None
+            walk = Walk(
+                record_maker(*state.topic_partition), self._buffer, self._at, state.position,
+                header.partition_leader_epoch, aborts=bool(self._aborted),
+            )  # fmt: skip
+        if not walk.begin():
+            return None
+        self._walk = walk
+        state.position, state.position_epoch = walk.offset, walk.epoch
+        return walk
+
+    def _end_walk(self) -> Walk | None:
+        """Skip the batches that the last walk has read; returns it if it can go on."""
+        walk, self._walk = self._walk, None
+        if walk is None or walk.offset != self.state.position:  # some are wanted again
+            return None
+        self._at = walk.position
+        return walk
 
     def _read(self, most: int) -> RecordColumns:
         """Records of the open batch; none if they are before the position."""

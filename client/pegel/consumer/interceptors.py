@@ -44,13 +44,16 @@ class _ShownProgress(Progress):
     """Shows records that are read singly."""
 
     def __init__(
-        self, subscription: Subscription, show: Callable[[ConsumerBatch[Any, Any]], None]
+        self,
+        subscription: Subscription,
+        now: Callable[[], float],
+        show: Callable[[ConsumerBatch[Any, Any]], None],
     ) -> None:
-        super().__init__(subscription)
+        super().__init__(subscription, now)
         self._show = show
 
     def _singly(self, batch: ConsumerBatch[Any, Any]) -> Iterator[ConsumerRecord[Any, Any]]:
-        for index, record in enumerate(super()._singly(batch)):
+        for index, record in enumerate(batch):
             self._show(batch.part(index, index + 1))
             yield record
 
@@ -68,7 +71,10 @@ class InterceptedConsumer(Consumer[K, V]):
                 raise TypeError(f"interceptors of a consumer are ConsumerInterceptors, not {one!r}")
             one.configure(info)
         super().__init__(*settings)
-        self._progress = _ShownProgress(self._subscription, self._show)
+        self._walks = False  # interceptors are shown columns
+        self._progress = _ShownProgress(
+            self._subscription, self._cluster.clock.monotonic, self._show
+        )
 
     async def read(self, timeout: float | None, reader: object) -> ConsumerBatch[K, V] | None:
         batch = await super().read(timeout, reader)

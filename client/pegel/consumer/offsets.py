@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping
-from contextlib import asynccontextmanager
+from contextlib import asynccontextmanager, suppress
 
 from pegel.cluster.coordinator import Coordinator
 from pegel.cluster.metadata import Metadata
@@ -37,6 +37,8 @@ _FENCED = {
     ErrorCode.REBALANCE_IN_PROGRESS, ErrorCode.STALE_MEMBER_EPOCH,
 }  # fmt: skip
 _RETRY_PAUSE = 0.1
+# Seconds between automatic commits: one takes as long as reading a thousand records.
+_COMMIT_GAP = 0.02
 # Signature of ``commit_offsets``: commits offsets to the group, or as part of a transaction.
 Keep = Callable[
     [Coordinator, Mapping[TopicPartition, CommittedOffset], Identity | None, float],
@@ -273,6 +275,8 @@ class AutoCommit:
         self._under_way: dict[TopicPartition, CommittedOffset] = {}
         self.turn = asyncio.Lock()
         self._task: asyncio.Task[None] | None = None
+        self._not_before = 0.0  # loop time
+        self._is_awaited = asyncio.Event()
         self._closed = False
 
     def finished(self, tp: TopicPartition, committed: CommittedOffset) -> None:
@@ -298,6 +302,7 @@ class AutoCommit:
         try:
             async with asyncio.timeout(timeout):
                 if self._task is not None:  # it retries by itself
+                    self._is_awaited.set()
                     await asyncio.wait([self._task])
                 while self._finished or self.turn.locked():
                     await self._commit_finished()
@@ -317,6 +322,7 @@ class AutoCommit:
     async def _run(self) -> None:
         try:
             while self._finished:
+                await self._keep_gap()
                 try:
                     await self._commit_finished()
                 except PegelError as error:
@@ -326,6 +332,15 @@ class AutoCommit:
                     await asyncio.sleep(_RETRY_PAUSE)
         finally:
             self._task = None
+            self._is_awaited.clear()
+
+    async def _keep_gap(self) -> None:
+        loop = asyncio.get_running_loop()
+        if loop.time() < self._not_before:
+            with suppress(TimeoutError):
+                async with asyncio.timeout_at(self._not_before):
+                    await self._is_awaited.wait()
+        self._not_before = loop.time() + _COMMIT_GAP
 
     async def _commit_finished(self) -> None:
         """Make one commit; offsets that a retry could commit are put back."""

@@ -23,7 +23,6 @@ from pegel.metrics.histogram import SECONDS, Histogram
 if TYPE_CHECKING:
     from prometheus_client.core import Metric as TheirMetric
 
-    from pegel.protocol.record_batch.decode import RecordColumns
     from pegel.types import TopicPartition
 
 BYTES = (256.0, 1_024.0, 4_096.0, 16_384.0, 65_536.0, 262_144.0, 1_048_576.0)
@@ -108,10 +107,9 @@ class ConsumerStats:
         self.rebalances = 0
         self.end_to_end = Histogram(SECONDS)
 
-    def on_batch(self, columns: RecordColumns, now_ms: int) -> None:
-        self.records += len(columns)
-        if columns.timestamps:
-            self.end_to_end.observe(max(0, now_ms - columns.timestamps[-1]) / 1000)
+    def on_records(self, count: int, latest_ms: int, now_ms: int) -> None:
+        self.records += count
+        self.end_to_end.observe(max(0, now_ms - latest_ms) / 1000)
 
     def add(self, other: ConsumerStats) -> None:
         self.records += other.records

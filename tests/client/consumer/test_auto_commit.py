@@ -62,6 +62,22 @@ def run(body: Callable[[Coordinator], Awaitable[None]]) -> None:
     asyncio.run(main())
 
 
+def test_commits_keep_a_gap_unless_somebody_waits_for_them(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("pegel.consumer.offsets._COMMIT_GAP", 3600.0)
+
+    async def body(coordinator: Coordinator) -> None:
+        coordinator.finished(T0, 1)
+        await coordinator.take_next()
+        for offset in (2, 3):
+            coordinator.finished(T0, offset)
+            await asyncio.sleep(0.01)
+        assert not coordinator.asked
+        await asyncio.gather(coordinator.auto.flush(20.0), coordinator.take_next())
+        assert coordinator.taken == [{T0: 1}, {T0: 3}]
+
+    run(body)
+
+
 def test_offsets_that_a_flush_could_not_commit_are_kept_for_the_next() -> None:
     """Closing flushes twice, and the second flush must not lose them."""
 

@@ -34,6 +34,20 @@ def _filled(count: int = 100) -> Iterator[tuple[FakeCluster, Client]]:
         yield cluster, client
 
 
+def test_two_tasks_that_wait_for_the_next_record_skip_none() -> None:
+    async def main() -> None:
+        async with FakeCluster() as cluster, AsyncClient(cluster.bootstrap) as client:
+            cluster.add_topic("t")
+            async with client.consumer("t", offset_reset="earliest", max_records=10) as consumer:
+                both = asyncio.gather(anext(consumer), anext(consumer))
+                assert await consumer.position(T0) == 0
+                await client.send_many("t", [b""] * 30)
+                records = [*await both, await anext(consumer)]
+            assert sorted(record.offset for record in records) == [0, 1, 2]
+
+    asyncio.run(main())
+
+
 @pytest.mark.parametrize("by_batch", [False, True], ids=["records", "batches"])
 def test_a_loop_stopped_from_outside_completes_its_record(*, by_batch: bool) -> None:
     with _filled() as (_, client):

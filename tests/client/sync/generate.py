@@ -54,7 +54,7 @@ FACADES = (
         "consumer.py", "Consumer", "consumer.consumer.Consumer", ("consumer/consumer.py",),
         "Reads records",
         "import threading\nfrom collections.abc import Iterator\n"
-        "from pegel.consumer.progress import Reader\n",
+        "from pegel.consumer.cursor import Reader\n",
     ),
     Facade(
         "queue.py", "Queue", "consumer.queue.queue.Queue", ("consumer/queue/queue.py",),

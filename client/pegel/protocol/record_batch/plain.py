@@ -78,14 +78,15 @@ def read_plain(
             position += 1
             headers.append(())
         else:
-            found, position = _read_headers(data, position, end)
+            found, position = read_headers(data, position, end)
             headers.append(found)
         if position != end:
             raise invalid("a record's length and its fields differ")
     return position
 
 
-def _read_headers(data: bytes, position: int, end: int) -> tuple[RecordHeaders, int]:
+def read_headers(data: bytes, position: int, end: int) -> tuple[RecordHeaders, int]:
+    """The headers of a record, and the position after them. Raises as ``read_plain``."""
     count, position = read_varint(data, position)
     if count < 0 or count * 2 > end - position:
         raise invalid(f"{count} headers do not fit in their record")

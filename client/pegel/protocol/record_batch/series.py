@@ -27,7 +27,11 @@ from pegel.protocol.record_batch.varied import read_varied
 # and the number of records.
 _read_head: Final = struct.Struct(">qiibIhiq22xi").unpack_from
 _CHECKED_FROM: Final = 21
-_TRANSACTIONAL: Final = 0x10
+_SMALL: Final = 4096
+# Attributes of a batch.
+CODECS: Final = 0x07
+TRANSACTIONAL: Final = 0x10
+_NONE: Final = (0, 0, 0, 0, 0)
 
 
 def find_last(data: bytes) -> int:
@@ -40,6 +44,36 @@ def find_last(data: bytes) -> int:
             break
         last, at = at, at + length + overhead
     return last
+
+
+def check_ordinary(
+    data: bytes, position: int, offset: int, epoch: int, allowed: int, most: int = 2**31
+) -> tuple[int, int, int, int, int]:
+    """End, base offset, base timestamp, record count and attributes of the batch at ``position``.
+
+    All 0, unless it is complete and intact, has no gaps, and does not begin before ``offset``.
+
+    Args:
+        epoch: the leader epoch that it must have.
+        allowed, most: the attributes that it may have, and how many records.
+    """
+    header_size, overhead, known_magic = HEADER_SIZE, LENGTH_OVERHEAD, MAGIC
+    if len(data) - position < header_size:
+        return _NONE
+    head: tuple[int, int, int, int, int, int, int, int, int] = _read_head(data, position)
+    base, length, its_epoch, magic, crc, attributes, last_delta, time, count = head
+    end = position + length + overhead
+    if magic != known_magic or attributes | allowed != allowed or its_epoch != epoch:
+        return _NONE
+    if not 0 < count <= most or count != last_delta + 1 or base < offset:
+        return _NONE
+    if not position + header_size <= end <= len(data):
+        return _NONE
+    start = position + _CHECKED_FROM
+    # Copying a small batch takes less time than making a view of it.
+    if crc32c(data[start:end] if length < _SMALL else memoryview(data)[start:end]) != crc:
+        return _NONE
+    return end, base, time, count, attributes
 
 
 def read_series(
@@ -55,25 +89,13 @@ def read_series(
     """
     offsets, timestamps, keys = columns.offsets, columns.timestamps, columns.keys
     values, headers = columns.values, columns.headers
-    header_size, overhead, known_magic = HEADER_SIZE, LENGTH_OVERHEAD, MAGIC
-    wanted_epoch = columns.header.partition_leader_epoch
-    allowed = 0 if aborts else _TRANSACTIONAL
-    while len(data) - position >= header_size:
-        head: tuple[int, int, int, int, int, int, int, int, int] = _read_head(data, position)
-        base, length, epoch, magic, crc, attributes, last_delta, time, count = head
-        end = position + length + overhead
-        if magic != known_magic or attributes | allowed != allowed or epoch != wanted_epoch:
-            break
-        if not 0 < count <= most or count != last_delta + 1 or base < offset:
-            break
-        if not position + header_size <= end <= len(data):
-            break
-        checked = data[position + _CHECKED_FROM : end]
-        if crc32c(checked) != crc:
+    epoch, allowed = columns.header.partition_leader_epoch, 0 if aborts else TRANSACTIONAL
+    while True:
+        end, base, time, count, _ = check_ordinary(data, position, offset, epoch, allowed, most)
+        if not count:
             break
         before = len(values)
-        at = header_size - _CHECKED_FROM
-        at = read_varied(checked, at, count, 0, time, timestamps, keys, values)
+        at = read_varied(data, position + HEADER_SIZE, count, 0, time, timestamps, keys, values)
         found = len(values) - before
         for each in range(base, base + found):
             offsets.append(each)
@@ -81,12 +103,12 @@ def read_series(
         if found < count:
             try:
                 at = read_plain(
-                    checked, at, count - found, read_header(data, position),
+                    data, at, count - found, read_header(data, position),
                     offsets, timestamps, keys, values, headers,
                 )  # fmt: skip
             except (IndexError, ValueError):
                 at = -1
-        if at != len(checked):
+        if at != end:
             del offsets[before:], timestamps[before:], keys[before:]
             del values[before:], headers[before:]
             break

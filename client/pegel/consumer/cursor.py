@@ -1,0 +1,149 @@
+"""A reader's place in a batch, and the loops over a consumer: what each record pays for."""
+
+from __future__ import annotations
+
+import threading
+from collections.abc import Awaitable, Callable, Iterator
+from typing import Any
+
+from pegel.consumer.subscription import UNKNOWN, PartitionState
+from pegel.protocol.record_batch.fields import Fields
+from pegel.types import TopicPartition
+
+
+class Cursor:
+    """How far a reader has got in one batch, which it has as a whole or takes record by record.
+
+    As an iterator, it ends with the batch, after a seek, and when it is interrupted.
+
+    Attributes:
+        finished: everything before this offset has been processed.
+        reached: everything before this offset has been returned.
+    """
+
+    __slots__ = (
+        "_end", "_generation", "_late_at", "_left", "_most", "_now", "_records", "_state",
+        "finished", "reached",
+    )  # fmt: skip
+
+    def __init__(
+        self, state: PartitionState, first: int, end: int, now: Callable[[], float]
+    ) -> None:
+        """Args: ``state``: of its partition. ``end``: the offset at which reading continues."""
+        self._state, self._now = state, now
+        self._generation = state.generation
+        self.finished, self.reached, self._end = first, end, end
+        self._records: Iterator[Fields] | None = None
+        self._most = self._left = -1
+        self._late_at = 0.0
+
+    @property
+    def holds(self) -> bool:
+        """Whether the partition is still assigned, and there has been no seek since."""
+        return self._state.generation == self._generation
+
+    def open(self, records: Iterator[Any]) -> Any:
+        """Take the batch record by record; returns the first one."""
+        self.reached = self.finished
+        first: Fields = next(records)
+        self.reached = first.offset + 1
+        self._records = records
+        return first
+
+    def limit(self, most: int, seconds: float) -> None:
+        """Before ``open``: after each ``most`` records, go on only within ``seconds`` from now.
+
+        The records may end before the batch does.
+        """
+        self._most, self._left, self._end = most, most - 1, -1
+        self._late_at = self._now() + seconds
+
+    def interrupt(self) -> None:
+        """Return no more records."""
+        self._records = None
+
+    def take(self) -> Any:
+        """The next record, which means that the last one has been processed; or ``None``."""
+        records = self._records
+        if records is None:
+            return None
+        try:
+            if self._state.generation != self._generation or not (self._left or self._goes_on()):
+                self._records = None
+                return None
+            self._left -= 1
+            for record in records:
+                offset: int = record.offset
+                self.finished, self.reached = self.reached, offset + 1
+                return record
+        except BaseException:  # such as Ctrl-C: a record may be missing from ``records`` now
+            self._records = None
+            raise
+        self._records = None
+        self.finished = self.reached = max(self.reached, self._end)
+        return None
+
+    def _goes_on(self) -> bool:
+        self._left = self._most
+        return self._now() < self._late_at
+
+    def __iter__(self) -> Cursor:
+        return self
+
+    def __next__(self) -> Any:
+        record = self.take()
+        if record is None:
+            raise StopIteration
+        return record
+
+
+def nowhere() -> Cursor:
+    """The cursor of a reader that has not got anything yet."""
+    return Cursor(PartitionState(TopicPartition("", 0), None, 0), UNKNOWN, UNKNOWN, float)
+
+
+class Reader:
+    """One ``for`` loop over a consumer.
+
+    Attributes:
+        owner: the thread or task that runs it, from its first record on.
+        has_ended: by ``break``, an error, or because the consumer was stopped.
+        records: the rest of the batch that it reads record by record. At its end, the consumer has
+            to be asked.
+    """
+
+    __slots__ = ("has_ended", "owner", "records")
+
+    def __init__(self) -> None:
+        self.owner: Any = None
+        self.has_ended = False
+        self.records = nowhere()
+
+    def is_run_by_another(self, than: object) -> bool:
+        """Whether it goes on, in another thread or task."""
+        owner = self.owner
+        if self.has_ended or owner is None or owner is than:
+            return False
+        return owner.is_alive() if isinstance(owner, threading.Thread) else not owner.done()
+
+
+class Loop:
+    """One ``async for`` loop, over batches or records. A generator would have to be closed."""
+
+    def __init__(self, ask: Callable[[Reader], Awaitable[Any]]) -> None:
+        self._ask, self._reader = ask, Reader()
+
+    def __aiter__(self) -> Loop:
+        return self
+
+    def __anext__(self) -> Awaitable[Any]:
+        # Without ``self``: the traceback of an error would keep this loop from ending.
+        return _next(self._reader, self._ask)
+
+    def __del__(self) -> None:
+        self._reader.has_ended = True
+
+
+async def _next(reader: Reader, ask: Callable[[Reader], Awaitable[Any]]) -> Any:
+    record = reader.records.take()
+    return await ask(reader) if record is None else record
