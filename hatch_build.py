@@ -14,9 +14,13 @@ _MODULES = [
     for name in (
         "consumer/cursor",
         "consumer/subscription",
+        "producer/batch",
+        "producer/checks",
         "producer/headers",
         "producer/offers",
+        "producer/padding",
         "producer/partitioner",
+        "producer/row",
         "protocol/record_batch/encode",
         "protocol/record_batch/fields",
         "protocol/record_batch/plain",
@@ -24,6 +28,7 @@ _MODULES = [
         "protocol/record_batch/varied",
         "protocol/record_batch/varint",
         "protocol/record_batch/walk",
+        "sync/handed",
         "sync/open_rows",
     )
 ]
@@ -42,7 +47,7 @@ class CompileHook(BuildHookInterface[Any]):
         sources, built = Path(self._folder.name, "sources"), Path(self._folder.name, "built")
         extensions = mypycify(
             ["--config-file=", "--ignore-missing-imports", *_MODULES],
-            target_dir=str(sources), group_name="pegel",
+            target_dir=str(sources), group_name="pegel", opt_level="2", debug_level="0",
         )  # fmt: skip
         command: Any = Distribution({"ext_modules": extensions}).get_command_obj("build_ext")
         command.build_lib, command.build_temp = str(built), str(sources)

@@ -20,12 +20,13 @@ _READ = """
 from itertools import islice
 import asyncio
 import pegel
-from pegel.producer import headers, offers, partitioner
-from pegel.protocol.record_batch import encode, plain, series, varied, varint
+from pegel.consumer import cursor
+from pegel.producer import batch, offers
+from pegel.protocol.record_batch import encode, varied, walk
 from pegel.sync import open_rows
 from pegel.testing import LocalCluster
 
-for module in (encode, headers, offers, open_rows, partitioner, plain, series, varied, varint):
+for module in (batch, cursor, encode, offers, open_rows, varied, walk):
     assert not module.__file__.endswith(".py"), module
 values = [b"x" * (i % 300) for i in range(3000)]
 headers = [[("name", b"%d" % i)] if i % 7 == 0 else [] for i in range(3000)]
@@ -49,6 +50,7 @@ assert [record.key for record in records[3000:]] == [value[:9] or None for value
 
 
 @pytest.mark.long
+@pytest.mark.timeout(1800)
 @pytest.mark.skipif(not shutil.which(_COMPILER), reason=f"there is no C compiler {_COMPILER}")
 @pytest.mark.skipif(not _HEADER.exists(), reason="Python's C headers are not installed")
 def test_a_compiled_wheel_reads_and_writes_the_same_records(tmp_path: Path) -> None:
@@ -72,9 +74,6 @@ def test_a_compiled_wheel_reads_and_writes_the_same_records(tmp_path: Path) -> N
     used = {"PYTHONPATH": str(installed)}
     assert run(*python, "pegel", "--version", **used).endswith(" (compiled)\n")
     run(sys.executable, "-c", _READ, **used)
-    tests = (
-        "protocol/record_batch", "producer/test_partitioner.py", "producer/test_rows.py",
-        "consumer/test_small_batches.py", "sync/test_handover.py",
-    )  # fmt: skip
+    tests = ("protocol/record_batch", "producer", "consumer", "sync", "test_serializers.py")
     paths = [str(ROOT / "tests" / "client" / path) for path in tests]
-    run(*python, "pytest", "-q", "-p", "no:cacheprovider", *paths, **used)
+    run(*python, "pytest", "-q", "-p", "no:cacheprovider", "-n", "2", *paths, **used)

@@ -11,6 +11,7 @@ from __future__ import annotations
 
 import asyncio
 from collections import deque
+from typing import Any
 
 from pegel.errors import BufferFullError, PegelError
 from pegel.producer.batch import ProducerBatch
@@ -35,11 +36,12 @@ class PartitionQueue:
         recovering: true after a failure, until nothing is in flight.
         needs_epoch: a new epoch begins as soon as nothing is in flight.
         tried_epoch: leader epoch known when the last request was sent.
+        prepared: see ``InFlight.template``.
     """
 
     __slots__ = (
         "attempts", "in_flight", "last_error", "needs_epoch", "next_number", "open", "partition",
-        "pending", "recovering", "retry_at", "sequences", "topic", "tried_epoch",
+        "pending", "prepared", "recovering", "retry_at", "sequences", "topic", "tried_epoch",
     )  # fmt: skip
 
     def __init__(self, topic: str, partition: int) -> None:
@@ -55,6 +57,7 @@ class PartitionQueue:
         self.sequences: SequenceState | None = None
         self.tried_epoch = -1
         self.next_number = 0
+        self.prepared: Any = None
 
     @property
     def idle(self) -> bool:
@@ -78,7 +81,8 @@ class PartitionQueue:
         if self.retry_at > now:
             return self.retry_at
         head = self.pending[0]
-        if not head.maybe_written and any(b.maybe_written for b in self.in_flight):
+        in_flight = self.in_flight
+        if in_flight and not head.maybe_written and any(b.maybe_written for b in in_flight):
             # Brokers remember five batches per producer. If newer ones were written after a batch
             # whose outcome is unknown, the broker might no longer recognise a retry of it as a
             # duplicate.

@@ -4,20 +4,23 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import Awaitable, Callable, Generator, Iterator, Sequence
-from contextvars import Context, copy_context
+from collections.abc import Awaitable, Callable, Generator, Sequence
+from contextvars import Context, ContextVar, copy_context
 from inspect import isawaitable
 from types import TracebackType
-from typing import Final, NamedTuple, TypeVar
+from typing import Any, Final, NamedTuple
 
+from pegel.errors import RequestTimeoutError
 from pegel.producer.headers import frozen
 from pegel.producer.idempotence import NO_IDENTITY, NO_SEQUENCE, SEQUENCES, ProducerIdentity
 from pegel.producer.losses import Loss
+from pegel.producer.padding import fit, put_at
+from pegel.protocol.native import mypyc_attr
 from pegel.protocol.record_batch import Codec, encode_batch
 from pegel.protocol.record_batch.encode import Headers
+from pegel.runtime.plurals import span
 from pegel.types import OffsetRange, RecordMetadata, SendResult
 
-T = TypeVar("T")
 _log = logging.getLogger("pegel.producer")
 
 # Lengths, deltas and attributes: an upper bound of the overhead of a small record.
@@ -31,7 +34,9 @@ class BatchResult(NamedTuple):
     log_append_time: int
 
 
-_NO_RESULT = BatchResult(-1, -1)
+_NO_RESULT: Final = BatchResult(-1, -1)
+# The constructor of a named tuple is a function in Python, and takes twice as long.
+_new_tuple: Final[Any] = tuple.__new__
 
 
 class ProducerBatch:
@@ -95,7 +100,6 @@ class ProducerBatch:
     ) -> None:
         self.topic, self.partition = topic, partition
         self.values: list[bytes | None] = []
-        # Columns that are rarely used end with the last record that has a value in them.
         self.keys: list[bytes | None] = []
         self.headers: list[Headers] = []
         self.timestamps: list[int] | int = -1
@@ -133,9 +137,9 @@ class ProducerBatch:
         elif timestamp != self.timestamps:
             self._extend_timestamps(index, 1, timestamp)
         if key is not None:
-            _fill(self.keys, index, None).append(key)
+            put_at(self.keys, index, key, None)
         if headers:
-            _fill(self.headers, index, ()).append(frozen(headers))
+            put_at(self.headers, index, frozen(headers), ())
         self.values.append(value)
         self.size += size
         return index
@@ -152,9 +156,9 @@ class ProducerBatch:
         first = len(self.values)
         self._extend_timestamps(first, len(values), timestamps)
         if keys is not None:
-            _fill(self.keys, first, None).extend(keys)
+            fit(self.keys, first, None).extend(keys)
         if headers is not None:
-            _fill(self.headers, first, ()).extend(map(frozen, headers))
+            fit(self.headers, first, ()).extend(map(frozen, headers))
         self.values += values
         self.size += size
         return first
@@ -195,8 +199,8 @@ class ProducerBatch:
             count = len(self.values)
             self.encoded = encode_batch(
                 self.values,
-                keys=_fill(self.keys, count, None) if self.keys else None,
-                headers=_fill(self.headers, count, ()) if self.headers else None,
+                keys=fit(self.keys, count, None) if self.keys else None,
+                headers=fit(self.headers, count, ()) if self.headers else None,
                 timestamps=self.timestamps,
                 codec=codec,
                 level=level,
@@ -313,15 +317,10 @@ class ProducerBatch:
     def metadata(self, index: int, result: BatchResult) -> RecordMetadata:
         offset = -1 if result.base_offset < 0 else result.base_offset + index
         time = result.log_append_time if result.log_append_time >= 0 else self.timestamp(index)
-        # The constructor of a named tuple is a function in Python, and takes twice as long.
-        return tuple.__new__(RecordMetadata, (self.topic, self.partition, offset, time))
-
-
-def _fill(column: list[T], count: int, nothing: T) -> list[T]:
-    """Give a column the length of ``count`` records; longer ones come from interrupted calls."""
-    if len(column) != count:
-        column[count:] = [nothing] * (count - len(column))
-    return column
+        found: RecordMetadata = _new_tuple(
+            RecordMetadata, (self.topic, self.partition, offset, time)
+        )
+        return found
 
 
 async def acknowledged(batch: ProducerBatch, index: int) -> RecordMetadata:
@@ -332,6 +331,20 @@ async def acknowledged(batch: ProducerBatch, index: int) -> RecordMetadata:
             return batch.metadata(index, result)
         left, right = batch.halves
         batch, index = (left, index) if index < len(left) else (right, index - len(left))
+
+
+async def acknowledged_within(
+    batch: ProducerBatch, index: int, ends: float | None, timeout: float
+) -> RecordMetadata:
+    """As ``acknowledged``. Raises RequestTimeoutError: ``timeout`` has expired, at ``ends``."""
+    try:
+        async with asyncio.timeout_at(ends):
+            found = await acknowledged(batch, index)
+    except TimeoutError:
+        raise RequestTimeoutError(
+            f"{batch.topic}: no acknowledgement in {span(timeout)}; the record may still be written"
+        ) from None
+    return found
 
 
 class Delivery:
@@ -389,6 +402,7 @@ _callbacks: set[asyncio.Task[None]] = set()
 OnDelivery = Callable[[Exception | None, RecordMetadata | None], object]
 
 
+@mypyc_attr(allow_interpreted_subclasses=True)
 class Watcher:
     """An ``on_delivery`` that need not be the user's. Not an ``ABC``, whose checks are slow.
 
@@ -412,37 +426,59 @@ def takes_errors(on_delivery: OnDelivery) -> bool:
 class Callbacks:
     """Those of one batch, with the index of each one's record, and the context of its caller."""
 
-    __slots__ = ("_batch", "contexts", "functions", "indexes")
+    __slots__ = ("_batch", "_context", "_variables", "contexts", "functions", "indexes")
 
     def __init__(self, batch: ProducerBatch) -> None:
         self._batch = batch
         self.indexes: list[int] = []
         self.functions: list[OnDelivery] = []
         self.contexts: list[Context] = []
+        self._context: Context | None = None  # the latest, and what is set in it
+        self._variables: list[tuple[ContextVar[Any], Any]] = []
         batch.waiter().add_done_callback(self._on_done)
+
+    def add(self, index: int, on_delivery: OnDelivery, context: Context) -> None:
+        # With a copy for each record, the garbage collector would take as long as the callbacks.
+        if self._context is not None and (context is self._context or self._is_same(context)):
+            context = self._context
+        else:
+            self._context, self._variables = context, list(context.items())
+        self.indexes.append(index)
+        self.functions.append(on_delivery)
+        self.contexts.append(context)
+
+    def _is_same(self, context: Context) -> bool:
+        if len(context) != len(self._variables):
+            return False
+        for variable, content in self._variables:  # noqa: SIM110  # a generator takes longer
+            if context.get(variable, self) is not content:
+                return False
+        return True
 
     def _on_done(self, _: asyncio.Future[None]) -> None:
         self._batch.callbacks = None
-        self._call(zip(self.indexes, self.functions, self.contexts, strict=False))
+        self._call(0)
 
-    def _call(self, each: Iterator[tuple[int, OnDelivery, Context]]) -> None:
-        batch = self._batch
-        try:
-            if batch.halves is not None:
-                left, right = batch.halves
-                for index, on_delivery, context in each:
-                    place = (left, index) if index < len(left) else (right, index - len(left))
-                    tell(*place, on_delivery, context)
-            elif batch.error is not None:
-                for _index, on_delivery, context in each:
-                    context.run(call_back, on_delivery, batch.error, None)
-            else:
-                result, metadata = batch.result(), batch.metadata
-                for index, on_delivery, context in each:
-                    context.run(call_back, on_delivery, None, metadata(index, result))
-        except BaseException:  # such as ``SystemExit`` from one of them: the others are still due
-            asyncio.get_running_loop().call_soon(self._call, each)
-            raise
+    def _call(self, start: int) -> None:
+        batch, call = self._batch, call_back
+        # An interrupted ``add`` may have left the other lists longer.
+        for at in range(start, len(self.contexts)):
+            index, on_delivery, context = self.indexes[at], self.functions[at], self.contexts[at]
+            try:
+                if batch.halves is not None:
+                    left, right = batch.halves
+                    if index < len(left):
+                        tell(left, index, on_delivery, context)
+                    else:
+                        tell(right, index - len(left), on_delivery, context)
+                elif batch.error is not None:
+                    context.copy().run(call, on_delivery, batch.error, None)
+                else:
+                    metadata = batch.metadata(index, batch.result())
+                    context.copy().run(call, on_delivery, None, metadata)
+            except BaseException:  # such as ``SystemExit``: the others are still due
+                asyncio.get_running_loop().call_soon(self._call, at + 1)
+                raise
 
 
 def tell(batch: ProducerBatch, index: int, on_delivery: OnDelivery, context: Context) -> None:
@@ -450,9 +486,7 @@ def tell(batch: ProducerBatch, index: int, on_delivery: OnDelivery, context: Con
     callbacks = batch.callbacks
     if callbacks is None:
         callbacks = batch.callbacks = Callbacks(batch)
-    callbacks.indexes.append(index)
-    callbacks.functions.append(on_delivery)
-    callbacks.contexts.append(context)
+    callbacks.add(index, on_delivery, context)
     if takes_errors(on_delivery):
         batch.on_awaited(1)
 

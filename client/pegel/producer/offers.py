@@ -7,13 +7,14 @@ reservation lasts for at most one iteration of the event loop.
 from __future__ import annotations
 
 import threading
+from contextvars import copy_context
 from typing import Any
 
 from pegel.producer.accumulator import Memory
-from pegel.producer.batch import RECORD_OVERHEAD, Delivery, ProducerBatch
+from pegel.producer.batch import RECORD_OVERHEAD, Delivery, ProducerBatch, tell
 from pegel.producer.headers import frozen, usual_size
+from pegel.producer.padding import put_at
 from pegel.producer.partitioner import KeyPartitioner
-from pegel.types import Headers
 
 # Small enough that others can spare the memory for one iteration: for a batch, and for all batches.
 _LEAST_BYTES = 2 * 1024
@@ -39,23 +40,13 @@ def plain_size(value: Any, key: Any, headers: Any) -> int:
     return size
 
 
-def put_at(column: list[Any], index: int, item: Any, nothing: Any) -> None:
-    """Append to a column that ends with the last record that has something in it."""
-    if len(column) != index:
-        column[index:] = [nothing] * (index - len(column))  # it is longer after an interrupt
-    column.append(item)
-
-
 class Space:
     """Bytes reserved at the end of a batch, to which nothing else may be done meanwhile."""
 
-    __slots__ = ("batch", "headers", "keys", "room", "size", "values")
+    __slots__ = ("batch", "room", "size")
 
     def __init__(self, batch: ProducerBatch, room: int) -> None:
         self.batch, self.size, self.room = batch, room, room
-        self.values: list[bytes | None] = batch.values
-        self.keys: list[bytes | None] = batch.keys
-        self.headers: list[Headers] = batch.headers
 
 
 class _Topic:
@@ -73,19 +64,21 @@ class Offers:
 
     Attributes:
         thread: the one whose event loop the reservations belong to; 0 if there are none.
+
+    Args:
         keys: chooses the partitions of keys; ``None`` if that is left to the caller.
     """
 
-    __slots__ = ("_batch_bytes", "_memory", "_reserved", "_topics", "keys", "thread")
+    __slots__ = ("_batch_bytes", "_keys", "_memory", "_reserved", "_topics", "thread")
 
-    def __init__(self, memory: Memory, batch_bytes: int) -> None:
+    def __init__(self, memory: Memory, batch_bytes: int, keys: KeyPartitioner | None) -> None:
         self.thread = self._reserved = 0
-        self.keys: KeyPartitioner | None = None
+        self._keys = keys
         self._topics: dict[str, _Topic] = {}
         self._memory, self._batch_bytes = memory, batch_bytes
 
     def put(
-        self, topic: Any, value: Any, key: Any, partition: Any, headers: Any
+        self, topic: Any, value: Any, key: Any, partition: Any, headers: Any, on_delivery: Any
     ) -> Delivery | None:
         """Add a record; ``None`` if it has to take the long way."""
         offered = self._topics.get(topic)
@@ -96,22 +89,25 @@ class Offers:
             if type(partition) is not int:  # others may be equal to one
                 return None
         elif key is not None:
-            if self.keys is None:
+            if self._keys is None:
                 return None
-            partition = self.keys.partition(key, offered.partitions)
+            partition = self._keys.partition(key, offered.partitions)
         space = offered.spaces.get(partition)
         if space is None or size > space.room:
             return None
         space.room -= size
-        index = len(space.values)
+        batch = space.batch
+        index = len(batch.values)
         # As ``deliver``, whose call would take longer than everything else here.
         delivery = Delivery()
-        delivery._batch, delivery._index, delivery._awaited = space.batch, index, False
+        delivery._batch, delivery._index, delivery._awaited = batch, index, False
         if key is not None:
-            put_at(space.keys, index, key, None)
+            put_at(batch.keys, index, key, None)
         if headers:
-            put_at(space.headers, index, frozen(headers), ())
-        space.values.append(value)
+            put_at(batch.headers, index, frozen(headers), ())
+        batch.values.append(value)
+        if on_delivery is not None:
+            tell(batch, index, on_delivery, copy_context())
         return delivery
 
     def make(self, batch: ProducerBatch, index: int, partitions: int, *, sticky: bool) -> None:

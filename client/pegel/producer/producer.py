@@ -4,13 +4,10 @@ from __future__ import annotations
 
 import asyncio
 from array import array
-from bisect import bisect_right
-from collections import defaultdict
 from collections.abc import AsyncIterator, Callable, Iterable, Mapping, Sequence
 from contextlib import asynccontextmanager, suppress
 from contextvars import copy_context
 from functools import partial
-from itertools import accumulate
 from math import inf
 from threading import get_ident
 from types import TracebackType
@@ -23,13 +20,13 @@ from pegel.config import ProducerOptions
 from pegel.consumer.consumer import Consumer
 from pegel.errors import ClosedError, PegelError, RequestTimeoutError, TransactionError
 from pegel.producer import unclosed
-from pegel.producer.accumulator import Memory, PartitionQueue
+from pegel.producer.accumulator import Memory
 from pegel.producer.batch import (
     Delivery,
     ManyDelivery,
     OnDelivery,
-    ProducerBatch,
     acknowledged,
+    acknowledged_within,
     call_back,
     deliver,
     takes_errors,
@@ -44,8 +41,9 @@ from pegel.producer.checks import (
     record_sizes,
 )
 from pegel.producer.columns import Columns
+from pegel.producer.loan import Lender
 from pegel.producer.lookups import Lookups
-from pegel.producer.partitioner import StickyPartitioner, grouped, key_partitioner
+from pegel.producer.placing import AT_ONCE, Place, Placer, pause_before
 from pegel.producer.row import Row
 from pegel.producer.sender import Sender
 from pegel.producer.serializers import Serializers
@@ -55,15 +53,6 @@ from pegel.runtime.plurals import span
 from pegel.types import Headers, K, RecordMetadata, SendResult, V
 
 _CLOSE_TIMEOUT = 10.0
-# Records of one call that have no key go to different partitions in shares of this size or more,
-# which is the size of a batch of Kafka's own producer.
-_LEAST_SHARE = 16 * 1024
-# Records of one call that are checked, or whose keys are hashed, without a pause.
-_AT_ONCE = 5_000
-# Records of one call that are put into the batches of a partition without a pause.
-_PUT_AT_ONCE = 20_000
-# Where a record was put: its partition's queue, its batch, and its index in the batch.
-_Place = tuple[PartitionQueue, ProducerBatch, int]
 
 
 class Producer(Generic[K, V]):
@@ -97,14 +86,12 @@ class Producer(Generic[K, V]):
         )
         self._serializers_found = Lookups(self.serializers.find, _no_serializer)
         self._offers = self._sender.offers
-        self._keys = key_partitioner(options.partitioner)
+        self._keys = self._sender.keys
         self._chooses = callable(options.partitioner)
-        self._offers.keys = None if self._chooses else self._keys
         self._converts = self.serializers.are_needed
         self._loop = asyncio.get_running_loop()
         self._loop_runs = self._loop.is_running
-        self._sticky = StickyPartitioner(cluster.random, self._view.leader)
-        self._looked_at: dict[str, float] = {}  # metadata refresh that caused the last switch
+        self._placer = Placer(cluster, self._sender, int(options.batch_bytes))
         self._closed = False
         unclosed.watch(self._sender)
 
@@ -171,24 +158,34 @@ class Producer(Generic[K, V]):
         if self._converts:
             data, key_data = self.serializers.record(topic, value, key)
         size = record_size(data, key_data, headers, timestamp)
+        return await self.send_checked(
+            topic, data, key_data, partition, headers, timestamp, size, ends, timeout
+        )
+
+    async def send_checked(
+        self,
+        topic: str,
+        value: bytes | None,
+        key: bytes | None,
+        partition: int | None,
+        headers: Headers,
+        timestamp: int | None,
+        size: int,
+        ends: float | None,
+        timeout: float | None,
+    ) -> RecordMetadata:
+        """The rest of ``send``, whose ``timeout`` expires at the loop time ``ends``."""
         queue, batch, index = self._put_now(
-            topic, data, key_data, partition, headers, timestamp, size
+            topic, value, key, partition, headers, timestamp, size
         ) or await self._put_later(
-            topic, data, key_data, partition, headers, timestamp, size,
+            topic, value, key, partition, headers, timestamp, size,
             None if ends is None else ends - self._loop.time(),
         )  # fmt: skip
         batch.alone += 1
         self._sender.send_now(queue)
         if ends is None:
             return await acknowledged(batch, index)
-        try:
-            async with asyncio.timeout_at(ends):
-                return await acknowledged(batch, index)
-        except TimeoutError:
-            raise RequestTimeoutError(
-                f"{topic}: no acknowledgement in {span(timeout or 0)}; the record "
-                "may still be written"
-            ) from None
+        return await acknowledged_within(batch, index, ends, timeout or 0)
 
     async def send_soon(
         self,
@@ -229,10 +226,8 @@ class Producer(Generic[K, V]):
         if timestamp is None and offers.thread:  # it usually follows another record
             if self._chooses and partition is None and key_data is not None:
                 partition = self._partition_of(topic, key_data)
-            delivery = offers.put(topic, data, key_data, partition, headers)
+            delivery = offers.put(topic, data, key_data, partition, headers, on_delivery)
             if delivery is not None:
-                if on_delivery is not None:
-                    tell(delivery._batch, delivery._index, on_delivery, copy_context())
                 return delivery
         size = record_size(data, key_data, headers, timestamp)
         queue, batch, index = self._put_now(
@@ -285,7 +280,7 @@ class Producer(Generic[K, V]):
         headers: Headers,
         timestamp: int | None,
         size: int,
-    ) -> _Place | None:
+    ) -> Place | None:
         """Put a record into its batch; ``None`` if that requires waiting."""
         if self._transactor is not None:
             self._transactor.check_takes_records()
@@ -297,7 +292,7 @@ class Producer(Generic[K, V]):
             check_partition(topic, partition, count)
         if not self._sender.memory.try_acquire(size):
             return None
-        return self._put_one(topic, value, key, partition, headers, timestamp, size, count)
+        return self._placer.put_one(topic, value, key, partition, headers, timestamp, size, count)
 
     async def _put_later(
         self,
@@ -309,7 +304,7 @@ class Producer(Generic[K, V]):
         timestamp: int | None,
         size: int,
         timeout: float | None,
-    ) -> _Place:
+    ) -> Place:
         """Put a record into its batch, once the topic is known and there is memory for it."""
         wait = self._options.delivery_timeout if timeout is None else timeout
         ends = self._loop.time() + wait
@@ -321,32 +316,7 @@ class Producer(Generic[K, V]):
         if not sender.memory.try_acquire(size):
             await sender.wait_for_memory(size, ends - self._loop.time())
         self._check_goes_on(transaction, size)
-        return self._put_one(topic, value, key, partition, headers, timestamp, size, count)
-
-    def _put_one(
-        self,
-        topic: str,
-        value: bytes | None,
-        key: bytes | None,
-        partition: int | None,
-        headers: Headers,
-        timestamp: int | None,
-        size: int,
-        count: int,
-    ) -> _Place:
-        sender = self._sender
-        if partition is None and key is not None:
-            try:
-                partition = self._keys.partition(key, count)
-            except BaseException:  # from the user's function
-                sender.memory.release(size)
-                raise
-        if partition is None:
-            partition = self._sticky_partition(topic, count, size)
-        queue = sender.queue(topic, partition)
-        batch = sender.open_batch(queue, size)
-        now = self._cluster.clock.wall_ms() if timestamp is None else timestamp
-        return queue, batch, batch.add(value, key, headers, now, size)
+        return self._placer.put_one(topic, value, key, partition, headers, timestamp, size, count)
 
     async def send_many(
         self,
@@ -435,16 +405,17 @@ class Producer(Generic[K, V]):
         check_columns(values, keys, headers, timestamps)
         converts = self._converts and not is_serialized
         check = partial(self._checked, topic, values, keys, headers, timestamps, converts=converts)
-        few = await check() if len(values) <= _AT_ONCE else None
+        few = await check() if len(values) <= AT_ONCE else None
         async with self._turn(topic, None if few is None else few.sizes, wait) as count:
             records = few or await check()
             if partition is not None:
                 check_partition(topic, partition, count)
             groups: Mapping[int | None, Sequence[int]] = {partition: range(len(values))}
             if partition is None and records.keys is not None:
-                groups = await self._by_keys(records.keys, count)
+                groups = await self._placer.by_keys(records.keys, count)
             parts = [(target, chosen, delivery) for target, chosen in groups.items()]
-            await self._put_parts(topic, count, records, parts, ends, transaction)
+            check_goes_on = partial(self._check_goes_on, transaction)
+            await self._placer.put_parts(topic, count, records, parts, ends, check_goes_on)
         if self._sender.is_kept_waiting:
             await asyncio.sleep(0)
         return delivery
@@ -460,15 +431,16 @@ class Producer(Generic[K, V]):
         converts: bool,
     ) -> Columns:
         """Serialize and check all records of a call, so that none is sent if one is invalid."""
-        # Arrays here and in ``_by_keys``: the garbage collector would take long over long lists.
+        # Arrays here and in ``by_keys``: the garbage collector would take long over long lists.
         sizes = array("q")
         data: list[bytes | None] = []
         key_data: list[bytes | None] = []
-        async for some in _portions(len(values)):
+        for start in range(0, len(values), AT_ONCE):
+            some = await pause_before(start)
             some_values, some_keys = values[some], None if keys is None else keys[some]
             if converts:
                 some_values, some_keys = self.serializers.columns(
-                    topic, some_values, some_keys, some.start
+                    topic, some_values, some_keys, start
                 )
                 data += some_values
                 key_data += some_keys or ()
@@ -491,7 +463,7 @@ class Producer(Generic[K, V]):
             sizes: of the records; ``None`` if they are not known yet.
         """
         count = self.partitions_now(topic)
-        size = inf if sizes is None or len(sizes) > _AT_ONCE else sum(sizes)
+        size = inf if sizes is None or len(sizes) > AT_ONCE else sum(sizes)
         if (
             count is not None
             and not self._lookups.hold(topic)
@@ -521,6 +493,12 @@ class Producer(Generic[K, V]):
         self._transaction()
         known = self._view.topics.get(topic)
         return None if known is None else len(known.partitions)
+
+    def lender(self) -> Lender | None:
+        """What lets the caller's thread send records itself, if this producer allows for that."""
+        if not Lender.suits(self._options) or self.serializers.depend_on_topics:
+            return None
+        return Lender(self._cluster, self._options, self._sender)
 
     @property
     def has_own_partitioner(self) -> bool:
@@ -563,10 +541,11 @@ class Producer(Generic[K, V]):
     async def _put_row(self, row: Row, count: int, deadline: float, transaction: int) -> None:
         groups: Mapping[int | None, Sequence[int]] = {None: range(len(row))}
         if row.keys or row.partitions:
-            groups = self._by_key(row.keys, count, row.partitions)
+            groups = self._placer.by_key(row.keys, count, row.partitions)
         parts = [(target, chosen, ManyDelivery()) for target, chosen in groups.items()]
         row.parts = [(chosen, delivery) for _, chosen, delivery in parts]
-        await self._put_parts(row.topic, count, row.columns, parts, deadline, transaction)
+        check_goes_on = partial(self._check_goes_on, transaction)
+        await self._placer.put_parts(row.topic, count, row.columns, parts, deadline, check_goes_on)
         row.tell()
 
     def lose_row(self, row: Row, error: PegelError) -> None:
@@ -738,123 +717,6 @@ class Producer(Generic[K, V]):
             found = await self._lookups.wait(topic, timeout)
             known = self._view.topics.get(topic, found)  # it may have grown meanwhile
         return len(known.partitions)
-
-    def _sticky_partition(self, topic: str, count: int, size: int) -> int:
-        now = self._loop.time()
-        partition = self._sticky.partition(topic, count, now)
-        queue = self._sender.queue(topic, partition)
-        if queue.open is None:
-            goes_on = not queue.idle or not self._sticky.may_stay(topic, now)
-        else:
-            self._sender.offers.end(queue.open)  # that frees its reserved space
-            goes_on = queue.open.size + size > self._options.batch_bytes
-        if goes_on:
-            return self._sticky.switch(topic, count, now)
-        if queue.attempts and self._view.leader(topic, partition) is None:
-            # Once per metadata refresh: perhaps none of the partitions has a leader.
-            looked_at = self._cluster.metadata.last_start
-            if self._looked_at.get(topic) != looked_at:
-                self._looked_at[topic] = looked_at
-                return self._sticky.switch(topic, count, now)
-        return partition
-
-    async def _by_keys(
-        self, keys: Sequence[bytes | None], count: int
-    ) -> Mapping[int | None, Sequence[int]]:
-        """As ``_by_key``, with pauses."""
-        groups: dict[int | None, array[int]] = defaultdict(partial(array, "q"))
-        async for some in _portions(len(keys)):
-            for target, chosen in self._by_key(keys[some], count, first=some.start).items():
-                groups[target].fromlist(chosen)
-        return groups
-
-    def _by_key(
-        self,
-        keys: Sequence[bytes | None],
-        count: int,
-        partitions: Sequence[int | None] = (),
-        first: int = 0,
-    ) -> dict[int | None, list[int]]:
-        """Indexes of the records, from ``first`` on, for each partition, or for any (``None``).
-
-        Those in ``partitions`` have been chosen by the caller.
-        """
-        if keys and partitions:  # the user's function is not asked about what has been chosen
-            keys = [k if p is None else None for k, p in zip(keys, partitions, strict=True)]
-        targets = self._keys.partitions(keys, count) if keys else [None] * len(partitions)
-        if partitions:
-            targets = [t if p is None else p for t, p in zip(targets, partitions, strict=True)]
-        if count == 1:  # those for any partition keep their places between the others
-            return {0: list(range(first, first + len(targets)))}
-        return grouped(targets, first)
-
-    async def _put_parts(
-        self,
-        topic: str,
-        count: int,
-        records: Columns,
-        parts: Iterable[tuple[int | None, Sequence[int], ManyDelivery]],
-        deadline: float,
-        transaction: int,
-    ) -> None:
-        """As ``_put``, for each partition with the indexes of its records; pauses after many."""
-        since_pause = 0
-        for partition, chosen, delivery in parts:
-            for start in range(0, len(chosen), _PUT_AT_ONCE):
-                if since_pause >= _AT_ONCE:
-                    since_pause = 0
-                    await asyncio.sleep(0)
-                some = records.pick(chosen[start : start + _PUT_AT_ONCE])
-                await self._put(delivery, topic, count, partition, some, deadline, transaction)
-                since_pause += len(some.values)
-
-    async def _put(
-        self,
-        delivery: ManyDelivery,
-        topic: str,
-        count: int,
-        partition: int | None,
-        records: Columns,
-        deadline: float,
-        transaction: int,
-    ) -> None:
-        """Split into batches; without a partition, they are spread over all ``count`` of them."""
-        sender, limit = self._sender, self._options.batch_bytes
-        ends = list(accumulate(records.sizes))
-        start, share = 0, limit
-        while start < len(ends):
-            base = ends[start - 1] if start else 0
-            first = ends[start] - base
-            target = partition
-            if target is None:
-                share = max(_LEAST_SHARE, ends[-1] // count + first)
-                if start:
-                    target = self._sticky.switch(topic, count, self._loop.time())
-                else:
-                    target = self._sticky_partition(topic, count, min(first, limit))
-            queue = sender.queue(topic, target)
-            room = limit if queue.open is None else limit - queue.open.size
-            if room < first:
-                room = limit
-            stop = max(start + 1, bisect_right(ends, base + min(room, share), start))
-            size = ends[stop - 1] - base
-            if not sender.memory.try_acquire(size):
-                await sender.wait_for_memory(size, deadline - self._loop.time())
-            self._check_goes_on(transaction, size)
-            # The open batch may have been sent while this call waited, so ask the queue again.
-            batch = sender.open_batch(queue, size)
-            values, keys, headers, timestamps, _ = records.part(start, stop)
-            delivery.add(batch, batch.extend(values, keys, headers, timestamps, size), stop - start)
-            sender.wake()
-            start = stop
-
-
-async def _portions(total: int) -> AsyncIterator[slice]:
-    """Slices of long columns, between which the event loop has other work to do."""
-    for start in range(0, total, _AT_ONCE):
-        if start:
-            await asyncio.sleep(0)
-        yield slice(start, start + _AT_ONCE)
 
 
 def _no_serializer(topic: str, waited: float) -> PegelError:

@@ -24,6 +24,7 @@ from pegel.producer.batch import ProducerBatch
 from pegel.producer.idempotence import NO_SEQUENCE, ProducerIdentity
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
+from pegel.protocol.fast import ProduceTemplate, produce_template
 from pegel.protocol.messages.init_producer_id import InitProducerIdRequest, InitProducerIdResponse
 from pegel.protocol.messages.produce import (
     PartitionProduceData,
@@ -44,6 +45,8 @@ _ZSTD_FROM = 7
 # A broker throttles a client by responding at once and asking for a pause; in older versions it
 # delays the response itself (KIP-219).
 THROTTLED_FROM = 6
+# The broker's own time-out for replicas expires before the client gives up on the response.
+_BROKER_SHARE = 0.8
 # How long to wait for the first broker when any of them can respond, as a multiple of a stall.
 _FIRST_TURN = 4
 
@@ -201,6 +204,7 @@ class InFlight:
         """The request for encoded batches; also sets its ``version``.
 
         Args:
+            timeout: seconds that the client waits for the response.
             newest: the highest version allowed.
 
         Raises:
@@ -230,9 +234,27 @@ class InFlight:
         return ProduceRequest(
             transactional_id=transactional_id,
             acks=acks,
-            timeout_ms=int(timeout * 1000),
+            timeout_ms=int(timeout * _BROKER_SHARE * 1000),
             topic_data=list(topics.values()),
         )
+
+    def template(
+        self, view: ClusterView, queue: PartitionQueue, *, acks: int, timeout: float, codec: Codec
+    ) -> ProduceTemplate | None:
+        """In place of ``build``, for one batch outside of transactions; ``None``: use that.
+
+        The queue keeps it for as long as topic and connection stay the same.
+        """
+        topic, prepared = view.topics.get(queue.topic), queue.prepared
+        if prepared is None or prepared[0] is not topic or prepared[1] is not self.connection:
+            message = self.build(view, acks=acks, timeout=timeout, codec=codec)
+            made = produce_template(message, self.version, self.connection.client_id.encode())
+            prepared = queue.prepared = (topic, self.connection, made, self.version, self.names)
+        template: ProduceTemplate | None = prepared[2]
+        self.version, self.names = prepared[3:]
+        known = view.partition(queue.topic, queue.partition)
+        queue.tried_epoch = -1 if known is None else known.leader_epoch
+        return template
 
     def answers(self, response: ProduceResponse) -> dict[tuple[str, int], PartitionProduceResponse]:
         """The results by topic and partition; a broker may omit some."""

@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 from bisect import bisect_left
 from collections.abc import Sequence
-from typing import TypeVar
+from typing import Any
 
 from pegel.errors import PegelError
 from pegel.producer.batch import (
@@ -19,15 +19,8 @@ from pegel.producer.checks import check_timestamps, record_sizes
 from pegel.producer.columns import Columns
 from pegel.producer.headers import frozen
 from pegel.producer.losses import Loss
-from pegel.producer.offers import put_at
+from pegel.producer.padding import fit, put_at
 from pegel.types import Headers, RecordMetadata
-
-T = TypeVar("T")
-
-
-def _fit(column: list[T], count: int, nothing: T) -> None:
-    """Give a column the length of ``count`` records; longer ones come from interrupted calls."""
-    column[count:] = [nothing] * (count - len(column))
 
 
 class Row:
@@ -36,6 +29,7 @@ class Row:
     Attributes:
         partition_count: ``None``: not known yet, and no record names its partition.
         timestamp: of the records that have none of their own, in milliseconds.
+        ends: until this time, on the clock of whoever fills it, the row may grow.
         sizes: upper bounds of the encoded sizes, in bytes.
         is_taken: the producer has put the records into batches, or has given up.
         error: why it has given up, and ``loss``, which counts the records that this concerns.
@@ -44,6 +38,7 @@ class Row:
     __slots__ = (
         "_taken",
         "callbacks",
+        "ends",
         "error",
         "headers",
         "is_taken",
@@ -70,6 +65,7 @@ class Row:
         self.callbacks: list[OnDelivery | None] = []
         # What was put into batches: indexes of records, with their deliveries.
         self.parts: list[tuple[Sequence[int], ManyDelivery]] = []
+        self.ends = 0.0
         self.is_taken = False
         self.error: PegelError | None = None
         self.loss: Loss | None = None
@@ -82,9 +78,9 @@ class Row:
         self,
         value: bytes | None,
         key: bytes | None,
-        partition: int | None,
+        partition: Any,
         headers: Headers,
-        timestamp: int | None,
+        timestamp: Any,
         on_delivery: OnDelivery | None,
         size: int,
     ) -> int:
@@ -139,16 +135,16 @@ class Row:
         """Nothing more will be added: give the columns that are in use their full length."""
         count = len(self.values)
         if self.keys:
-            _fit(self.keys, count, None)
+            fit(self.keys, count, None)
         if self.partitions:
-            _fit(self.partitions, count, None)
+            fit(self.partitions, count, None)
         if self.headers:
-            _fit(self.headers, count, ())
+            fit(self.headers, count, ())
         if self.timestamps:
-            _fit(self.timestamps, count, self.timestamp)
+            fit(self.timestamps, count, self.timestamp)
         if self.callbacks:
-            _fit(self.callbacks, count, None)
-        _fit(self.sizes, count, 0)
+            fit(self.callbacks, count, None)
+        fit(self.sizes, count, 0)
 
     @property
     def columns(self) -> Columns:

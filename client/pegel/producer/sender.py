@@ -8,7 +8,7 @@ sends it.
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from functools import partial
 from typing import Protocol
 
@@ -31,6 +31,7 @@ from pegel.producer.batch import BatchResult, ProducerBatch
 from pegel.producer.idempotence import NO_SEQUENCE, ProducerIdentity, SequenceState
 from pegel.producer.losses import Losses
 from pegel.producer.offers import Offers
+from pegel.producer.partitioner import key_partitioner
 from pegel.producer.requests import (
     THROTTLED_FROM,
     BrokerState,
@@ -56,8 +57,8 @@ _TURN = 0.005
 # Compressing ``_LIKE_A_RECORD`` bytes counts as one of them.
 _ENCODED_AT_ONCE = 15_000
 _LIKE_A_RECORD = 32
-# The broker's own time-out for replicas expires before the client gives up on the response.
-_BROKER_SHARE = 0.8
+# Seconds between checks whether a loan has ended.
+_MOMENT = 0.001
 
 
 class Gate(Protocol):
@@ -88,6 +89,17 @@ class Gate(Protocol):
         """Records failed; ``in_doubt``: the broker may still write them."""
 
 
+class Lent(Protocol):
+    """Another thread may send records; until that ends, ``Sender`` sends none. See ``Loan``."""
+
+    @property
+    def is_in_use(self) -> bool: ...
+
+    def recall(self) -> None: ...
+
+    def end(self) -> None: ...
+
+
 class Sender:
     """Owns the queues; ``Producer`` adds records and waits."""
 
@@ -98,8 +110,10 @@ class Sender:
         self._view = cluster.metadata.view
         self._loop = asyncio.get_running_loop()
         self.memory = Memory(options.buffer_bytes)
-        self.offers = Offers(self.memory, int(options.batch_bytes))  # 1e6 works too
-        self._stats = clients.watch_producer()
+        self.keys = key_partitioner(options.partitioner)
+        built_in = None if callable(options.partitioner) else self.keys
+        self.offers = Offers(self.memory, int(options.batch_bytes), built_in)  # 1e6 works too
+        self.stats = clients.watch_producer()
         self.queues: dict[tuple[str, int], PartitionQueue] = {}
         # Queues with something pending or in flight; a dict keeps them in order of arrival.
         self._active: dict[tuple[str, int], PartitionQueue] = {}
@@ -121,6 +135,7 @@ class Sender:
         # Why there is no producer id yet; errors of a partition are kept in its queue.
         self.last_error: PegelError | None = None
         self.losses = Losses()
+        self.loan: Lent | None = None
         # How many records are on their way here from another thread.
         self.arriving: Callable[[], int] = lambda: 0
         cluster.metadata.listen(self._on_metadata)
@@ -138,6 +153,8 @@ class Sender:
         """A batch with space for ``size`` more bytes; closes the current one if that has none."""
         if self._closed:  # closed while the record waited for metadata or memory
             raise ClosedError("the producer is closed")
+        if self.loan is not None:
+            self.loan.recall()
         batch = queue.open
         if batch is not None:
             self.offers.end(batch)
@@ -177,6 +194,7 @@ class Sender:
         if (
             self._unanswered
             or self._run_scheduled
+            or self.loan is not None
             or len(self._active) > 1
             or self._linger > 0
             or (self._idempotent and self._identity is None)
@@ -199,6 +217,31 @@ class Sender:
         if queue.pending:
             self.wake()
 
+    @property
+    def is_idle(self) -> bool:
+        """Whether nothing is to be sent or answered, and anything could be sent at once."""
+        return not (self._active or self._unanswered or self._closed or self.is_throttled())
+
+    @property
+    def brokers(self) -> Iterable[BrokerState]:
+        """Those that records have been sent to."""
+        return self._brokers.values()
+
+    def adopt(
+        self, queue: PartitionQueue, batch: ProducerBatch, sent: InFlight
+    ) -> Callable[[Message | PegelError], None]:
+        """Go on with a request that another thread has sent; returns what takes its response."""
+        assert queue.sequences is not None
+        queue.sequences.next_sequence = queue.sequences.written_to = batch.sequence
+        queue.sequences.take(len(batch))
+        batch.number = (queue.pending[0].number if queue.pending else queue.next_number) - 1
+        queue.in_flight.append(batch)
+        self.memory.used += batch.size
+        self._active[queue.topic, queue.partition] = queue
+        sent.broker.in_flight.append(sent)
+        self._unanswered += 1
+        return partial(self._on_done, sent)
+
     def identify(self, identity: ProducerIdentity) -> None:
         """A transaction begins or has ended: use this identity from now on.
 
@@ -213,6 +256,9 @@ class Sender:
         """Wait until every batch that exists now has been acknowledged or has failed."""
         self._flushing += 1
         try:
+            while self.loan is not None and self.loan.is_in_use:
+                self.loan.recall()
+                await asyncio.sleep(_MOMENT)
             ends = {key: queue.next_number for key, queue in self._active.items()}
             while True:
                 self.wake()
@@ -238,6 +284,8 @@ class Sender:
 
     def close(self) -> None:
         """Fail all remaining batches and stop."""
+        if self.loan is not None:
+            self.loan.end()
         self._closed = True
         self._cluster.metadata.unlisten(self._on_metadata)
         for handle in (self._timer, self._watch):
@@ -250,7 +298,7 @@ class Sender:
         for queue in self._active.values():
             for batch in (*queue.in_flight, *queue.pending):
                 self._fail(batch, error)
-        clients.retire(self._stats)
+        clients.retire(self.stats)
         for broker in self._brokers.values():
             if broker.connecting is not None:
                 broker.connecting.cancel()
@@ -266,6 +314,8 @@ class Sender:
         if self._gate is not None and self._gate.abandoned is not None:
             self._abandon(self._gate, self._gate.abandoned)
         self._keep_watch()
+        if self.loan is not None:
+            return
         if self._idempotent and self._identity is None:
             if self._active:  # otherwise it was rejected, and nobody needs an id now
                 self._initialize()
@@ -411,19 +461,7 @@ class Sender:
             return
         sent = InFlight(broker, connection, batches, now, now + timeout)
         try:
-            request = sent.build(
-                self._view,
-                acks=acks,
-                timeout=timeout * _BROKER_SHARE,
-                codec=self._codec,
-                transactional_id=None if gate is None else gate.transactional_id,
-                newest=None if gate is None else gate.newest_produce,
-            )
-            version = sent.version
-            if acks == 0:
-                connection.send_no_response(request, version)
-            else:
-                connection.send_to(partial(self._on_done, sent), request, version)
+            self._write(sent, timeout)
         except PegelError as error:
             self._on_request_failed(sent, error)
             return
@@ -436,16 +474,56 @@ class Sender:
         broker.in_flight.append(sent)
         self._unanswered += 1
 
+    def _write(self, sent: InFlight, timeout: float) -> None:
+        acks, gate, connection = self._acks, self._gate, sent.connection
+        on_answer = partial(self._on_done, sent)
+        if acks and gate is None and len(sent.batches) == 1:
+            ((queue, batch),) = sent.batches.values()
+            template = sent.template(
+                self._view, queue, acks=acks, timeout=timeout, codec=self._codec
+            )
+            if template is not None and batch.encoded is not None:
+                on_written = partial(self._on_only_written, sent, queue, batch)
+                connection.produce(on_written, on_answer, template, batch.encoded)
+                return
+        request = sent.build(
+            self._view,
+            acks=acks,
+            timeout=timeout,
+            codec=self._codec,
+            transactional_id=None if gate is None else gate.transactional_id,
+            newest=None if gate is None else gate.newest_produce,
+        )
+        if acks == 0:
+            connection.send_no_response(request, sent.version)
+        else:
+            connection.send_to(on_answer, request, sent.version)
+
     # -- responses
 
-    def _on_done(self, sent: InFlight, response: Message | PegelError) -> None:
-        """A response arrived, or it is certain that none will."""
+    def _is_awaited(self, sent: InFlight) -> bool:
+        """It is in flight no longer; returns whether its outcome is still of interest."""
         if sent.done:
-            return
+            return False
         sent.done = True
         sent.broker.in_flight.remove(sent)
         self._unanswered -= 1
-        if self._closed:
+        return not self._closed
+
+    def _on_only_written(
+        self, sent: InFlight, queue: PartitionQueue, batch: ProducerBatch, offset: int, time: int
+    ) -> None:
+        """As ``_on_done``, if the only batch of a request was written."""
+        if self._is_awaited(sent):
+            self._on_written(queue, batch, BatchResult(offset, time))
+            if queue.idle:
+                self._active.pop((queue.topic, queue.partition), None)
+            if self._active:
+                self.wake()
+
+    def _on_done(self, sent: InFlight, response: Message | PegelError) -> None:
+        """A response arrived, or it is certain that none will."""
+        if not self._is_awaited(sent):
             return
         if isinstance(response, PegelError):
             self._on_request_failed(sent, response)
@@ -543,7 +621,7 @@ class Sender:
     def _succeed(self, batch: ProducerBatch, result: BatchResult) -> None:
         if not batch.done:
             age = self._loop.time() - batch.created
-            self._stats.on_acknowledged(len(batch), batch.size, age)
+            self.stats.on_acknowledged(len(batch), batch.size, age)
             batch.succeed(result)
             self.memory.release(batch.size)
 
@@ -556,7 +634,7 @@ class Sender:
                 self._gate.on_lost(error, in_doubt=in_doubt)
             if batch.unawaited:
                 batch.loss = self.losses.add(error, batch.unawaited)
-            self._stats.on_failed(len(batch), error)
+            self.stats.on_failed(len(batch), error)
             batch.fail(error)
             self.memory.release(batch.size)
 

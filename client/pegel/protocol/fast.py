@@ -39,6 +39,9 @@ _RESPONSE = struct.Struct(">iiBB")
 # fields.
 _ANSWER = struct.Struct(">BihqqqIiB")
 _ANSWER_MIDDLE = 0x01_00_00_00
+# Of that: base offset, append time, and what follows the log start if there is nothing to report.
+_WRITTEN = struct.Struct(">qq8x9s")
+_NOTHING = b"\1" + bytes(8)
 
 _new = object.__new__
 
@@ -80,40 +83,64 @@ def decode_produce(b: memoryview, p: int, version: int) -> ProduceRequest | None
     return request
 
 
-def encode_produce(
-    message: ProduceRequest, version: int, correlation_id: int, client_id: bytes
-) -> list[Buffer] | None:
-    """The frame of a request, or ``None`` if the compiled encoder is needed."""
+class ProduceTemplate:
+    """Requests that differ only in their batch, and the responses that say that it was written."""
+
+    __slots__ = ("_answer", "_client_id", "_head", "version")
+
+    def __init__(
+        self, message: ProduceRequest, name: bytes, version: int, client_id: bytes
+    ) -> None:
+        self.version, self._client_id = version, client_id
+        partition = _PARTITION.pack(2, message.topic_data[0].partition_data[0].index)
+        head = _HEAD.pack(0, message.acks, message.timeout_ms, 2)
+        self._head = b"".join((client_id, b"\0", head, name, partition))
+        self._answer = b"".join((b"\0\2", name, partition, b"\0\0"))
+
+    def frame(self, correlation_id: int, records: Buffer) -> list[Buffer]:
+        """A request, including its size."""
+        size, length = len(records), bytearray()
+        append_unsigned_varint(length, size + 1)
+        rest = 10 + len(self._head) + len(length) + size + len(_END)
+        start = _REQUEST.pack(rest, 0, self.version, correlation_id, len(self._client_id))
+        if size < COPY_BELOW:
+            return [b"".join((start, self._head, length, records, _END))]
+        return [b"".join((start, self._head, length)), records, _END]
+
+    def written(self, frame: memoryview) -> tuple[int, int] | None:
+        """Base offset and append time; ``None`` if the response says anything else as well."""
+        at = 4 + len(self._answer)
+        if len(frame) != at + _WRITTEN.size or bytes(frame[4:at]) != self._answer:
+            return None
+        base_offset, time, rest = _WRITTEN.unpack_from(frame, at)
+        return (base_offset, time) if rest == _NOTHING else None
+
+
+def produce_template(
+    message: ProduceRequest, version: int, client_id: bytes
+) -> ProduceTemplate | None:
+    """For requests like this one; ``None`` if they need the compiled encoder."""
     topics = message.topic_data
     if not topics or len(topics) != 1 or message.transactional_id is not None:
         return None
     topic = topics[0]
     if not topic.partition_data or len(topic.partition_data) != 1:
         return None
-    partition = topic.partition_data[0]
-    records = partition.records
+    name = _topic_name(topic, version) if version >= message.flexible_from else None
+    return None if name is None else ProduceTemplate(message, name, version, client_id)
+
+
+def encode_produce(
+    message: ProduceRequest, version: int, correlation_id: int, client_id: bytes
+) -> list[Buffer] | None:
+    """The frame of a request, or ``None`` if the compiled encoder is needed."""
+    template = produce_template(message, version, client_id)
+    if template is None:
+        return None
+    records = message.topic_data[0].partition_data[0].records
     if type(records) is not bytearray and type(records) is not bytes:
         return None
-    name = _topic_name(topic, version)
-    if name is None:
-        return None
-    size = len(records)
-    length = bytearray()
-    append_unsigned_varint(length, size + 1)
-    rest = len(client_id) + len(name) + len(length) + size
-    pieces = (
-        # The fixed part: header 10 + 1, head 8, partition 5, end 3.
-        _REQUEST.pack(rest + 27, 0, version, correlation_id, len(client_id)),
-        client_id,
-        b"\0",
-        _HEAD.pack(0, message.acks, message.timeout_ms, 2),
-        name,
-        _PARTITION.pack(2, partition.index),
-        length,
-    )
-    if size < COPY_BELOW:
-        return [b"".join((*pieces, records, _END))]
-    return [b"".join(pieces), records, _END]
+    return template.frame(correlation_id, records)
 
 
 def _topic_name(topic: TopicProduceData | TopicProduceResponse, version: int) -> bytes | None:

@@ -3,32 +3,41 @@
 from __future__ import annotations
 
 from pegel.producer.row import Row
-from pegel.sync.portal import Caller, Pending
+from pegel.sync.portal import Caller, Pending, outcome_within
 from pegel.types import RecordMetadata
 
 
-class Handed(Pending[RecordMetadata]):
-    """The pending result of a record that was handed over."""
+class Handed:
+    """A ``Pending`` of a record that was handed over. Compiled, it cannot derive from that."""
 
-    __slots__ = ("_index", "_row")
+    __slots__ = ("_index", "_portal", "_row")
 
     # Set by ``handed``: calling a constructor in Python would take a sixth of ``send_soon``.
+    _portal: Caller
     _row: Row
     _index: int
 
     @property
     def done(self) -> bool:
+        """Whether ``result`` would return immediately."""
         if not self._row.is_taken:
             return False
         delivery = self._row.delivery(self._index)
         return delivery is None or delivery.done
 
+    def result(self, timeout: float | None = None) -> RecordMetadata:
+        """As ``Pending.result``."""
+        return self._portal.call(outcome_within(self._outcome, timeout))
+
     async def _outcome(self) -> RecordMetadata:
         return await self._row.outcome(self._index)
 
 
-def handed(portal: Caller, row: Row, index: int) -> Handed:
-    """The pending result of the record with this index in ``row``."""
+Pending.register(Handed)
+
+
+def handed(portal: Caller, row: Row, index: int) -> Pending[RecordMetadata]:
+    """The ``Pending`` of the record with this index in ``row``."""
     found = Handed()
     found._portal, found._row, found._index = portal, row, index
-    return found
+    return found  # type: ignore[return-value]  # it is registered

@@ -13,18 +13,19 @@ import threading
 import weakref
 from collections import deque
 from collections.abc import Callable, Coroutine
-from typing import Any, TypeVar
+from typing import Any, TypeVar, cast
 
 from pegel.errors import BufferFullError, ClosedError, PegelError, RequestTimeoutError
-from pegel.producer.batch import OnDelivery
+from pegel.producer.batch import OnDelivery, acknowledged_within
 from pegel.producer.checks import check_partition, record_size
 from pegel.producer.intercepted import InterceptedProducer
+from pegel.producer.loan import Request
 from pegel.producer.producer import Producer
 from pegel.producer.row import Row
 from pegel.runtime.clock import RealClock
 from pegel.runtime.plurals import span
-from pegel.sync.handed import Handed, handed
-from pegel.sync.open_rows import OpenRow, OpenRows
+from pegel.sync.handed import handed
+from pegel.sync.open_rows import OpenRows
 from pegel.sync.portal import Caller, Pending, Portal
 from pegel.types import Headers, ProducerRecord, RecordMetadata
 
@@ -62,7 +63,7 @@ class Handover(Caller):
         put: adds an ordinary record to an open row, at the least cost; ``None``: use ``send_soon``.
     """
 
-    put: Callable[[Any, Any, Any, Any, Any, Any], Handed | None]
+    put: Callable[[Any, Any, Any, Any, Any, Any], Pending[RecordMetadata] | None]
     _intercepts = False
 
     def __init__(self, portal: Portal, producer: Producer[Any, Any]) -> None:
@@ -73,6 +74,7 @@ class Handover(Caller):
         self._chooses = producer.has_own_partitioner
         self._serializers = producer.serializers
         self._converts = producer.serializers.are_needed
+        self._lender = None if self._intercepts else producer.lender()
         self._renew_lock()
         _handovers.add(self)
         rows = self._rows  # without ``self``: a producer that nobody closed must be collected
@@ -178,6 +180,54 @@ class Handover(Caller):
             self.settle()
             return 0.0
 
+    def send(
+        self,
+        topic: str,
+        value: Any,
+        key: Any,
+        partition: int | None,
+        headers: Headers,
+        timestamp: int | None,
+        timeout: float | None,
+    ) -> RecordMetadata:
+        """As ``Producer.send``; in this thread, while there is a loan."""
+        lender, left = self._lender, self.settle(timeout)
+        if lender is None:
+            return self._portal.call(
+                self._producer.send(
+                    topic, value, key=key, partition=partition, headers=headers,
+                    timestamp=timestamp, timeout=left,
+                )
+            )  # fmt: skip
+        self._portal.check()
+        called = self._now()
+        if self._converts:
+            value, key = self._serializers.record(topic, value, key)
+        size = record_size(value, key, headers, timestamp)
+        try:
+            sent = lender.send(topic, value, key, partition, headers, timestamp, size)
+        except BaseException:
+            self._portal.soon(lender.recall)
+            raise
+        if isinstance(sent, RecordMetadata):
+            if lender.is_wanted:
+                self._portal.soon(lender.recall)
+            return sent
+
+        async def go_on(request: Request | None) -> RecordMetadata:
+            lender.recall()
+            began, loop = self._now(), asyncio.get_running_loop()
+            ends = None if left is None else loop.time() + left - (began - called)
+            if request is not None and request.is_adopted:
+                return await acknowledged_within(request.batch, 0, ends, timeout or 0)
+            written = await self._producer.send_checked(
+                topic, value, key, partition, headers, timestamp, size, ends, timeout
+            )
+            lender.on_sent(began)
+            return written
+
+        return self._portal.call(go_on(sent))
+
     def send_soon(
         self,
         topic: str,
@@ -194,7 +244,7 @@ class Handover(Caller):
         if timestamp is None and (key is None or not self._chooses):
             pending = self._open.put(topic, value, key, partition, headers, on_delivery)
             if pending is not None:
-                return pending
+                return cast("Pending[RecordMetadata]", pending)
         return self._hand(topic, value, key, partition, headers, timestamp, on_delivery)
 
     def _hand(
@@ -206,14 +256,13 @@ class Handover(Caller):
         headers: Headers,
         timestamp: int | None,
         on_delivery: OnDelivery | None,
-    ) -> Handed:
+    ) -> Pending[RecordMetadata]:
         """Add any record to the open row, or to a new one."""
         size = record_size(value, key, headers, timestamp)
         if self._chooses and key is not None and partition is None:
             partition = self._producer.choose_now(topic, key)
         with self._lock:
-            found = self._open.find(topic)
-            row = None if found is None else found.row
+            row = self._open.find(topic)
             if row is not None and partition is not None and row.partition_count is None:
                 row = None
             if row is not None and self._open.room > 0:
@@ -256,7 +305,8 @@ class Handover(Caller):
                 self._taking = True
             self._rows.append(row)
             self._open.room -= size
-            self._open.rows[row.topic] = OpenRow(row, self._now() + _ROW_SECONDS)
+            row.ends = self._now() + _ROW_SECONDS
+            self._open.rows[row.topic] = row
         self._portal.finish_sends()
 
     # -- in the producer's thread
@@ -277,8 +327,7 @@ class Handover(Caller):
                         self._taking = False
                         return
                     row = self._rows[0]
-                    found = self._open.rows.get(row.topic)
-                    if found is not None and found.row is row:
+                    if self._open.rows.get(row.topic) is row:
                         del self._open.rows[row.topic]
                 row.close()
                 try:

@@ -320,6 +320,15 @@ class Portal(Caller):
                 self._loop.close()
 
 
+async def outcome_within(outcome: Callable[[], Awaitable[T]], timeout: float | None) -> T:
+    """Wait for a record. Raises RequestTimeoutError."""
+    try:
+        async with asyncio.timeout(timeout):
+            return await outcome()
+    except TimeoutError:
+        raise RequestTimeoutError(f"no acknowledgement in {span(timeout or 0)}") from None
+
+
 class Pending(ABC, Generic[T]):
     """The pending result of a record sent without waiting; ``result`` waits for it."""
 
@@ -339,14 +348,7 @@ class Pending(ABC, Generic[T]):
             RequestTimeoutError: not within ``timeout`` seconds; it may still be written.
             PegelError: why it was not written.
         """
-        return self._portal.call(self._wait(timeout))
-
-    async def _wait(self, timeout: float | None) -> T:
-        try:
-            async with asyncio.timeout(timeout):
-                return await self._outcome()
-        except TimeoutError:
-            raise RequestTimeoutError(f"no acknowledgement in {span(timeout or 0)}") from None
+        return self._portal.call(outcome_within(self._outcome, timeout))
 
     @abstractmethod
     async def _outcome(self) -> T:

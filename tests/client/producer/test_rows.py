@@ -315,3 +315,25 @@ def test_a_callback_of_each_record_in_a_batch_that_the_broker_finds_too_large() 
             assert told == {i: i + 1 for i in range(20)}
 
     asyncio.run(main())
+
+
+def test_each_callback_has_the_very_variables_of_its_call_and_keeps_its_changes() -> None:
+    state: ContextVar[list[int]] = ContextVar("state")
+    given: list[list[int]] = [[], [], []]  # equal, but not the same
+    seen: list[list[int]] = []
+
+    def on_delivery(*_: object) -> None:
+        seen.append(state.get())
+        state.set([0])
+
+    async def main() -> None:
+        async with FakeCluster() as cluster, AsyncClient(cluster.bootstrap) as client:
+            cluster.add_topic("t")
+            async with client.producer() as producer:
+                for each in given:
+                    state.set(each)
+                    for _ in range(3):
+                        await producer.send_soon("t", b"", on_delivery=on_delivery)
+
+    asyncio.run(main())
+    assert list(map(id, seen)) == [id(each) for each in given for _ in range(3)]

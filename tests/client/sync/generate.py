@@ -146,6 +146,21 @@ BODIES = {
             finally:
                 self._portal.stop()
     ''',
+    "Producer.send": '''
+        def send(
+            self,
+            topic: str,
+            value: V | None,
+            *,
+            key: K | None = None,
+            partition: int | None = None,
+            headers: Headers = (),
+            timestamp: int | None = None,
+            timeout: float | None = None,
+        ) -> RecordMetadata:
+            DOC
+            return self._portal.send(topic, value, key, partition, headers, timestamp, timeout)
+    ''',
     "Producer.send_soon": '''
         def send_soon(
             self,
@@ -331,7 +346,7 @@ LEFT_OUT = {
     "next_of_batch", "next_record", "read", "take_part", "__repr__", "delivery_timeout",
     "partitions_now", "has_own_partitioner", "choose_now", "watch_arriving", "look_up",
     "close_with_client", "put_row", "lose_row", "cancel_when_lost", "leave_block", "mark_set",
-    "mark_released", "on_gone", "abandon",
+    "mark_released", "on_gone", "abandon", "send_checked", "lender",
 }  # fmt: skip
 # The asynchronous object behind one that is given.
 UNWRAPPED = {

@@ -28,7 +28,7 @@ from pegel.producer.row import Row
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
 from pegel.sync import handover
-from pegel.sync.open_rows import OpenRow, OpenRows
+from pegel.sync.open_rows import OpenRows
 from pegel.sync.portal import Pending, Portal
 from pegel.sync.producer import Producer
 from tests.client.sync.served import served
@@ -213,7 +213,7 @@ def test_an_interrupt_at_any_point_leaves_a_producer_that_works() -> None:
 def test_what_an_interrupted_call_leaves_in_a_row_is_ignored(is_quick: bool) -> None:
     row = Row("t", 2, 7)
     rows = OpenRows(Portal.__new__(Portal), lambda: 0.0, 1000)
-    rows.rows["t"] = OpenRow(row, 1.0)
+    rows.rows["t"], row.ends = row, 1.0
     for value, key in ((b"0", b"0"), (b"1", None), (b"2", b"2")):
         if is_quick:
             assert rows.put("t", value, key, None, (), None) is not None

@@ -26,15 +26,17 @@ from pegel.errors import (
 from pegel.protocol.api_keys import APIS, ApiKey
 from pegel.protocol.codec import decode_response, encode_request, read_correlation_id
 from pegel.protocol.errors import ErrorCode, ProtocolError
+from pegel.protocol.fast import ProduceTemplate
 from pegel.protocol.framing import DEFAULT_MAX_FRAME_BYTES, FrameProtocol
 from pegel.protocol.meaning import CannotSayError
 from pegel.protocol.messages import RESPONSES
 from pegel.protocol.messages.api_versions import ApiVersionsRequest, ApiVersionsResponse
-from pegel.protocol.schema import Message
+from pegel.protocol.messages.produce import ProduceResponse
+from pegel.protocol.schema import Buffer, Message
 from pegel.runtime import Clock, Network
 from pegel.runtime.encryption import speaks_tls
 from pegel.runtime.handshakes import PASSING, Cause, HandshakeError
-from pegel.runtime.network import can_tell_losses, discard_unsent, is_unheard
+from pegel.runtime.network import BlockingSocket, can_tell_losses, discard_unsent, is_unheard
 from pegel.runtime.parsing.addresses import write_address
 from pegel.runtime.patience import refuse, within
 from pegel.runtime.plurals import span
@@ -94,12 +96,13 @@ def _common_versions(offered: tuple[tuple[int, int, int], ...]) -> Mapping[int, 
 
 
 class _Pending:
-    __slots__ = ("on_answer", "response_type", "version")
+    __slots__ = ("on_answer", "on_written", "response_type", "version")
 
     def __init__(self, on_answer: OnAnswer, response_type: type[Message], version: int) -> None:
         self.on_answer = on_answer
         self.response_type = response_type
         self.version = version
+        self.on_written: tuple[ProduceTemplate, Callable[[int, int], None]] | None = None
 
 
 class _Wire(FrameProtocol):
@@ -354,8 +357,37 @@ class Connection:
             buffers = encode_request(message, version, correlation_id, self.client_id)
         except CannotSayError as error:
             raise self._too_old(api_key, error) from None
-        self._pending[correlation_id] = _Pending(on_answer, RESPONSES[api_key], version)
+        self.expect(on_answer, RESPONSES[api_key], version, correlation_id)
         self._wire.write(buffers)
+
+    def produce(
+        self,
+        on_written: Callable[[int, int], None],
+        on_answer: OnAnswer,
+        template: ProduceTemplate,
+        records: Buffer,
+    ) -> None:
+        """As ``send_to``, for one batch; plain success goes to ``on_written`` instead.
+
+        That gets the base offset and the append time.
+        """
+        if self.closed:
+            raise ConnectionFailedError(f"the connection to {self.address} is closed")
+        correlation_id = (self._correlation_id + 1) & 0x7FFFFFFF
+        buffers = template.frame(correlation_id, records)
+        self.expect(on_answer, ProduceResponse, template.version, correlation_id)
+        self._pending[correlation_id].on_written = template, on_written
+        self._wire.write(buffers)
+
+    def expect(
+        self, on_answer: OnAnswer, response_type: type[Message], version: int, correlation_id: int
+    ) -> None:
+        """As ``send_to``, for a request that has been written in another way; see ``lend``."""
+        if self.closed:
+            on_answer(ConnectionFailedError(f"the connection to {self.address} is closed"))
+            return
+        self._correlation_id = correlation_id
+        self._pending[correlation_id] = _Pending(on_answer, response_type, version)
         if self._needs_watch:
             self._needs_watch = False
             asyncio.get_running_loop().call_later(_WATCH_INTERVAL, self._watch)
@@ -451,6 +483,22 @@ class Connection:
         """Bytes received so far of an incomplete large response."""
         return self._wire.partial_bytes
 
+    def lend(self) -> BlockingSocket | None:
+        """Leave the socket to another thread until ``take_back``; ``None``: that is impossible."""
+        transport = self._wire.transport
+        if transport is None or self._pending or transport.get_write_buffer_size():
+            return None
+        try:
+            socket = BlockingSocket(transport)
+        except OSError:
+            return None
+        self._wire.pause_reading()
+        return socket
+
+    def take_back(self) -> None:
+        """Read responses again."""
+        self._wire.resume_reading()
+
     def retire(self) -> None:
         """Send nothing more, and close when every request has been answered.
 
@@ -490,7 +538,8 @@ class Connection:
             version = pending.version
             if pending.response_type is ApiVersionsResponse:
                 version = _api_versions_version(frame, version)
-            response = decode_response(pending.response_type, version, frame)
+            written = pending.on_written and pending.on_written[0].written(frame)
+            response = written or decode_response(pending.response_type, version, frame)
         except ProtocolError as error:
             # Nothing that follows on this connection can be trusted.
             reason = f"broke the protocol: {error}"
@@ -502,7 +551,10 @@ class Connection:
             return
         if pending.response_type is not ApiVersionsResponse:
             self.admitted = True
-        pending.on_answer(response)
+        if isinstance(response, Message):
+            pending.on_answer(response)
+        elif pending.on_written is not None:
+            pending.on_written[1](*response)
         if self._retiring and not self._pending:
             self.close()
 
