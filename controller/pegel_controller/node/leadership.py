@@ -12,7 +12,12 @@ from pegel.runtime.patience import refuse
 from pegel_controller.control.controller import Controller
 from pegel_controller.control.options import ControllerResult
 from pegel_controller.metadata import decode_records, encode_records
-from pegel_controller.metadata.records import EntryTimeRecord, Record
+from pegel_controller.metadata.records import (
+    EntryTimeRecord,
+    Record,
+    StateChangedRecord,
+    StateRecord,
+)
 from pegel_controller.metadata.wire import Wire
 from pegel_controller.node.propagation import MetadataPropagation
 from pegel_controller.raft.errors import RaftError
@@ -112,7 +117,8 @@ class Leadership:
                 time = EntryTimeRecord(self._clock.wall_ms(), request_id, answer)
                 records = (time, *result.records)
                 data = encode_records(records)
-                self._last_proposed = self._raft.propose_nowait(data)
+                is_urgent = len(records) > 2 or not isinstance(records[1], StateRecord)
+                self._last_proposed = self._raft.propose_nowait(data, is_urgent=is_urgent)
                 self._proposed[self._last_proposed] = data, records
             except RaftError:
                 # The controller's proposed state now includes records that will never be proposed.
@@ -121,6 +127,8 @@ class Leadership:
                 self.lose()
                 self._raft.step_down()
                 raise self.not_controller() from None
+            if not is_urgent and isinstance(records[1], StateChangedRecord):
+                return self._last_proposed  # no deadline depends on it
         self.arm()
         self._go_on_soon()
         return self._last_proposed

@@ -139,6 +139,8 @@ class Election:
             granted = request.term > server.term and up_to_date
             term = request.term if granted else server.term
             server.send_of_term(sender, answer(term, granted=granted))
+            if not up_to_date and isinstance(role.state, Follower):
+                role.state.deadline = self._timeouts.on_candidate_behind(role.state.deadline, now)
             return
         if request.term > server.term:
             role.follow(request.term, None, now)

@@ -147,6 +147,7 @@ _NUMBERS = {message_type: number for number, message_type in enumerate(_TYPES)}
 _FIELDS = {t: [(field.name, str(field.type)) for field in fields(t)] for t in _TYPES}
 _VALUES = {t: attrgetter("__class__", *(field.name for field in fields(t))) for t in _TYPES}
 _DEFAULTS = {t: [f.default for f in fields(t) if f.default is not MISSING] for t in _TYPES}
+_ENTRY_KINDS = {kind.value: kind for kind in EntryKind}
 _ENTRIES = [field.name for field in fields(AppendRequest)].index("entries")
 
 
@@ -225,9 +226,9 @@ def _entry(item: object, where: str) -> Entry:
     _check(index, "int", where)
     _check(term, "int", where)
     _check(data, "bytes", where)
-    if type(kind) is not int or kind not in EntryKind.__members__.values():
+    if type(kind) is not int or kind not in _ENTRY_KINDS:
         raise RaftError(f"{where} contains an entry of unknown kind {kind!r}")
-    return Entry(index, term, EntryKind(kind), data)
+    return Entry(index, term, _ENTRY_KINDS[kind], data)
 
 
 def _check_contiguous(message: AppendRequest) -> None:

@@ -151,7 +151,7 @@ class RaftNode:
         """The latest time at which ``tick`` must be called."""
         state = self._role.state
         if isinstance(state, Leader):
-            return min(state.heartbeat_at, state.transfer_deadline)
+            return min(state.heartbeat_at, state.transfer_deadline, state.catch_up_at)
         return state.deadline
 
     def tick(self, now: float) -> None:
@@ -172,6 +172,8 @@ class RaftNode:
                 self._election.campaign(now, pre_vote=False, transfer=True)
                 return
             leader.end_transfer()
+        if now >= leader.catch_up_at:
+            leader.catch_up_at = float("inf")  # the next Ready has the entries
         if now >= leader.heartbeat_at:
             self._replication.on_heartbeat_due(leader, now)
             self._name_directories(now)
@@ -251,11 +253,18 @@ class RaftNode:
             raise NotLeaderError(leader.transfer_to)
         return leader
 
-    def propose(self, data: bytes, now: float) -> int:
-        """Append a command and return its index. Raises NotLeaderError (also during a transfer)."""
+    def propose(self, data: bytes, now: float, *, is_urgent: bool = True) -> int:
+        """Append a command and return its index. Raises NotLeaderError (also during a transfer).
+
+        Unless it ``is_urgent``, only a quorum may get it at once (``Replication.flush``).
+        """
         self._now = now
-        self._free_leader()
-        return self._server.append_own(EntryKind.COMMAND, data)
+        leader = self._free_leader()
+        index = self._server.append_own(EntryKind.COMMAND, data)
+        if not is_urgent:
+            run = leader.unhurried
+            leader.unhurried = range(run.start if run.stop == index else index, index + 1)
+        return index
 
     def propose_membership(self, voters: Sequence[int], learners: Sequence[int], now: float) -> int:
         """Change at most one voter. A new voter votes with the directory that it answers from.

@@ -189,8 +189,10 @@ class RaftRunner:
 
     # -- requests
 
-    def propose_nowait(self, data: bytes) -> int:
+    def propose_nowait(self, data: bytes, *, is_urgent: bool = True) -> int:
         """Append and return the index at once; ``apply`` reports the commit.
+
+        ``is_urgent``: see ``RaftNode.propose``.
 
         Raises:
             NotLeaderError: this node does not lead.
@@ -200,7 +202,7 @@ class RaftRunner:
         if node.log.last_index - node.log.commit_index >= self._options.pending_proposals_max:
             raise RaftError("too many proposals are waiting for a quorum")
         now = self._world.clock.monotonic()
-        index = node.propose(data, now)
+        index = node.propose(data, now, is_urgent=is_urgent)
         self.stats.on_proposed(index, now)
         self._schedule_pump()
         return index
@@ -274,7 +276,8 @@ class RaftRunner:
         """Whoever follows the committed metadata knows this entry: apply it, if the log has it."""
         if self._node is not None and not self._closed:
             self._node.on_committed(index, term, self._world.clock.monotonic())
-            self._pump()
+            if self._node.log.commit_index >= index:
+                self._pump()
 
     def on_peer_connected(self, peer_id: int) -> None:
         """The transport can reach ``peer_id`` again; the next heartbeat continues replication."""

@@ -65,6 +65,15 @@ class ElectionTimeouts:
         self._hurry_until = now + options.election_timeout_min
         return now + delay + rank * options.peer_lost_stagger
 
+    def on_candidate_behind(self, deadline: float, now: float) -> float:
+        """The deadline after refusing a candidate that lacks entries.
+
+        If the leader is known to be dead, there is no reason to leave that one its turn.
+        """
+        if now >= self._hurry_until:
+            return deadline
+        return min(deadline, now + self._random.uniform(0, self._options.peer_lost_delay_min))
+
     def on_vote_saved(self, took: float) -> None:
         """This node's disk needed ``took`` seconds for a vote; those of others may be as slow."""
         self._vote_wait = min(max(took, self._vote_wait), self._options.vote_wait_max)

@@ -212,7 +212,7 @@ class Simulator:
             self.slow = [n]
         if r.random() < faults.eager:
             for _ in range(r.randint(0, 3)):
-                node.propose(bytes([r.randrange(256)]), self.now)
+                self._propose_any(node)
             if faults.membership:
                 self._change_membership(node)
 
@@ -411,7 +411,7 @@ class Simulator:
         r, faults = self.random, self.faults
         leads = isinstance(node.state, Leader) and node.state.transfer_to is None
         if leads and r.random() < faults.propose:
-            node.propose(bytes([r.randrange(256)]), self.now)
+            self._propose_any(node)
         if r.random() < faults.read:
             self._read(n, node)
         if leads and r.random() < faults.membership:
@@ -424,6 +424,11 @@ class Simulator:
 
     def _read(self, n: int, node: RaftNode) -> None:
         self.judge.on_read(n, node.read_index(self.now))
+
+    def _propose_any(self, node: RaftNode) -> None:
+        """Most commands are not urgent, so that some followers get them late."""
+        command = self.random.randrange(256)
+        node.propose(bytes([command]), self.now, is_urgent=command < 64)
 
     def _change_membership(self, node: RaftNode) -> None:
         r = self.random
