@@ -423,6 +423,7 @@ class Node:
             lambda: cluster_id,
             on_connected=self._on_controller, on_refused_hello=self._on_refused,
             secrets=self._secrets,
+            call_here=self.controller.call_here if self.controller else None,
         )  # fmt: skip
         self.channel.start()
         if not cluster_id:

@@ -175,6 +175,10 @@ class ControllerNode:
         """Counters of its listener; these exclude connections that it opened itself."""
         return self._server.counters
 
+    def call_here(self, method: str, request: Wire) -> asyncio.Future[Wire]:
+        """Serve the broker in this process: see ``RpcServer.call_here``."""
+        return self._server.call_here(method, request)
+
     def on_secrets_changed(self) -> None:
         """Disconnect peers that proved a secret which is no longer valid; they must reconnect."""
         self._server.on_secrets_changed()
@@ -347,7 +351,7 @@ class ControllerNode:
                 ErrorCode.INVALID_REQUEST, f"node {hello.node_id} is not one of the controllers"
             )
 
-    async def serve(self, connection: RpcConnection, method: str, request: Wire) -> Wire:
+    async def serve(self, connection: RpcConnection | None, method: str, request: Wire) -> Wire:
         if not self.active:
             raise self._leadership.not_controller()
         try:

@@ -12,7 +12,7 @@ from pegel.errors import in_words
 from pegel.protocol.errors import ErrorCode
 from pegel.runtime import World
 from pegel.runtime.log_events import LogLimit
-from pegel.runtime.patience import end_tasks, within
+from pegel.runtime.patience import end_tasks, refuse, within
 from pegel.runtime.plurals import span
 from pegel.runtime.version import current_version
 from pegel_controller.metadata.wire import Wire
@@ -44,6 +44,8 @@ REQUEST_ID_BYTES = 16
 # Seconds. If no active controller was found for this long, they may be too busy for a quick
 # handshake: then every other round is patient.
 PATIENT_AFTER = 5.0
+# Each change of shared state takes these. The controller of this node gets them without a socket.
+SERVED_HERE = frozenset({"change_state", "metadata_fetch"})
 
 W = TypeVar("W", bound=Wire)
 
@@ -65,7 +67,7 @@ class ControllerChannel:
 
     ``on_connected`` is called for each new connection to an active controller, ``on_refused_hello``
     when a controller rejects this node as such (because it belongs to another cluster, for
-    example).
+    example). ``call_here`` reaches the controller in this process, if there is one.
     """
 
     def __init__(
@@ -78,6 +80,7 @@ class ControllerChannel:
         on_connected: Callable[[], None] | None = None,
         on_refused_hello: Callable[[RpcRefusedError], None] | None = None,
         secrets: NodeSecrets | None = None,
+        call_here: Callable[[str, Wire], asyncio.Future[Wire]] | None = None,
     ) -> None:
         if not controllers:
             raise ValueError("a broker needs the address of at least one controller")
@@ -91,6 +94,8 @@ class ControllerChannel:
         self._on_connected = on_connected
         self._on_refused_hello = on_refused_hello
         self._secrets = secrets
+        self._call_here = call_here
+        self._calls_here: dict[asyncio.Future[Wire], None] = {}
         self._log_limit = LogLimit(world.clock.monotonic)
         self._connection: RpcConnection | None = None
         self._connected = asyncio.Event()
@@ -111,7 +116,7 @@ class ControllerChannel:
             await end_tasks([self._task])
         if self._connection is not None:
             self._connection.drop("closing")
-            self._connection = None
+            self._disconnected()
 
     def set_controllers(self, controllers: Mapping[int, tuple[str, int]]) -> None:
         """Controllers have joined or left; an existing connection is kept."""
@@ -168,7 +173,6 @@ class ControllerChannel:
         is_change = isinstance(request, Change)
         if isinstance(request, Change) and not request.request_id:
             request = request.under(self._world.random.randbytes(REQUEST_ID_BYTES))
-        body = request.to_wire()
         loop = asyncio.get_running_loop()
         deadline = loop.time() + timeout
         lost: RpcClosedError | None = None  # why the outcome is unknown
@@ -187,8 +191,15 @@ class ControllerChannel:
                 if lost is not None and not may_repeat:
                     raise _unknown(method, lost)
                 try:
-                    future = connection.call(method, body, once=not may_repeat)
-                    answer = await within(future, deadline - loop.time())
+                    if may_repeat and (here := self._begin_here(method, request)) is not None:
+                        try:
+                            response = await within(here, deadline - loop.time())
+                        finally:
+                            del self._calls_here[here]
+                    else:
+                        future = connection.call(method, request.to_wire(), once=not may_repeat)
+                        answer = await within(future, deadline - loop.time())
+                        response = response_type.from_wire(answer)
                 except RpcRefusedError as error:
                     if error.code != ErrorCode.NOT_CONTROLLER:
                         raise
@@ -202,13 +213,21 @@ class ControllerChannel:
                 else:
                     if self._connection is connection:
                         self._served = True
-                    return response_type.from_wire(answer)
+                    return response
         except TimeoutError:
             raise ControllerUnavailableError(
                 f"no active controller answered {method} within {span(timeout)}"
             ) from None
         except ValueError as error:
             raise RpcError(f"{method}: {error}") from None
+
+    def _begin_here(self, method: str, request: Wire) -> asyncio.Future[Wire] | None:
+        """Hand the request to the active controller if that is in this process."""
+        if self.controller_id != self._node_id or not self._call_here or method not in SERVED_HERE:
+            return None
+        future = self._call_here(method, request)
+        self._calls_here[future] = None
+        return future
 
     async def _keep(self) -> None:
         """Keep looking for the active controller."""
@@ -295,6 +314,8 @@ class ControllerChannel:
         self._searching_since = self._world.clock.monotonic()
         self._connected.clear()
         self._lost.set()
+        for future in self._calls_here:
+            refuse(future, RpcClosedError("this controller is no longer known to be active"))
 
     # -- RpcOwner
 
