@@ -59,11 +59,13 @@ class Cluster:
         patience: float | None = None,
         min_version: int = 0,
         purpose: str = CONTROL,
+        last: Endpoint | None = None,
     ) -> M:
         """Ask one broker after another until one responds.
 
         Args:
             purpose: use separate connections of this name.
+            last: ask this broker only after all others.
             min_version: older versions cannot express the request.
             patience: seconds to wait for one broker before asking the next, so that one that hangs
                 does not use up the time-out. Only for requests that may be repeated.
@@ -80,6 +82,8 @@ class Cluster:
         while True:
             shut = True
             endpoints = self.metadata.endpoints(purpose)
+            if last is not None:
+                endpoints.sort(key=lambda endpoint: endpoint == last)
             if patience is None:
                 await self._answering_first(endpoints, deadline - self.clock.monotonic())
             for endpoint in endpoints:

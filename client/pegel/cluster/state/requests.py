@@ -6,6 +6,7 @@ import asyncio
 from typing import TypeVar
 
 from pegel.cluster.cluster import Cluster
+from pegel.cluster.network.pool import Endpoint
 from pegel.errors import (
     BrokerError,
     PegelError,
@@ -21,6 +22,7 @@ from pegel.protocol.messages.state_transaction import (
     StateTransactionRequest,
     StateTransactionResponse,
 )
+from pegel.protocol.shared_state import OperationKind
 
 R = TypeVar("R", StateTransactionResponse, StateSessionResponse)
 
@@ -31,6 +33,13 @@ REPEATABLE = 14.0
 # How long one broker may take before the next one is asked. One that is cut off from the
 # controllers responds later than this, with an error.
 PATIENCE = 3.0
+# The same for the node of the active controller: if it hangs, the others replace it in about this
+# time. And for how long changes go to other brokers after it has failed, or has had too many.
+PATIENCE_WITH_CONTROLLER = 1.0
+CONTROLLER_AVOIDED = 5.0
+# If that node dies, nothing can change until another controller is elected, and that would take
+# longer if all programs connected to the other nodes at once.
+ELECTION_TIME = 0.05
 _SHORTEST = 0.001
 _ID_BYTES = 16
 # Nothing was changed. A cluster that has just started does not offer shared state yet.
@@ -42,10 +51,14 @@ NOT_OFFERED = (
 
 
 class StateRequests:
-    """Sends requests about shared state to whichever broker responds."""
+    """Sends requests about shared state to whichever broker responds.
+
+    Changes go to the node of the active controller first: any other would only pass them on.
+    """
 
     def __init__(self, cluster: Cluster) -> None:
         self._cluster = cluster
+        self._avoided_until = float("-inf")
 
     async def transact(
         self, request: StateTransactionRequest, what: str, timeout: float | None = None
@@ -56,7 +69,8 @@ class StateRequests:
             RequestTimeoutError: no response in time; a change may still take effect.
             PegelError: it was refused.
         """
-        return await self._ask(request, StateTransactionResponse, what, timeout)
+        first = self._controller() if _is_change(request) else None
+        return await self._ask(request, StateTransactionResponse, what, timeout, first)
 
     async def session(
         self, request: StateSessionRequest, what: str, timeout: float | None = None
@@ -64,12 +78,36 @@ class StateRequests:
         """Open, close or list sessions. Raises PegelError, as ``transact``."""
         return await self._ask(request, StateSessionResponse, what, timeout)
 
+    def _controller(self) -> Endpoint | None:
+        """The node of the active controller, unless another broker may respond sooner."""
+        cluster, view = self._cluster, self._cluster.metadata.view
+        endpoint = view.brokers.get(view.controller_id)
+        if endpoint is None or cluster.clock.monotonic() < self._avoided_until:
+            return None
+        connection = cluster.pool.ready(endpoint, _PURPOSE)
+        if connection is None:
+            return None if cluster.pool.is_failing(endpoint) else endpoint
+        return None if connection.in_flight else endpoint
+
+    def _avoid(self, controller: Endpoint) -> None:
+        self._cluster.pool.retire(controller.node_id, _PURPOSE)  # or ``ask_any`` would prefer it
+        self._avoided_until = self._cluster.clock.monotonic() + CONTROLLER_AVOIDED
+
+    async def _on_controller_failed(self, endpoint: Endpoint, deadline: float) -> None:
+        cluster = self._cluster
+        self._avoid(endpoint)
+        if not cluster.pool.is_failing(endpoint):  # it was there until now
+            left = deadline - cluster.clock.monotonic()
+            await asyncio.sleep(min(left / 2, ELECTION_TIME * cluster.random.uniform(1, 2)))
+        cluster.metadata.request_refresh()
+
     async def _ask(
         self,
         request: StateTransactionRequest | StateSessionRequest,
         response_type: type[R],
         what: str,
         timeout: float | None,
+        first: Endpoint | None = None,
     ) -> R:
         cluster, clock = self._cluster, self._cluster.clock
         wait = cluster.options.request_timeout if timeout is None else timeout
@@ -79,19 +117,38 @@ class StateRequests:
         # Never another one: a broker that has not responded may still pass on the first attempt.
         request.request_id = cluster.random.randbytes(_ID_BYTES)
         learn_brokers(cluster)
+        avoided: Endpoint | None = None
         while True:
             ends = min(deadline, repeatable_until)
             try:
-                response = await cluster.ask_any(
-                    request, response_type, purpose=_PURPOSE, patience=PATIENCE,
-                    timeout=max(_SHORTEST, ends - clock.monotonic()),
-                )  # fmt: skip
+                if first is not None:
+                    response = await cluster.pool.ask(
+                        first, request, response_type, purpose=_PURPOSE,
+                        timeout=min(max(_SHORTEST, wait), PATIENCE_WITH_CONTROLLER),
+                    )  # fmt: skip
+                else:
+                    response = await cluster.ask_any(
+                        request, response_type, purpose=_PURPOSE, patience=PATIENCE, last=avoided,
+                        timeout=max(_SHORTEST, ends - clock.monotonic()),
+                    )  # fmt: skip
             except UnsupportedVersionError:
                 raise UnsupportedFeatureError(NOT_OFFERED) from None
+            except PegelError as failure:
+                if first is None or not failure.retriable:
+                    raise
+                await self._on_controller_failed(first, deadline)
+                if clock.monotonic() + _SHORTEST >= deadline:
+                    raise
+                first, avoided = None, first
+                continue
             code = response.error_code
             if not code:
                 return response
             error = state_error(code, what, response.error_message)
+            if first is not None and code == ErrorCode.THROTTLING_QUOTA_EXCEEDED:
+                self._avoid(first)
+                avoided = first
+            first = None
             if code in _REFUSED:
                 ends, repeatable_until = deadline, clock.monotonic() + REPEATABLE
             if code == ErrorCode.UNSUPPORTED_VERSION:
@@ -101,6 +158,10 @@ class StateRequests:
                 raise error
             await asyncio.sleep(pause)
             attempts += 1
+
+
+def _is_change(request: StateTransactionRequest) -> bool:
+    return any(operation.kind != OperationKind.GET for operation in request.success)
 
 
 def learn_brokers(cluster: Cluster) -> None:

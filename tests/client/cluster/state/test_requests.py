@@ -11,6 +11,7 @@ from types import SimpleNamespace
 import pytest
 
 from pegel.cluster.cluster import Cluster
+from pegel.cluster.state.places import leave
 from pegel.cluster.state.requests import StateRequests
 from pegel.config import ClientOptions, parse_bootstrap
 from pegel.protocol.api_keys import APIS, ApiKey
@@ -21,7 +22,7 @@ from pegel.protocol.messages.state_transaction import (
 )
 from pegel.runtime.clock import RealClock
 from pegel.runtime.network import RealNetwork
-from tests.support.fake_broker import FakeCluster
+from tests.support.fake_broker import FakeCluster, Fault
 
 
 @pytest.mark.parametrize(
@@ -97,5 +98,55 @@ def test_they_leave_a_broker_that_does_not_answer() -> None:
             await asyncio.wait([asking])
             others = {cluster.metadata.endpoints("state")[0].node_id for _ in range(20)}
             assert others - {used.node_id}
+
+    asyncio.run(main())
+
+
+def asked(brokers: FakeCluster) -> list[tuple[int, bytes]]:
+    return [(n, m.request_id) for n, m in brokers.log if isinstance(m, StateTransactionRequest)]
+
+
+@pytest.mark.parametrize("seed", range(4))
+def test_changes_go_to_the_node_of_the_active_controller(seed: int) -> None:
+    async def main() -> None:
+        async with three_brokers(seed) as (brokers, cluster):
+            brokers.controller_id = 3
+            await cluster.metadata.refresh()
+            await StateRequests(cluster).transact(leave("a"), "x")
+            assert [node for node, _ in asked(brokers)] == [3]
+
+    asyncio.run(main())
+
+
+@pytest.mark.parametrize("fault", [Fault.DROP, Fault.SILENCE])
+def test_if_that_node_fails_the_same_change_goes_to_another_and_so_does_the_next(
+    fault: Fault, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("pegel.cluster.state.requests.CONTROLLER_AVOIDED", 3_600.0)
+
+    async def main() -> None:
+        async with three_brokers() as (brokers, cluster):
+            brokers.clear_scripts()
+            brokers.script(ApiKey.STATE_TRANSACTION, fault, *[StateTransactionResponse()] * 2)
+            requests = StateRequests(cluster)
+            for _ in range(2):
+                await requests.transact(leave("a"), "x")
+            nodes, ids = zip(*asked(brokers), strict=True)
+            assert [node == brokers.controller_id for node in nodes] == [True, False, False]
+            assert ids[0] == ids[1] != ids[2]
+
+    asyncio.run(main())
+
+
+def test_a_client_that_was_throttled_leaves_that_node_alone() -> None:
+    """Its event loop is the one that elects the leaders of partitions."""
+
+    async def main() -> None:
+        async with three_brokers() as (brokers, cluster):
+            refused = StateTransactionResponse(error_code=ErrorCode.THROTTLING_QUOTA_EXCEEDED)
+            brokers.clear_scripts()
+            brokers.script(ApiKey.STATE_TRANSACTION, refused, StateTransactionResponse())
+            await StateRequests(cluster).transact(leave("a"), "x")
+            assert [node == brokers.controller_id for node, _ in asked(brokers)] == [True, False]
 
     asyncio.run(main())
