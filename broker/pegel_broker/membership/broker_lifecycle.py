@@ -384,16 +384,23 @@ class BrokerSession:
             assert isinstance(response, m.MetadataFetchResponse)
             state = self.image.state
             self._take(response)
-            collects = self.image.state is not state and not self._reads_state()
+            has_changed = self.image.state is not state
+            collects = has_changed and not self._reads_state()
+            if has_changed and not collects:
+                # Watches come first: one turn of the event loop ends them, the next one responds.
+                await asyncio.sleep(0)
+                await asyncio.sleep(0)
 
     def _take(self, response: m.MetadataFetchResponse) -> None:
         new = self._fetched
         if response.snapshot is not None:
             new = decode_snapshot(response.snapshot)
         entries = [entry for entry in response.entries if entry.index > new.index]
-        known = self._image_at(entries[-1].index, entries[-1].term) if entries else None
-        if known is not None:
-            new, entries = known, []
+        for count in range(len(entries), 0, -1):  # this node's controller may lack the last ones
+            known = self._image_at(entries[count - 1].index, entries[count - 1].term)
+            if known is not None:
+                new, entries = known, entries[count:]
+                break
         for entry in entries:
             new = new.apply(decode_records(entry.data), entry.index)
         self._fetched = new

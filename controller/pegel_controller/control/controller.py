@@ -150,19 +150,24 @@ class Controller:
         self.brokers.sessions = {}
         self.brokers.deferred_changes.clear()
 
-    def replay(self, records: Sequence[r.Record], index: int) -> None:
-        """Apply a committed entry; called on every controller, in log order."""
+    def replay(self, records: Sequence[r.Record], index: int) -> r.StateRecord | None:
+        """Apply a committed entry; called on every controller, in log order.
+
+        Returns its record about shared state, if it is about nothing else.
+        """
         before = self.committed
-        self.history.append(before, records, index, is_secret)
         step = changed_state if self._proposed is None else self._proposed.on_state_committed
         only = r.only_state_record(records)
         if only is not None:
+            self.history.remember(records, index)  # it has no events
             self.committed = before.with_state(step(before.state, only), index)
-            return
+            return only
+        self.history.append(before, records, index, is_secret)
         self.committed = before.apply(records, index, step)
         for record in records:
             if not isinstance(record, r.PartitionChangeRecord | r.PartitionRecord):
                 self.brokers.replayed(record, index)
+        return None
 
     def restore(self, image: MetadataImage, history: History) -> None:
         """Replace the committed image and its history by a snapshot (never while active)."""

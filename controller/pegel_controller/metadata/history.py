@@ -150,17 +150,19 @@ class History:
 
         `is_secret`: whether the value of a broker setting must be hidden.
         """
+        self.remember(records, index)
+        before = before.with_state(NO_STATE, before.index)  # it may be kept for long
+        self._late.append(partial(self._tell, before, records, index, is_secret))
+        if len(self._late) > ENTRIES_LATE:
+            self._late.popleft()()
+
+    def remember(self, records: Sequence[r.Record], index: int) -> None:
+        """Keep only the response that a committed entry contains."""
         for record in records:
             if isinstance(record, r.EntryTimeRecord) and record.request_id:
                 about_state = isinstance(records[-1], r.StateRecord)
                 answers = self.state_answers if about_state else self.answers
                 answers.add(Answer(record.request_id, index, record.answer))
-        if r.only_state_record(records) is not None:
-            return  # it has no events
-        before = before.with_state(NO_STATE, before.index)  # it may be kept for long
-        self._late.append(partial(self._tell, before, records, index, is_secret))
-        if len(self._late) > ENTRIES_LATE:
-            self._late.popleft()()
 
     def _tell(
         self,

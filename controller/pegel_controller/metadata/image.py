@@ -35,6 +35,7 @@ from pegel_controller.metadata.records import (
     StateSessionsEndedRecord,
     TopicRecord,
     TopicRemovedRecord,
+    only_state_record,
 )
 from pegel_controller.metadata.shared_state import NO_STATE, SharedState, StateSession
 from pegel_controller.metadata.wire import Wire
@@ -216,6 +217,8 @@ class MetadataImage:
 
         `step`: like `changed_state`, for a caller that may know the result already.
         """
+        if isinstance(records, list) and (only := only_state_record(records)) is not None:
+            return self.with_state(step(self.state, only), index)
         return _Builder(self).apply(records, step).build(index)
 
     def with_state(self, state: SharedState, index: int) -> "MetadataImage":

@@ -28,7 +28,7 @@ from pegel_controller.metadata import (
 from pegel_controller.metadata.features import level_of
 from pegel_controller.metadata.image import SHARED_STATE
 from pegel_controller.metadata.locks import concerns_queues
-from pegel_controller.metadata.records import only_state_record
+from pegel_controller.metadata.records import BrokerFencedRecord
 from pegel_controller.metadata.wire import Wire
 from pegel_controller.node.broker_probes import BrokerProbes
 from pegel_controller.node.controller_addresses import Address, ControllerAddresses, Controllers
@@ -197,6 +197,8 @@ class ControllerNode:
         """
         if index > self.image.index:
             self.raft.on_committed(index, term)
+            if index > self.image.index:
+                return None
         for at, of, image in reversed(self._recent):
             if at == index and of == term:
                 return image
@@ -233,9 +235,8 @@ class ControllerNode:
     def apply(self, index: int, term: int, data: bytes) -> None:
         records = self._leadership.records_of(index, data)
         before = self.image
-        self.controller.replay(records, index)
+        only = self.controller.replay(records, index)
         self._recent.append((index, term, self.image))
-        only = only_state_record(records)
         if only is not None:  # no more than this depends on it
             self.feed.append(m.MetadataEntry(index, term, data), is_urgent=concerns_queues(only))
             self._leadership.on_applied(index)
