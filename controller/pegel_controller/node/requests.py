@@ -118,7 +118,7 @@ class ControllerRequests:
         answer = controller.history.answers.get(request_id)
         if answer is not None:
             response = response_to(request, answer)
-            await self._spreading.wait(answer.index, _patience(request))
+            await self._everywhere(answer.index, _patience(request))
             if isinstance(request, m.ElectLeadersRequest):
                 return await self._handed_over(response, now + _patience(request))
             return response
@@ -248,8 +248,13 @@ class ControllerRequests:
         """Respond when every live broker has applied the change, or the time is up."""
         response = await self._leadership.respond(result, request_id=request_id)
         if result.records:
-            await self._spreading.wait(self._controller.committed.index, _patience(request))
+            await self._everywhere(self._controller.committed.index, _patience(request))
         return response
+
+    async def _everywhere(self, index: int, timeout: float) -> None:
+        """Wait until every live broker has applied ``index``, which may be a change of a value."""
+        self._feed.hurry()
+        await self._spreading.wait(index, timeout)
 
     async def _elect(self, request: m.ElectLeadersRequest, request_id: bytes) -> Wire:
         now = self._clock.monotonic()
@@ -268,7 +273,7 @@ class ControllerRequests:
         if not late:
             if response.awaited:
                 left = deadline - self._clock.monotonic()
-                await self._spreading.wait(self._controller.committed.index, max(0.0, left))
+                await self._everywhere(self._controller.committed.index, max(0.0, left))
             return replace(response, awaited=())
         code = ErrorCode.REQUEST_TIMED_OUT
         partitions = tuple(

@@ -244,3 +244,18 @@ def test_only_changes_of_values_are_collected_for_a_broker_that_can_wait(tmp_pat
 
     with patch("pegel_controller.node.requests.MAX_METADATA_WAIT", 3_600.0):
         run(tmp_path, test)
+
+
+def test_values_are_not_collected_while_a_request_waits_for_every_broker(tmp_path: Path) -> None:
+    """A value that is committed together with a topic is part of what brokers must apply."""
+    value = ChangeStateRequest((), (StateOperation(OperationKind.PUT, "a", value=b"v"),), ())
+
+    async def test(cluster: Cluster) -> None:
+        node, _ = await offered(cluster)
+        create = m.CreateTopicsRequest((m.CreatableTopic("t", 1, 1),))
+        await asyncio.gather(node.requests.dispatch(create), node.requests.dispatch(value))
+        fetch = m.MetadataFetchRequest(8, node.image.index - 1, values_wait_ms=3_600_000)
+        assert len((await node.requests.dispatch(fetch)).entries) == 1
+
+    with patch("pegel_controller.node.requests.MAX_METADATA_WAIT", 3_600.0):
+        run(tmp_path, test)
