@@ -113,9 +113,12 @@ class ProposedState:
 
     def on_state_committed(self, before: SharedState, record: StateRecord) -> SharedState:
         """The committed state after `record`. It is worked out only if that was not done before."""
-        if self._steps:
-            proposed, base, after = self._steps.popleft()
-            if proposed is record and base is before:
+        steps = self._steps
+        # Records that were proposed before this object was made have no step.
+        while any(step[0] is record for step in steps):
+            proposed, base, after = steps.popleft()
+            # They are only compared after a miss; from then on, they are the same object again.
+            if proposed is record and (base is before or base == before):
                 return after
         return changed_state(before, record)
 

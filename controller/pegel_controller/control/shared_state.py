@@ -100,6 +100,10 @@ class StateControl:
                 return at
         return None
 
+    def changes_allowed(self, now: float) -> int:
+        """How many changes the limit of their rate allows now."""
+        return self._rates.changes_allowed(now)
+
     # -- requests
 
     def change(

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from math import floor
 
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.shared_state import CompareOperator, CompareTarget, OperationKind, Order
@@ -158,6 +159,10 @@ class StateRates:
                     f"The cluster's shared state takes {bucket.rate:,.0f} {what} a second.",
                     max(1, round(bucket.wait(now) * 1000)),
                 )
+
+    def changes_allowed(self, now: float) -> int:
+        """How many would pass ``check`` at once, if they are small."""
+        return max(0, floor(self._changes.tokens(now)) + 1)
 
     def take(self, now: float, cost: int, changes: int = 1) -> None:
         """Something that costs as much as a record and a response with this many bytes."""

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import Coroutine
+from collections.abc import Coroutine, Iterable
 
 from pegel.runtime import World
 from pegel.runtime.log_events import Event
@@ -43,22 +43,33 @@ class BrokerProbes:
     def _may_be_dead(self, broker_id: int) -> bool:
         return self._leadership.active and broker_id not in self._server.connected_brokers()
 
-    def on_connection_closed(self, broker_id: int) -> None:
+    def on_connection_closed(self, broker_id: int) -> bool:
+        """Returns whether the broker is suspected, and is probed."""
         if not self._may_be_dead(broker_id):
-            return
+            return False
         now, at_ms = self._world.clock.monotonic(), self._world.clock.wall_ms()
-        if self._controller.on_broker_connection_lost(now, broker_id):
-            _log.info(Event("noticed", broker=broker_id, what="connection_lost", at_ms=at_ms))
-            self._spawn(self._probe(broker_id), f"probe-{broker_id}")
+        if not self._controller.on_broker_connection_lost(now, broker_id):
+            return False
+        _log.info(Event("noticed", broker=broker_id, what="connection_lost", at_ms=at_ms))
+        self._spawn(self._probe(broker_id), f"probe-{broker_id}")
+        return True
 
-    def on_takeover(self) -> None:
-        """A broker that died together with the previous active controller would stay the leader."""
-        self._spawn(self._probe_absent(), "takeover-probe")
+    def on_takeover(self, dead: int | None) -> None:
+        """A broker that died together with the previous active controller would stay the leader.
 
-    async def _probe_absent(self) -> None:
+        ``dead``: that controller, if its process is known to have ended.
+        """
+        self._spawn(self._probe_absent(dead), "takeover-probe")
+
+    async def _probe_absent(self, dead: int | None) -> None:
+        self._probe_among([] if dead is None else [dead])
         await asyncio.sleep(TAKEOVER_PROBE_DELAY)
-        for broker_id, broker in sorted(self._controller.committed.brokers.items()):
-            if broker.fenced or not self._may_be_dead(broker_id):
+        self._probe_among(sorted(self._controller.committed.brokers))
+
+    def _probe_among(self, broker_ids: Iterable[int]) -> None:
+        for broker_id in broker_ids:
+            broker = self._controller.committed.brokers.get(broker_id)
+            if broker is None or broker.fenced or not self._may_be_dead(broker_id):
                 continue
             now = self._world.clock.monotonic()
             if self._controller.on_broker_connection_lost(now, broker_id):

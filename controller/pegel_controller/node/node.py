@@ -38,6 +38,7 @@ from pegel_controller.node.links_and_clocks import NodeLinks
 from pegel_controller.node.metadata_feed import MetadataFeed
 from pegel_controller.node.propagation import MetadataPropagation
 from pegel_controller.node.requests import ControllerRequests
+from pegel_controller.node.state_pacing import StatePacing
 from pegel_controller.node.state_requests import StateRequests
 from pegel_controller.node.stats import ControllerStats
 from pegel_controller.node.voter_changes import VoterChanges
@@ -102,6 +103,7 @@ class ControllerNode:
         self._own = own
         self._on_controllers = on_controllers
         self._closed = False
+        self._dead_leader: int | None = None  # until it is heard of again
         # The newest images, with the index and term of the entry that produced each.
         self._recent: deque[tuple[int, int, MetadataImage]] = deque(maxlen=IMAGES_KEPT)
         self._addresses = ControllerAddresses(node_id, own, voters, known or {})
@@ -127,10 +129,13 @@ class ControllerNode:
             self.controller, self._leadership, self.raft, self.links, self._addresses, world.clock
         )
         self.surroundings = NodeLinks(self.controller, self.raft, world.clock)
+        self._pacing = StatePacing(self.controller.state.changes_allowed, world.clock)
+        state = StateRequests(
+            self.controller, self._leadership, spreading, self.feed, self._pacing, world.clock
+        )
         self.requests = ControllerRequests(
             self.controller, self._leadership, self._membership, self.feed, spreading, world.clock,
-            self.surroundings,
-            StateRequests(self.controller, self._leadership, spreading, self.feed, world.clock),
+            self.surroundings, state,
         )  # fmt: skip
 
     # -- life
@@ -251,6 +256,8 @@ class ControllerNode:
         if self.controller.active:
             log_events(before, records, self.world.clock.wall_ms())
             self.stats.on_records(before, records)
+            if any(isinstance(record, BrokerFencedRecord) for record in records):
+                self._pacing.pause()
             self._leadership.arm()
 
     def _forget_state(self, index: int) -> None:
@@ -302,7 +309,7 @@ class ControllerNode:
                 # The Raft runner must not be re-entered from its own callback.
                 asyncio.get_running_loop().call_soon(self._bootstrap)
             self._leadership.arm()
-            self._probes.on_takeover()
+            self._probes.on_takeover(self._dead_leader)
         elif not is_leader and self.controller.active:
             _log.info(Event("inactive_controller", term=term, leader=leader_id))
             self._leadership.lose()
@@ -369,12 +376,14 @@ class ControllerNode:
     def on_peer_closed(self, connection: RpcConnection, reason: str) -> None:
         if connection.peer_role == ROLE_CONTROLLER:
             self.links.check(connection.peer_id)
-        elif not self._closed:
-            self._probes.on_connection_closed(connection.peer_id)
+        elif not self._closed and self._probes.on_connection_closed(connection.peer_id):
+            self._pacing.pause()
 
     # -- RaftLinks
 
     def _on_link(self, peer: int) -> None:
+        if peer == self._dead_leader:
+            self._dead_leader = None
         self.raft.on_peer_connected(peer)
 
     def _on_peer_refused(self, peer: int) -> None:
@@ -382,6 +391,7 @@ class ControllerNode:
         if not self._closed and self.raft.leader_id == peer:
             at_ms = self.world.clock.wall_ms()
             _log.info(Event("noticed", controller=peer, what="gone", at_ms=at_ms))
+            self._dead_leader = peer
         self.raft.on_peer_lost(peer)
 
 

@@ -14,6 +14,7 @@ from pegel_controller.node.answered import response_to
 from pegel_controller.node.leadership import Leadership
 from pegel_controller.node.metadata_feed import MetadataFeed
 from pegel_controller.node.propagation import MetadataPropagation
+from pegel_controller.node.state_pacing import StatePacing
 from pegel_controller.rpc.framing import RpcRefusedError
 from pegel_controller.rpc.state_messages import (
     ChangeStateRequest,
@@ -46,12 +47,14 @@ class StateRequests:
         leadership: Leadership,
         spreading: MetadataPropagation,
         feed: MetadataFeed,
+        pacing: StatePacing,
         clock: Clock,
     ) -> None:
         self._controller = controller
         self._leadership = leadership
         self._spreading = spreading
         self._feed = feed
+        self._pacing = pacing
         self._clock = clock
         self._changing = 0
         self._demanded = DemandedLocks()
@@ -59,6 +62,10 @@ class StateRequests:
     async def serve(self, request: StateRequest, request_id: bytes) -> Wire:
         now, controller = self._clock.monotonic(), self._controller
         match request:
+            case ChangeStateRequest():
+                # Before anything is looked up: another controller may be active in the meantime.
+                await self._pacing.turn(is_crowded=request.is_crowded)
+                now = self._clock.monotonic()
             case ConfirmStateRequest():
                 return await self._confirm(request)
             case RenewStateSessionsRequest():

@@ -17,6 +17,7 @@ class ChangeStateRequest(Change):
     """A transaction that may change something; brokers handle all others themselves.
 
     `writable`: the resources of which the client may delete keys by range; None: all of them.
+    `is_crowded`: so many wait behind it that a refusal is better than waiting for the rate's limit.
     """
 
     compares: tuple[StateCompare, ...]
@@ -25,6 +26,7 @@ class ChangeStateRequest(Change):
     principal: str = ""
     writable: tuple[str, ...] | None = None
     request_id: bytes = b""
+    is_crowded: bool = False
 
 
 @immutable

@@ -17,6 +17,7 @@ from pegel.protocol.shared_state import (
     Order,
 )
 from pegel_controller.control.controller import Controller
+from pegel_controller.control.proposed_state import ProposedState
 from pegel_controller.control.state_limits import StateLimits
 from pegel_controller.metadata.answers import (
     STATE_ANSWER_BYTES_MAX,
@@ -449,6 +450,27 @@ def test_a_change_that_was_never_proposed_does_not_get_into_the_committed_state(
         result = h.controller.change_state(h.now, ChangeStateRequest((), (put(key),), ()))
         h.controller.replay((EntryTimeRecord(0), *result.records), index)
     assert [*h.image.state.entries.keys()] == ["a", "b"]
+
+
+def test_work_is_reused_again_after_the_proposed_state_was_made_anew() -> None:
+    """As after a handler has failed, while an earlier change waits for its commit."""
+    h = started()
+    controller = h.controller
+    results = [controller.change_state(h.now, ChangeStateRequest((), (put("a"),), ()))]
+    controller._proposed = ProposedState(controller.proposed.image, {})
+    results.append(controller.change_state(h.now, ChangeStateRequest((), (put("b"),), ())))
+    for index, result in enumerate(results, h.index + 1):
+        controller.replay((EntryTimeRecord(0), *result.records), index)
+    assert [*h.image.state.entries.keys()] == ["a", "b"]
+    assert h.image.state is controller.proposed.image.state
+
+
+def test_as_many_changes_pass_as_are_said_to_be_allowed() -> None:
+    h = started(changes_saved=5)
+    for _ in range(h.controller.state.changes_allowed(h.now)):
+        assert not change(h, put("a")).error
+    assert h.controller.state.changes_allowed(h.now) == 0
+    assert change(h, put("a")).error == ErrorCode.THROTTLING_QUOTA_EXCEEDED
 
 
 def test_a_put_can_leave_the_replaced_entry_out_of_its_response() -> None:

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Iterable, Sequence
-from contextlib import suppress
+from contextlib import nullcontext, suppress
+from dataclasses import replace
 from typing import Protocol, TypeVar
 
 from pegel.protocol.errors import ErrorCode
@@ -18,6 +19,7 @@ from pegel_controller.metadata.wire import Wire
 from pegel_controller.rpc.change import Change
 from pegel_controller.rpc.framing import RpcError, RpcRefusedError
 from pegel_controller.rpc.state_messages import (
+    ChangeStateRequest,
     ChangeStateResponse,
     ConfirmStateRequest,
     ConfirmStateResponse,
@@ -32,6 +34,9 @@ TIMEOUT = 10.0
 # Changes that this broker has under way. The others wait here, so that never many of them are ahead
 # of an election on the active controller.
 CHANGES_MAX = 16
+# With more than this many here, the controller refuses what is above the limit of the rate, instead
+# of letting it wait: otherwise the last ones would time out, and not know their outcome.
+CROWD = 128
 # Sessions renewed with one message.
 RENEWED_MAX = 1_000
 # Seconds after a read or a watch in which the next one is expected.
@@ -69,6 +74,7 @@ class StateAccess:
         self._confirmed_revision = 0  # of the newest change that went through this broker
         self._demanded = DemandedLocks()
         self._changes = asyncio.Semaphore(CHANGES_MAX)
+        self._changing = 0  # under way, or waiting for that
         self._confirmations = Combined[None, int](self._confirm)
         self._renewals = Combined[tuple[int, str], dict[int, int]](self._renew)
         self._lists = Combined[None, dict[int, int]](self._list)
@@ -120,12 +126,19 @@ class StateAccess:
 
     async def change(self, method: str, request: Change, expected: type[W]) -> W:
         """Like ``call``, for a change; waits for its turn."""
+        self._changing += 1
         try:
-            async with asyncio.timeout(TIMEOUT), self._changes:
+            # The call has a time-out of its own.
+            limit = asyncio.timeout(TIMEOUT) if self._changes.locked() else nullcontext()
+            async with limit, self._changes:
+                if self._changing > CROWD and isinstance(request, ChangeStateRequest):
+                    request = replace(request, is_crowded=True)
                 response = await self.call(method, request, expected)
         except TimeoutError:
             text = "too many changes of shared state are waiting for the controllers"
             raise StateAccessError(ErrorCode.REQUEST_TIMED_OUT, text) from None
+        finally:
+            self._changing -= 1
         if isinstance(response, ChangeStateResponse):
             self._confirmed_revision = max(self._confirmed_revision, response.revision)
         return response

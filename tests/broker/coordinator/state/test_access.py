@@ -13,6 +13,7 @@ from pegel.protocol.shared_state import EVERYTHING
 from pegel.runtime.clock import RealClock
 from pegel_broker.coordinator.state.access import (
     CHANGES_MAX,
+    CROWD,
     READ_AGAIN_WITHIN,
     StateAccess,
     StateAccessError,
@@ -184,6 +185,26 @@ def test_few_changes_of_a_broker_are_ahead_of_an_election() -> None:
         controllers.may_answer.set()
         await asyncio.gather(*changes)
         assert len(controllers.asked) == 5 * CHANGES_MAX
+        await access.close()
+
+    run(test())
+
+
+def test_changes_with_a_crowd_behind_them_would_rather_be_refused_than_wait() -> None:
+    async def test() -> None:
+        controllers = Controllers()
+        access = StateAccess(controllers, RealClock())
+        request = ChangeStateRequest((), (), ())
+        changes = [
+            asyncio.create_task(access.change("change_state", request, ChangeStateResponse))
+            for _ in range(2 * CROWD)
+        ]
+        await settle()
+        controllers.may_answer.set()
+        await asyncio.gather(*changes)
+        crowded = [asked.is_crowded for asked in controllers.asked]
+        assert all(crowded[CHANGES_MAX : CROWD - CHANGES_MAX])
+        assert not any(crowded[:CHANGES_MAX] + crowded[-CROWD:])
         await access.close()
 
     run(test())

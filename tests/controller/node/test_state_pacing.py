@@ -1,0 +1,114 @@
+"""Changes of shared state wait for the limit of their rate, and for elections."""
+
+from __future__ import annotations
+
+import asyncio
+from pathlib import Path
+from unittest.mock import patch
+
+import pytest
+
+from pegel_controller.node import broker_probes, state_pacing
+from pegel_controller.node.state_pacing import ELECTION_PAUSE, WAIT_MAX, StatePacing
+from pegel_controller.rpc.state_messages import ConfirmStateRequest, RenewStateSessionsRequest
+from tests.controller.node.test_node import Cluster, run, until
+from tests.controller.node.test_state_requests import PUT, offered
+from tests.support.broker_session import NEVER, HandClock
+
+
+class Paced:
+    """Changes by number; each one that has passed uses up one of ``allowed``."""
+
+    def __init__(self, allowed: int) -> None:
+        self.allowed, self.clock = allowed, HandClock()
+        self.pacing = StatePacing(lambda _now: max(0, self.allowed), self.clock)
+        self.pacing._timer.arm = lambda _deadline: None  # type: ignore[method-assign, assignment]
+        self.passed: list[int] = []
+        self.tasks: list[asyncio.Task[None]] = []
+
+    async def ask(self, count: int, *, is_crowded: bool = False) -> list[int]:
+        async def change(number: int) -> None:
+            await self.pacing.turn(is_crowded=is_crowded)
+            self.allowed -= 1
+            self.passed.append(number)
+
+        for _ in range(count):
+            self.tasks.append(asyncio.create_task(change(len(self.tasks))))
+        await asyncio.sleep(0)
+        return self.passed
+
+    async def after(self, seconds: float, allowed: int) -> list[int]:
+        self.clock.now += seconds
+        self.allowed = allowed
+        self.pacing._release()
+        await asyncio.sleep(0)
+        return self.passed
+
+
+def test_changes_above_the_limit_go_on_in_their_order_but_do_not_wait_for_ever() -> None:
+    async def test() -> None:
+        paced = Paced(allowed=1)
+        assert await paced.ask(4) == [0]
+        paced.allowed = 1
+        assert await paced.ask(1) == [0], "it does not overtake"
+        assert await paced.after(0.01, allowed=2) == [0, 1, 2]
+        assert await paced.ask(1, is_crowded=True) == [0, 1, 2, 5]
+        assert await paced.after(WAIT_MAX, allowed=0) == [0, 1, 2, 5, 3, 4]
+
+    asyncio.run(test())
+
+
+@pytest.mark.parametrize("is_crowded", [False, True])
+def test_no_change_goes_on_in_a_pause_unless_pauses_do_not_end(is_crowded: bool) -> None:
+    async def test() -> None:
+        paced = Paced(allowed=9)
+        paced.pacing.pause()
+        assert await paced.ask(1, is_crowded=is_crowded) == []
+        assert await paced.after(ELECTION_PAUSE / 2, allowed=9) == []
+        assert await paced.after(ELECTION_PAUSE, allowed=9) == [0]
+        paced.pacing.pause()
+        await paced.ask(1, is_crowded=is_crowded)
+        paced.clock.now += WAIT_MAX
+        paced.pacing.pause()
+        assert await paced.after(0.0, allowed=9) == [0, 1]
+
+    asyncio.run(test())
+
+
+@pytest.mark.parametrize("sign", ["its connection closes", "its session expires"])
+def test_only_changes_wait_when_a_broker_may_be_dead(tmp_path: Path, sign: str) -> None:
+    async def test(cluster: Cluster) -> None:
+        node, broker = await offered(cluster)
+        node._pacing._paused_until = float("-inf")
+        for task in broker.tasks:
+            task.cancel()
+        if sign == "its connection closes":
+            await broker.channel.close()
+        await until(lambda: node._pacing._paused_until > 0, "it has noticed")
+        assert node.image.brokers[7].fenced == (sign == "its session expires")
+        changing = asyncio.create_task(node.requests.dispatch(PUT))
+        await asyncio.sleep(0)
+        for request in (ConfirmStateRequest(), RenewStateSessionsRequest(())):
+            assert not (await node.requests.dispatch(request)).error
+        assert not node.controller.proposed.image.state.entries
+        node._pacing._paused_until = float("-inf")
+        assert not (await changing).error
+
+    with patch.multiple(state_pacing, ELECTION_PAUSE=NEVER, WAIT_MAX=NEVER):
+        run(tmp_path, test)
+
+
+def test_the_broker_on_the_node_of_a_dead_leader_is_probed_at_once(tmp_path: Path) -> None:
+    async def test(cluster: Cluster) -> None:
+        old = await cluster.active()
+        broker = await cluster.broker(old.node_id)
+        for node in cluster.nodes.values():
+            await until(lambda n=node: n.image.index == old.image.index, "replicated")  # type: ignore[misc]
+        await cluster.kill(old.node_id)
+        await broker.die()
+        new = await cluster.active()
+        await until(lambda: new.image.brokers[old.node_id].fenced, "the broker is fenced")
+        assert new.controller.history.events[-1].reason == "killed"
+
+    with patch.object(broker_probes, "TAKEOVER_PROBE_DELAY", NEVER):
+        run(tmp_path, test)
