@@ -384,12 +384,7 @@ class BrokerSession:
             assert isinstance(response, m.MetadataFetchResponse)
             state = self.image.state
             self._take(response)
-            has_changed = self.image.state is not state
-            collects = has_changed and not self._reads_state()
-            if has_changed and not collects:
-                # Watches come first: one turn of the event loop ends them, the next one responds.
-                await asyncio.sleep(0)
-                await asyncio.sleep(0)
+            collects = self.image.state is not state and not self._reads_state()
 
     def _take(self, response: m.MetadataFetchResponse) -> None:
         new = self._fetched

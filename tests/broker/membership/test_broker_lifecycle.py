@@ -473,22 +473,6 @@ def test_only_the_entries_that_its_controller_lacks_are_decoded() -> None:
     run(main)
 
 
-def test_a_watch_gets_its_response_before_the_next_fetch_is_sent() -> None:
-    async def main(s: Session) -> None:
-        changed, fetches = asyncio.Event(), list[int]()
-        watch = asyncio.create_task(changed.wait())
-        watch.add_done_callback(lambda _: fetches.append(len(s.controller.named("metadata_fetch"))))
-        s.session._on_metadata = lambda _delta, _image: changed.set()
-        s.reads_state = True
-        entry = _entry(1, _registered(), r.StateChangedRecord(1, (("a", b"v", 0),)))
-        s.controller.metadata.put_nowait(m.MetadataFetchResponse(entries=(entry,)))
-        s.session.start()
-        await s.until(lambda: len(s.controller.named("metadata_fetch")) == 2)
-        assert fetches == [1]
-
-    run(main)
-
-
 def test_values_may_wait_only_while_they_change_and_nobody_reads_them_here() -> None:
     async def main(s: Session) -> None:
         async def wait_after(*entries: m.MetadataEntry) -> int:
