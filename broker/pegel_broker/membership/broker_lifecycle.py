@@ -391,9 +391,11 @@ class BrokerSession:
         if response.snapshot is not None:
             new = decode_snapshot(response.snapshot)
         entries = [entry for entry in response.entries if entry.index > new.index]
-        known = self._image_at(entries[-1].index, entries[-1].term) if entries else None
-        if known is not None:
-            new, entries = known, []
+        for count in range(len(entries), 0, -1):  # this node's controller may lack the last ones
+            known = self._image_at(entries[count - 1].index, entries[count - 1].term)
+            if known is not None:
+                new, entries = known, entries[count:]
+                break
         for entry in entries:
             new = new.apply(decode_records(entry.data), entry.index)
         self._fetched = new

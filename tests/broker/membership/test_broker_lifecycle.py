@@ -461,6 +461,18 @@ def test_an_image_already_computed_in_this_process_is_reused() -> None:
     run(main)
 
 
+def test_only_the_entries_that_its_controller_lacks_are_decoded() -> None:
+    async def main(s: Session) -> None:
+        image = s.images[7, 1] = MetadataImage().apply([_registered()], 7)
+        entries = m.MetadataEntry(7, 1, b"nobody decodes this"), _entry(8, r.ClusterIdRecord("c"))
+        s.controller.metadata.put_nowait(m.MetadataFetchResponse(entries=entries, commit_index=8))
+        s.session.start()
+        await s.until(lambda: s.session.image.cluster_id == "c")
+        assert s.session.image.brokers is image.brokers
+
+    run(main)
+
+
 def test_values_may_wait_only_while_they_change_and_nobody_reads_them_here() -> None:
     async def main(s: Session) -> None:
         async def wait_after(*entries: m.MetadataEntry) -> int:
