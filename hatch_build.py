@@ -8,7 +8,7 @@ from typing import Any
 
 from hatchling.builders.hooks.plugin.interface import BuildHookInterface
 
-# None with classes that users see: they subclass and pickle them.
+# None with classes that users subclass or pickle. Code that runs once per request gains nothing.
 _MODULES = [
     f"client/pegel/{name}.py"
     for name in (

@@ -93,10 +93,8 @@ class Fetched:
             _, header = next(iter_stored(self._buffer, self._at), (0, None))
             if header is None:
                 return None
-            walk = Walk(
-                record_maker(*state.topic_partition), self._buffer, self._at, state.position,
-                header.partition_leader_epoch, aborts=bool(self._aborted),
-            )  # fmt: skip
+            maker, epoch = record_maker(*state.topic_partition), header.partition_leader_epoch
+            walk = Walk(maker, self._buffer, self._at, state.position, epoch)
         if not walk.begin():
             return None
         self._walk = walk

@@ -65,13 +65,14 @@ def test_walks_have_the_same_records_and_errors_as_columns(seed):
     assert walked > 1000
 
 
-def test_a_walk_returns_nothing_of_an_aborted_transaction():
+def test_transactions_are_left_to_columns():
     data = b"".join(
         encode_batch([b"x"], timestamps=0, base_offset=n, producer_id=n % 2, transactional=True)
         for n in range(6)
     )
     aborted = [AbortedTransaction(producer_id=1, first_offset=1)]
-    records, _, _ = read_all(data, 0, random.Random(0), aborted)
+    records, _, walked = read_all(data, 0, random.Random(0), aborted)
+    assert not walked
     assert [record.offset for record, _ in records] == [0, 2, 4]
 
 

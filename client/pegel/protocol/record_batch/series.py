@@ -30,7 +30,7 @@ _CHECKED_FROM: Final = 21
 _SMALL: Final = 4096
 # Attributes of a batch.
 CODECS: Final = 0x07
-TRANSACTIONAL: Final = 0x10
+_TRANSACTIONAL: Final = 0x10
 _NONE: Final = (0, 0, 0, 0, 0)
 
 
@@ -89,7 +89,7 @@ def read_series(
     """
     offsets, timestamps, keys = columns.offsets, columns.timestamps, columns.keys
     values, headers = columns.values, columns.headers
-    epoch, allowed = columns.header.partition_leader_epoch, 0 if aborts else TRANSACTIONAL
+    epoch, allowed = columns.header.partition_leader_epoch, 0 if aborts else _TRANSACTIONAL
     while True:
         end, base, time, count, _ = check_ordinary(data, position, offset, epoch, allowed, most)
         if not count:

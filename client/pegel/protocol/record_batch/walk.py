@@ -12,7 +12,7 @@ from pegel.protocol.record_batch.batch import HEADER_SIZE, read_header
 from pegel.protocol.record_batch.decode import records_section
 from pegel.protocol.record_batch.fields import Maker
 from pegel.protocol.record_batch.plain import read_headers
-from pegel.protocol.record_batch.series import CODECS, TRANSACTIONAL, check_ordinary
+from pegel.protocol.record_batch.series import CODECS, check_ordinary
 from pegel.protocol.record_batch.varint import decode as read_varint
 
 if TYPE_CHECKING:  # an ``int`` for Python; compiled, it is a machine word
@@ -42,6 +42,7 @@ class Walk:
     """The records of ordinary batches with one leader epoch; see ``check_ordinary``.
 
     Ends before anything else, and before a malformed record: ``BatchReader`` says what is wrong.
+    Also before batches of transactions, whose markers are committed together with their records.
 
     Attributes:
         position: in ``buffer``, of the batch that has the next record.
@@ -51,18 +52,14 @@ class Walk:
     """
 
     __slots__ = (
-        "_allowed", "_at", "_base", "_base_time", "_buffer", "_data", "_delta", "_end", "_first",
+        "_at", "_base", "_base_time", "_buffer", "_data", "_delta", "_end", "_first",
         "_left", "_next_position", "_room", "_time", "count", "epoch", "maker", "offset",
         "position", "timestamp",
     )  # fmt: skip
 
-    def __init__(
-        self, maker: Maker, buffer: bytes, position: int, offset: int, epoch: int, *, aborts: bool
-    ) -> None:
-        """With ``aborts``, batches of transactions may have been aborted, so it ends before one."""
+    def __init__(self, maker: Maker, buffer: bytes, position: int, offset: int, epoch: int) -> None:
         self.maker, self._buffer, self.position = maker, buffer, position
         self.offset, self.epoch, self.count = offset, epoch, 0
-        self._allowed = CODECS if aborts else CODECS | TRANSACTIONAL
         self._first: Any = None
         self._room = 0
         # The open batch: its records are between ``_at`` and ``_end`` in ``_data``.
@@ -97,7 +94,7 @@ class Walk:
     def _open(self) -> bool:
         buffer, position = self._buffer, self.position
         end, base, time, count, attributes = check_ordinary(
-            buffer, position, self.offset, self.epoch, self._allowed
+            buffer, position, self.offset, self.epoch, CODECS
         )
         if not count or self._room <= 0:
             return False
