@@ -29,6 +29,7 @@ class StatePacing:
         self._paused_until = float("-inf")
         # Oldest first, each with the time at which it has waited long enough.
         self._waiting: deque[tuple[float, asyncio.Future[None]]] = deque()
+        self._released = 0  # have their turn, but have not taken it yet: none may overtake them
         self._timer = DeadlineTimer(clock.monotonic, self._release)
 
     def pause(self) -> None:
@@ -36,14 +37,19 @@ class StatePacing:
         self._paused_until = self._clock.monotonic() + ELECTION_PAUSE
 
     async def turn(self, *, is_crowded: bool = False) -> None:
-        """Return when a change may be decided. If it ``is_crowded``, it waits only in a pause."""
+        """Return when a change may be decided. One that ``is_crowded`` ignores the rate."""
         now = self._clock.monotonic()
-        if now >= self._paused_until and (is_crowded or (not self._waiting and self._allowed(now))):
+        is_open = now >= self._paused_until and not self._released
+        if is_open and (is_crowded or (not self._waiting and self._allowed(now))):
             return
         waiter: asyncio.Future[None] = asyncio.get_running_loop().create_future()
         self._waiting.append((now + WAIT_MAX, waiter))
         self._timer.arm(now + INTERVAL)
-        await waiter
+        try:
+            await waiter
+        finally:
+            if waiter.done() and not waiter.cancelled():
+                self._released -= 1
 
     def _release(self) -> None:
         now, waiting = self._clock.monotonic(), self._waiting
@@ -52,6 +58,7 @@ class StatePacing:
             _, waiter = waiting.popleft()
             if not waiter.done():
                 waiter.set_result(None)
+                self._released += 1
                 count -= 1
         if waiting:
             self._timer.arm(now + INTERVAL)

@@ -68,11 +68,13 @@ class ElectionTimeouts:
     def on_candidate_behind(self, deadline: float, now: float) -> float:
         """The deadline after refusing a candidate that lacks entries.
 
-        If the leader is known to be dead, there is no reason to leave that one its turn.
+        If the leader is known to be dead, there is no reason to leave that one its turn: all who
+        refuse it move up by one rank.
         """
         if now >= self._hurry_until:
             return deadline
-        return min(deadline, now + self._random.uniform(0, self._options.peer_lost_delay_min))
+        soon = now + self._random.uniform(0, self._options.peer_lost_delay_min)
+        return min(deadline, max(soon, deadline - self._options.peer_lost_stagger))
 
     def on_vote_saved(self, took: float) -> None:
         """This node's disk needed ``took`` seconds for a vote; those of others may be as slow."""

@@ -59,6 +59,19 @@ def test_changes_above_the_limit_go_on_in_their_order_but_do_not_wait_for_ever()
 
 
 @pytest.mark.parametrize("is_crowded", [False, True])
+def test_no_change_overtakes_one_that_has_just_got_its_turn(is_crowded: bool) -> None:
+    async def test() -> None:
+        paced = Paced(allowed=0)
+        await paced.ask(1)
+        paced.allowed = 1
+        asyncio.get_running_loop().call_soon(paced.pacing._release)
+        await paced.ask(1, is_crowded=is_crowded)
+        assert await paced.after(0.01, allowed=2) == [0, 1]
+
+    asyncio.run(test())
+
+
+@pytest.mark.parametrize("is_crowded", [False, True])
 def test_no_change_goes_on_in_a_pause_unless_pauses_do_not_end(is_crowded: bool) -> None:
     async def test() -> None:
         paced = Paced(allowed=9)

@@ -2,8 +2,11 @@
 
 from __future__ import annotations
 
+from random import Random
+
 from pegel_controller.raft.options import RaftOptions
 from pegel_controller.raft.ready import HardState
+from pegel_controller.raft.timeouts import ElectionTimeouts
 from tests.controller.raft.wire import Wire
 
 NOW = 10.0
@@ -106,3 +109,12 @@ def test_a_candidate_that_lacks_entries_does_not_delay_the_election() -> None:
     wire.tick(3, now)
     exchange(wire, 2, now, leader=3)
     assert wire.nodes[3].is_leader
+
+
+def test_voters_that_refuse_such_a_candidate_keep_their_order() -> None:
+    options = RaftOptions()
+    timeouts = ElectionTimeouts(options, Random(0))
+    first, second, third = (timeouts.on_leader_lost(rank, NOW) for rank in range(3))
+    moved = [timeouts.on_candidate_behind(deadline, first) for deadline in (second, third)]
+    assert moved[0] < first + options.peer_lost_delay_max
+    assert moved[1] - moved[0] > options.peer_lost_stagger / 2
