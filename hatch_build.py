@@ -8,14 +8,14 @@ from typing import Any
 
 from hatchling.builders.hooks.plugin.interface import BuildHookInterface
 
-# None with classes that users subclass or pickle. Code that runs once per request gains nothing.
+# None with classes that users subclass or pickle, and none that checks their arguments: compiled
+# code enforces annotations first. Code that runs once per request gains nothing.
 _MODULES = [
     f"client/pegel/{name}.py"
     for name in (
         "consumer/cursor",
         "consumer/subscription",
         "producer/batch",
-        "producer/checks",
         "producer/headers",
         "producer/offers",
         "producer/padding",

@@ -321,6 +321,9 @@ class ConsumerOptions:
             raise ValueError(
                 f"isolation is read_uncommitted or read_committed, not {self.isolation!r}"
             )
+        for name in ("min_bytes", "fetch_bytes", "partition_fetch_bytes", "prefetch_bytes"):
+            if isinstance(size := getattr(self, name), float):  # 1e7, say: requests need integers
+                object.__setattr__(self, name, int(min(size, 2**31 - 1)))
         if min(self.fetch_bytes, self.partition_fetch_bytes, self.prefetch_bytes) <= 0:
             raise ValueError("fetch_bytes, partition_fetch_bytes and prefetch_bytes are positive")
         if type(self.max_records) is not int or self.max_records < 1:

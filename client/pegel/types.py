@@ -136,6 +136,9 @@ class ConsumerRecord(Fields, Generic[K, V]):
     value: V | None = field()
     headers: tuple[tuple[str, bytes | None], ...] = field()
 
+    def __reduce_ex__(self, protocol: SupportsIndex) -> Any:
+        return super().__reduce_ex__(2)  # older protocols would copy a compiled ``Fields`` itself
+
     def __getstate__(self) -> list[Any]:
         return [getattr(self, each.name) for each in fields(self)]
 

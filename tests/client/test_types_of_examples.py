@@ -26,11 +26,6 @@ _TASK = (
     "import pegel\n\n"
     "async def task(client: pegel.AsyncClient, reader: pegel.AsyncConsumer) -> None:\n"
 )
-# Tests have no annotations, and aiokafka, which some of them use, has no types.
-_OF_TESTS = [
-    "--allow-untyped-defs",
-    *("--disable-error-code=import-untyped", "--disable-error-code=var-annotated"),
-]
 
 
 def _whole(page: str, code: str) -> str:
@@ -42,7 +37,7 @@ def _whole(page: str, code: str) -> str:
 
 @pytest.fixture(scope="module")
 def examples(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """A folder with all Python code in the manual; tests are named after their pages, testing_…"""
+    """A folder with all Python code in the manual, named after its pages."""
     folder = tmp_path_factory.mktemp("examples")
     for page in [*sorted(_ROOT.glob("*.md")), *sorted(PAGES.rglob("*.md"))]:
         text = page.read_text()
@@ -63,10 +58,7 @@ def _run(*command: str) -> None:
 
 @pytest.mark.long
 def test_mypy(examples: Path) -> None:
-    tests = sorted(map(str, examples.glob("testing_*.py")))
-    others = sorted({str(path) for path in examples.iterdir()} - set(tests))
-    _run("mypy", "--strict", "--config-file=", *others)
-    _run("mypy", "--strict", *_OF_TESTS, "--config-file=", *tests)
+    _run("mypy", "--strict", "--config-file=", *sorted(map(str, examples.glob("*.py"))))
 
 
 @pytest.mark.long

@@ -93,7 +93,7 @@ class Cluster:
                 turn = left if patience is None else min(left, patience)
                 try:
                     async with asyncio.timeout(turn):
-                        return await self.pool.ask(
+                        response = await self.pool.ask(
                             endpoint, request, response_type,
                             purpose=purpose, timeout=turn, min_version=min_version,
                         )  # fmt: skip
@@ -107,10 +107,16 @@ class Cluster:
                     shut &= is_shut_out(error)
                     if is_better_reason(error, last_error, left=left, timeout=wait):
                         last_error = error
+                else:
+                    if self.metadata.outage is not None:
+                        self.metadata.outage.on_success(self.clock.monotonic())
+                    return response
             shut_out = shut_out + 1 if shut else 0
             left = deadline - self.clock.monotonic()
             if left <= 0 or (last_error is not None and self.metadata.stays_out(shut_out)):
                 raise last_error or self.metadata.no_answer(wait)
+            if self.metadata.outage is not None:
+                self.metadata.request_refresh()  # if that fails too, it reports an outage
             await asyncio.sleep(min(left, self.retry_pause(attempts)))
             attempts += 1
 

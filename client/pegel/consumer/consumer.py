@@ -170,7 +170,7 @@ class Consumer(Generic[K, V]):
         self._stopped = True
         self._progress.interrupt()
         if self._fetcher is not None:
-            self._fetcher.ring()
+            self._fetcher.ring_from_anywhere()
 
     @property
     def stopped(self) -> bool:
@@ -514,7 +514,7 @@ class Consumer(Generic[K, V]):
         assert self._fetcher is not None
         assert self._arrived is not None
         for mark in marks:
-            if mark.state.position != mark.offset:
+            if {mark.state.position, self._progress.position(mark.state)} != {mark.offset}:
                 mark.state.seek(mark.offset)
                 self._fetcher.hasten(mark.state.topic_partition)
         if marks:

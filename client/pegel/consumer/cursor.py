@@ -7,6 +7,7 @@ from collections.abc import Awaitable, Callable, Iterator
 from typing import Any
 
 from pegel.consumer.subscription import UNKNOWN, PartitionState
+from pegel.protocol.native import Forwarded
 from pegel.protocol.record_batch.fields import Fields
 from pegel.types import TopicPartition
 
@@ -146,4 +147,4 @@ class Loop:
 
 async def _next(reader: Reader, ask: Callable[[Reader], Awaitable[Any]]) -> Any:
     record = reader.records.take()
-    return await ask(reader) if record is None else record
+    return await Forwarded(ask(reader)) if record is None else record

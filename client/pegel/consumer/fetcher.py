@@ -9,6 +9,7 @@ from __future__ import annotations
 import asyncio
 import itertools
 from collections import deque
+from contextlib import suppress
 from functools import partial
 
 from pegel.cluster.cluster import Cluster
@@ -154,6 +155,11 @@ class Fetcher:
     def ring(self) -> None:
         """Let ``wait`` return."""
         self._bell.ring()
+
+    def ring_from_anywhere(self) -> None:
+        """As ``ring``, from any thread or a signal handler."""
+        with suppress(RuntimeError):  # the loop is closed, so nobody waits
+            self._loop.call_soon_threadsafe(self.ring)
 
     def fail(self, error: Exception) -> None:
         """Report an error to the reader, once."""

@@ -36,7 +36,7 @@ class PartitionQueue:
         recovering: true after a failure, until nothing is in flight.
         needs_epoch: a new epoch begins as soon as nothing is in flight.
         tried_epoch: leader epoch known when the last request was sent.
-        prepared: see ``InFlight.template``.
+        prepared: what ``InFlight.template`` keeps for its next request.
     """
 
     __slots__ = (

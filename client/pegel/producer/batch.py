@@ -15,7 +15,7 @@ from pegel.producer.headers import frozen
 from pegel.producer.idempotence import NO_IDENTITY, NO_SEQUENCE, SEQUENCES, ProducerIdentity
 from pegel.producer.losses import Loss
 from pegel.producer.padding import fit, put_at
-from pegel.protocol.native import mypyc_attr
+from pegel.protocol.native import Forwarded, mypyc_attr
 from pegel.protocol.record_batch import Codec, encode_batch
 from pegel.protocol.record_batch.encode import Headers
 from pegel.runtime.plurals import span
@@ -278,7 +278,7 @@ class ProducerBatch:
         if not self.done:
             waiter = self.waiter()
             try:
-                await waiter
+                await Forwarded(waiter)
             except BaseException:
                 self.leave(waiter)
                 raise
@@ -508,7 +508,7 @@ def call_back(
 
 async def _finish(callback: Awaitable[object]) -> None:
     try:
-        await callback
+        await Forwarded(callback)
     except Exception:
         _log.exception("on_delivery failed")
 

@@ -496,7 +496,8 @@ class Producer(Generic[K, V]):
 
     def lender(self) -> Lender | None:
         """What lets the caller's thread send records itself, if this producer allows for that."""
-        if not Lender.suits(self._options) or self.serializers.depend_on_topics:
+        # Serializers of ``send`` run in the event loop, so they need not be thread-safe.
+        if not Lender.suits(self._options) or self._converts:
             return None
         return Lender(self._cluster, self._options, self._sender)
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable, Mapping
 from enum import Enum
+from typing import NamedTuple
 
 from pegel.cluster.cluster import Cluster
 from pegel.cluster.metadata_cache import ClusterView
@@ -170,6 +171,16 @@ class BrokerState:
         return False
 
 
+class _Prepared(NamedTuple):
+    """The template for a topic's metadata and a connection, with what ``build`` has set."""
+
+    topic: object
+    connection: Connection
+    template: ProduceTemplate | None
+    version: int
+    names: dict[int, str]
+
+
 class InFlight:
     """A produce request that has been sent."""
 
@@ -245,16 +256,16 @@ class InFlight:
 
         The queue keeps it for as long as topic and connection stay the same.
         """
-        topic, prepared = view.topics.get(queue.topic), queue.prepared
-        if prepared is None or prepared[0] is not topic or prepared[1] is not self.connection:
+        topic, connection = view.topics.get(queue.topic), self.connection
+        kept: _Prepared | None = queue.prepared
+        if kept is None or kept.topic is not topic or kept.connection is not connection:
             message = self.build(view, acks=acks, timeout=timeout, codec=codec)
-            made = produce_template(message, self.version, self.connection.client_id.encode())
-            prepared = queue.prepared = (topic, self.connection, made, self.version, self.names)
-        template: ProduceTemplate | None = prepared[2]
-        self.version, self.names = prepared[3:]
+            made = produce_template(message, self.version, connection.client_id.encode())
+            kept = queue.prepared = _Prepared(topic, connection, made, self.version, self.names)
+        self.version, self.names = kept.version, kept.names
         known = view.partition(queue.topic, queue.partition)
         queue.tried_epoch = -1 if known is None else known.leader_epoch
-        return template
+        return kept.template
 
     def answers(self, response: ProduceResponse) -> dict[tuple[str, int], PartitionProduceResponse]:
         """The results by topic and partition; a broker may omit some."""

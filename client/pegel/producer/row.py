@@ -20,6 +20,7 @@ from pegel.producer.columns import Columns
 from pegel.producer.headers import frozen
 from pegel.producer.losses import Loss
 from pegel.producer.padding import fit, put_at
+from pegel.protocol.native import Forwarded
 from pegel.types import Headers, RecordMetadata
 
 
@@ -187,7 +188,7 @@ class Row:
 
     async def outcome(self, index: int) -> RecordMetadata:
         """Where the record was written. Raises PegelError: why it was not."""
-        await self._taken.wait()
+        await Forwarded(self._taken.wait())
         delivery = self.delivery(index)
         if delivery is not None:
             return await delivery

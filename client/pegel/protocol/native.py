@@ -1,10 +1,13 @@
-"""Instructions for the compiler, which have no effect in Python and need no package."""
+"""What compiled modules need to behave as their sources do, without another package."""
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from collections.abc import Awaitable, Generator
+from typing import TYPE_CHECKING, Any, Generic, TypeVar
 
-__all__ = ["mypyc_attr"]
+__all__ = ["Forwarded", "mypyc_attr"]
+
+T = TypeVar("T")
 
 if TYPE_CHECKING:
     from mypy_extensions import mypyc_attr
@@ -12,3 +15,34 @@ else:
 
     def mypyc_attr(**settings):
         return lambda cls: cls
+
+
+class Forwarded(Generic[T]):
+    """Compiled code awaits anything that is not compiled through this.
+
+    It passes on a cancellation as ``throw(type, error, traceback)``, which is deprecated from
+    Python 3.12 on. Where warnings are errors, that warning would replace the cancellation.
+    """
+
+    __slots__ = ("_steps",)
+
+    def __init__(self, awaitable: Awaitable[T]) -> None:
+        self._steps = awaitable.__await__()
+
+    def __await__(self) -> Generator[Any, Any, T]:
+        return self  # type: ignore[return-value]  # it has all methods of one
+
+    def __iter__(self) -> Forwarded[T]:
+        return self
+
+    def __next__(self) -> Any:
+        return next(self._steps)
+
+    def send(self, value: Any) -> Any:
+        return self._steps.send(value)
+
+    def throw(self, kind: Any, error: Any = None, _traceback: Any = None) -> Any:
+        return self._steps.throw(kind if error is None else error)
+
+    def close(self) -> None:
+        self._steps.close()

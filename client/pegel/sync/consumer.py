@@ -64,7 +64,7 @@ class Consumer(ABC, Generic[K, V]):
         So the record or batch that a loop has is processed, and is committed when the consumer is
         closed. A loop that waits for records ends at once, ``next_batch`` returns ``None``.
         """
-        self._portal.soon(self._inner.stop)
+        self._inner.stop()
 
     @property
     def stopped(self) -> bool:

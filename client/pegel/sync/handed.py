@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from typing import Any
+
 from pegel.producer.row import Row
 from pegel.sync.portal import Caller, Pending, outcome_within
 from pegel.types import RecordMetadata
@@ -25,7 +27,7 @@ class Handed:
         delivery = self._row.delivery(self._index)
         return delivery is None or delivery.done
 
-    def result(self, timeout: float | None = None) -> RecordMetadata:
+    def result(self, timeout: Any = None) -> RecordMetadata:
         """As ``Pending.result``."""
         return self._portal.call(outcome_within(self._outcome, timeout))
 

@@ -201,8 +201,6 @@ class Handover(Caller):
             )  # fmt: skip
         self._portal.check()
         called = self._now()
-        if self._converts:
-            value, key = self._serializers.record(topic, value, key)
         size = record_size(value, key, headers, timestamp)
         try:
             sent = lender.send(topic, value, key, partition, headers, timestamp, size)

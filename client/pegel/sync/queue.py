@@ -51,7 +51,7 @@ class Queue:
 
         So the job that it has is done. A loop that waits for jobs ends within a second.
         """
-        self._portal.soon(self._inner.stop)
+        self._inner.stop()
 
     def close(self) -> None:
         """Tell what became of the current job, give back those that wait, and leave the group."""

@@ -34,6 +34,18 @@ def _filled(count: int = 100) -> Iterator[tuple[FakeCluster, Client]]:
         yield cluster, client
 
 
+def test_stop_needs_no_other_thread() -> None:
+    with _filled() as (_, client), client.consumer("t", offset_reset="earliest") as consumer:
+        records, go_on = iter(consumer), threading.Event()
+        next(records)
+        consumer._portal.soon(go_on.wait)
+        consumer.stop()
+        is_stopped = consumer._inner.stopped
+        go_on.set()
+        assert is_stopped
+        assert list(records) == []
+
+
 def test_two_tasks_that_wait_for_the_next_record_skip_none() -> None:
     async def main() -> None:
         async with FakeCluster() as cluster, AsyncClient(cluster.bootstrap) as client:

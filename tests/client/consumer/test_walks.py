@@ -15,6 +15,7 @@ from pegel import AsyncClient, ConsumerRecord
 from pegel.consumer.cursor import Cursor
 from pegel.consumer.fetched import Fetched
 from pegel.protocol.messages.fetch import AbortedTransaction
+from pegel.protocol.native import Forwarded
 from pegel.protocol.record_batch import Codec, CorruptBatchError, encode_batch, read_header
 from pegel.protocol.record_batch.batch import HEADER_SIZE, write_header
 from pegel.types import ConsumerBatch, record_maker
@@ -148,11 +149,60 @@ def test_readers_of_all_kinds_take_turns_and_get_each_record_once(seed, monkeypa
     asyncio.run(main())
 
 
+def test_an_aborted_transaction_goes_back_from_any_record(monkeypatch):
+    monkeypatch.setattr("pegel.consumer.consumer.IS_COMPILED", True)
+
+    async def main():
+        async with FakeCluster() as cluster, AsyncClient(cluster.bootstrap) as client:
+            cluster.add_topic("t")
+            for _ in range(6):
+                await client.send_many("t", [b""] * 4)
+            for victim in range(16):
+                options = {"group": f"g{victim}", "offset_reset": "earliest", "max_records": 4}
+                async with (
+                    client.producer(transactional_id="x") as producer,
+                    client.consumer("t", **options) as consumer,
+                ):
+                    for offset in range(victim + 1):
+                        assert (await anext(consumer)).offset == offset
+                    await producer.begin_transaction(consumer)
+                    await producer.abort_transaction()
+                    assert (await anext(consumer)).offset == victim
+
+    asyncio.run(main())
+
+
+def test_a_cancellation_is_forwarded_in_one_argument():
+    class Steps:
+        def __await__(self):
+            return self
+
+        def throw(self, error):
+            return error
+
+    error = asyncio.CancelledError()
+    assert Forwarded(Steps()).throw(type(error), error, None) is error
+    assert Forwarded(Steps()).throw(error) is error
+
+
+def test_sizes_may_be_floats():
+    async def main():
+        async with FakeCluster() as cluster, AsyncClient(cluster.bootstrap) as client:
+            cluster.add_topic("t")
+            await client.send("t", b"x")
+            sizes = dict.fromkeys(("partition_fetch_bytes", "prefetch_bytes"), 1e7)
+            async with client.consumer("t", offset_reset="earliest", **sizes) as one:
+                assert (await anext(one)).value == b"x"
+
+    asyncio.run(main())
+
+
 def test_a_record_is_a_frozen_dataclass():
     record = record_maker("t", 1).make(2, 3, b"k", b"v", ())
     assert record == ConsumerRecord("t", 1, 2, 3, b"k", b"v", ())
     assert hash(record) == hash(copy.deepcopy(record))
-    assert pickle.loads(pickle.dumps(record)) == record
+    for protocol in range(pickle.HIGHEST_PROTOCOL + 1):
+        assert pickle.loads(pickle.dumps(record, protocol)) == record
     assert dataclasses.astuple(dataclasses.replace(record, key=None))[4:6] == (None, b"v")
     assert not hasattr(record, "__dict__")
     with pytest.raises(dataclasses.FrozenInstanceError):

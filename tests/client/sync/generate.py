@@ -207,12 +207,12 @@ BODIES = {
     "Consumer.stop": '''
         def stop(self) -> None:
             DOC
-            self._portal.soon(self._inner.stop)
+            self._inner.stop()
     ''',
     "Queue.stop": '''
         def stop(self) -> None:
             DOC
-            self._portal.soon(self._inner.stop)
+            self._inner.stop()
     ''',
     "Consumer.batches": '''
         def batches(self) -> Iterator[ConsumerBatch[K, V]]:

@@ -58,7 +58,7 @@ def borrow(producer):
 
 
 def test_it_needs_no_other_thread_and_chooses_the_same_partitions():
-    with lent(brokers=3, partitions=3, value_serializer=bytes, compression="gzip") as found:
+    with lent(brokers=3, partitions=3, compression="gzip") as found:
         _, client, producer = found
         keys = [b"%d" % n for n in range(12)]
         with _busy(producer):
@@ -79,7 +79,13 @@ def test_it_needs_no_other_thread_and_chooses_the_same_partitions():
 
 @pytest.mark.parametrize(
     "options",
-    [{"acks": 1}, {"idempotent": False}, {"linger_ms": 1}, {"partitioner": lambda *_: 0}],
+    [
+        {"acks": 1},
+        {"idempotent": False},
+        {"linger_ms": 1},
+        {"partitioner": lambda *_: 0},
+        {"value_serializer": bytes},
+    ],
     ids=lambda options: next(iter(options)),
 )
 def test_producers_that_lend_nothing(options):

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from typing import Any
 
 from pegel.protocol.api_keys import APIS, ApiKey
 from pegel.protocol.messages import RESPONSES
@@ -27,7 +28,7 @@ class Request:
     def __init__(self, message: Message, client: str, find_broker: Callable[[], int]) -> None:
         self.name = APIS[message.api_key].name
         self.client = client
-        self.message = message
+        self.message: Any = message  # its class depends on `name`
         self._find_broker = find_broker
         # What the test decided: a rule, or a response.
         self.rule: Rule | None = None
