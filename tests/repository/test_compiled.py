@@ -75,5 +75,7 @@ def test_a_compiled_wheel_reads_and_writes_the_same_records(tmp_path: Path) -> N
     assert run(*python, "pegel", "--version", **used).endswith(" (compiled)\n")
     run(sys.executable, "-c", _READ, **used)
     tests = ("protocol/record_batch", "producer", "consumer", "sync", "test_serializers.py")
+    # These replace functions that compiled code calls directly.
+    chosen = "not (encodes_a_bounded_number or nobody_foresaw or where_nobody_leads_another)"
     paths = [str(ROOT / "tests" / "client" / path) for path in tests]
-    run(*python, "pytest", "-q", "-p", "no:cacheprovider", "-n", "2", *paths, **used)
+    run(*python, "pytest", "-q", "-p", "no:cacheprovider", "-n", "2", "-k", chosen, *paths, **used)

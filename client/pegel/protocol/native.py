@@ -30,7 +30,7 @@ class Forwarded(Generic[T]):
         self._steps = awaitable.__await__()
 
     def __await__(self) -> Generator[Any, Any, T]:
-        return self  # type: ignore[return-value]  # it has all methods of one
+        return self
 
     def __iter__(self) -> Forwarded[T]:
         return self
