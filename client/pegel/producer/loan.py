@@ -8,12 +8,14 @@ if it had sent the request itself; the batch keeps its sequence number, so it is
 The loan also ends as soon as any other record is put into a batch. The threads share no lock, which
 an interrupted caller might never release. Instead, the borrower sets ``sending`` before it reads
 ``is_over``, and the event loop sets ``is_over`` before it reads ``sending``: so at least one of
-them sees the other. The borrower changes nothing of the sender's that decides what is sent.
+them sees the other, as long as the GIL keeps that order. The borrower changes nothing of the
+sender's that decides what is sent.
 """
 
 from __future__ import annotations
 
 import asyncio
+import sys
 import threading
 from typing import Any
 
@@ -248,7 +250,8 @@ class Lender:
     def suits(options: ProducerOptions) -> bool:
         """Whether a producer with these options may send a record twice, and need not wait."""
         is_plain = options.transactional_id is None and not callable(options.partitioner)
-        return is_plain and options.is_idempotent and options.linger_ms <= 0
+        has_gil: bool = getattr(sys, "_is_gil_enabled", lambda: True)()
+        return is_plain and has_gil and options.is_idempotent and options.linger_ms <= 0
 
     def on_sent(self, began: float) -> None:
         """In the event loop: a record that a thread has waited for since ``began`` is written."""

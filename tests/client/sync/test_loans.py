@@ -93,6 +93,12 @@ def test_producers_that_lend_nothing(options):
         assert not is_lent(producer)
 
 
+def test_there_is_no_loan_without_the_gil(monkeypatch):
+    monkeypatch.setattr(sys, "_is_gil_enabled", lambda: False, raising=False)
+    with lent() as (_, _, producer):
+        assert not is_lent(producer)
+
+
 def test_a_slow_broker_gets_no_loan(monkeypatch):
     monkeypatch.setattr(loan, "_QUICK", 0)
     with lent() as (_, _, producer):
