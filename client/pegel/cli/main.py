@@ -58,10 +58,10 @@ class _Commands(OpenGroup):
 def _tell_version(context: click.Context, _option: click.Parameter, wanted: bool) -> None:
     if wanted:
         from pegel.cli.output import echo
-        from pegel.protocol.record_batch import varied
+        from pegel.protocol.record_batch.fields import IS_COMPILED
         from pegel.runtime.version import current_version
 
-        kind = "" if varied.__file__.endswith(".py") else " (compiled)"
+        kind = " (compiled)" if IS_COMPILED else ""
         echo(f"pegel, version {current_version()}{kind}")
         context.exit()
 

@@ -10,15 +10,10 @@ from pegel.consumer.subscription import PartitionState
 from pegel.protocol.messages.fetch import AbortedTransaction
 from pegel.protocol.record_batch import BatchHeader, CorruptBatchError, RecordColumns
 from pegel.protocol.record_batch.legacy import StoredReader, iter_stored, open_stored
-from pegel.protocol.record_batch.series import find_last, read_series
+from pegel.protocol.record_batch.series import JOINED_BYTES, OPENING, find_last, read_series
 from pegel.protocol.record_batch.walk import Walk
 from pegel.protocol.schema import Buffer
 from pegel.types import record_maker
-
-# No more batches are joined once they have been decompressed to so many bytes. Each counts as
-# ``_OPENING`` more, which limits the time as well.
-_JOINED_BYTES = 1024 * 1024
-_OPENING = 4096
 
 
 class Fetched:
@@ -124,7 +119,7 @@ class Fetched:
 
     def _fill(self, columns: RecordColumns, wanted: int) -> None:
         """Add records of the same leader epoch: it is committed with the offset of any of them."""
-        state, room, epoch = self.state, _JOINED_BYTES, self.state.position_epoch
+        state, room, epoch = self.state, JOINED_BYTES, self.state.position_epoch
         while self._open is None and len(columns) < wanted and room > 0:
             self._at, state.position = read_series(
                 self._buffer, self._at, state.position, wanted - len(columns), columns,
@@ -132,7 +127,7 @@ class Fetched:
             )  # fmt: skip
             if len(columns) == wanted or (reader := self._find_batch(epoch)) is None:
                 return
-            room -= reader.size + _OPENING
+            room -= reader.size + OPENING
             columns.extend(self._read(wanted - len(columns)))
 
     def _find_batch(self, epoch: int | None = None) -> StoredReader | None:

@@ -32,6 +32,10 @@ _SMALL: Final = 4096
 CODECS: Final = 0x07
 _TRANSACTIONAL: Final = 0x10
 _NONE: Final = (0, 0, 0, 0, 0)
+# No more batches are read in one go once they have been decompressed to so many bytes. Each counts
+# as ``OPENING`` more, which limits the time as well.
+JOINED_BYTES: Final = 1024 * 1024
+OPENING: Final = 4096
 
 
 def find_last(data: bytes) -> int:

@@ -6,21 +6,17 @@ fetching them from the cache of another core takes as long as creating them.
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any
 
 from pegel.protocol.record_batch.batch import HEADER_SIZE, read_header
 from pegel.protocol.record_batch.decode import records_section
 from pegel.protocol.record_batch.fields import Maker
 from pegel.protocol.record_batch.plain import read_headers
-from pegel.protocol.record_batch.series import CODECS, check_ordinary
+from pegel.protocol.record_batch.series import CODECS, JOINED_BYTES, OPENING, check_ordinary
 from pegel.protocol.record_batch.varint import decode as read_varint
 
 if TYPE_CHECKING:  # an ``int`` for Python; compiled, it is a machine word
     from mypy_extensions import i64
-
-# A walk pauses once it has decompressed so many bytes. Each batch counts as ``_OPENING`` more.
-_MOST_BYTES: Final = 1024 * 1024
-_OPENING: Final = 4096
 
 
 def _number(data: bytes, at: i64) -> tuple[i64, i64]:
@@ -74,7 +70,7 @@ class Walk:
 
     def begin(self) -> bool:
         """Begin, or go on; returns whether there is a record. Its offset is ``offset`` - 1."""
-        self._room = _MOST_BYTES
+        self._room = JOINED_BYTES
         self._first = self._read()
         return self._first is not None
 
@@ -92,16 +88,18 @@ class Walk:
         return record
 
     def _open(self) -> bool:
+        if self._room <= 0:
+            return False
         buffer, position = self._buffer, self.position
         end, base, time, count, attributes = check_ordinary(
             buffer, position, self.offset, self.epoch, CODECS
         )
-        if not count or self._room <= 0:
+        if not count:
             return False
         if attributes & CODECS:
             self._data = records_section(buffer, position, read_header(buffer, position))
             self._at, self._end = 0, len(self._data)
-            self._room -= len(self._data) + _OPENING
+            self._room -= len(self._data) + OPENING
         else:
             self._data, self._at, self._end = buffer, position + HEADER_SIZE, end
         self._base, self._base_time, self.timestamp = base, time, time
