@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Awaitable, Generator
+from inspect import isgenerator
 from typing import TYPE_CHECKING, Any, Generic, TypeVar
 
 __all__ = ["Forwarded", "mypyc_attr"]
@@ -27,7 +28,8 @@ class Forwarded(Generic[T]):
     __slots__ = ("_steps",)
 
     def __init__(self, awaitable: Awaitable[T]) -> None:
-        self._steps = awaitable.__await__()
+        # What ``types.coroutine`` makes is awaitable without having ``__await__``.
+        self._steps = awaitable if isgenerator(awaitable) else awaitable.__await__()
 
     def __await__(self) -> Generator[Any, Any, T]:
         return self

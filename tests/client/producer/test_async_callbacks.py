@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import types
 
 import pytest
 
@@ -34,6 +35,22 @@ def test_an_async_callback_sends_a_failed_record_again() -> None:
         assert _values(cluster) == [b"again"]
 
     _run(body)
+
+
+def test_a_callback_may_be_a_coroutine_that_is_made_of_a_generator() -> None:
+    told = []
+
+    @types.coroutine
+    def note(error, _where):
+        yield
+        told.append(error)
+
+    async def body(_cluster: FakeCluster, client: AsyncClient) -> None:
+        async with client.producer() as producer:
+            await producer.send_soon("t", b"1", on_delivery=note)
+
+    _run(body)
+    assert told == [None]
 
 
 def test_an_error_of_an_async_callback_is_logged(caplog: pytest.LogCaptureFixture) -> None:
