@@ -37,7 +37,7 @@ from pegel.security.acl.rules import Operation as Right
 from pegel.security.acl.rules import words
 from pegel_broker.coordinator.state.access import StateAccessError
 from pegel_broker.coordinator.state.watches import Ranges
-from pegel_broker.handlers.context import Request
+from pegel_broker.handlers.context import Broker, Request
 from pegel_broker.handlers.registry import handles
 from pegel_broker.handlers.state_rights import StateRights
 from pegel_controller.control.state_checks import (
@@ -97,6 +97,8 @@ async def transact(request: Request) -> StateTransactionResponse:
         _check_rights(rights, asked)
         locks = _locks(asked) if message.everywhere else ()
         if any(o.kind != OperationKind.GET for o in (*asked.success, *asked.failure)):
+            if locks:
+                request.broker.state.on_read()  # ``joined`` will wait for this broker's copy
             response = await _change(request, rights, asked)
             if locks and not response.error_code:
                 await request.broker.state.joined(response.revision, locks)
@@ -316,37 +318,55 @@ async def _sessions(
 @handles(ApiKey.WATCH_STATE)
 async def watch(request: Request) -> WatchStateResponse:
     """Long poll; the history in this broker's metadata is the same on all brokers."""
-    message, broker, rights = request.message, request.broker, StateRights(request)
+    message, broker, clock = request.message, request.broker, request.broker.world.clock
     assert isinstance(message, WatchStateRequest)
-    ranges = [(one.key, one.range_end) for one in message.ranges]
+    rights, seats, now = StateRights(request), broker.state.seats, clock.monotonic()
     reads = ChangeStateRequest((), _operations(message.reads), ())
-    clock, from_revision = broker.world.clock, message.from_revision
-    deadline = clock.monotonic() + min(max(message.max_wait_ms, 0), WAIT_MS_MAX) / 1000
+    deadline = now + min(max(message.max_wait_ms, 0), WAIT_MS_MAX) / 1000
     try:
-        check_offered(request.broker.image)
+        check_offered(broker.image)
         _check_watch(rights, message.ranges, reads)
-        broker.state.on_read()
-        from_revision = from_revision or await broker.state.revision_now() + 1
-        while True:
-            state = broker.image.state
-            if not state.covers(from_revision):
-                return WatchStateResponse(
-                    error_code=ErrorCode.OFFSET_OUT_OF_RANGE,
-                    error_message=f"Changes are known from revision {state.history_from} on.",
-                    revision=state.revision,
-                )
-            last, events = _events(state, ranges, from_revision, rights)
-            left = deadline - clock.monotonic()
-            if events or left <= 0:
-                found = WatchStateResponse(revision=last, events=events)
-                if events and reads.success and not broker.state.demands(_locks(reads)):
-                    found.results = _read(state, rights, reads).results
-                return found
-            from_revision = last + 1
-            await broker.state.watches.changed(ranges, left)
-            check_offered(request.broker.image)
+        if message.at_controller and not (
+            broker.controllers.controller_id == broker.node_id
+            and seats.take(request.peer, now, deadline)
+        ):
+            return WatchStateResponse(error_code=ErrorCode.NOT_CONTROLLER)
+        return await _next_changes(broker, message, rights, reads, deadline)
     except StateError as error:
         return WatchStateResponse(error_code=error.code, error_message=error.message)
+    finally:
+        seats.on_answered(request.peer, clock.monotonic())
+
+
+async def _next_changes(
+    broker: Broker,
+    message: WatchStateRequest,
+    rights: StateRights,
+    reads: ChangeStateRequest,
+    deadline: float,
+) -> WatchStateResponse:
+    """Raises StateError."""
+    ranges = Ranges([(one.key, one.range_end) for one in message.ranges])
+    broker.state.on_read()
+    from_revision = message.from_revision or await broker.state.revision_now() + 1
+    while True:
+        state = broker.image.state
+        if not state.covers(from_revision):
+            return WatchStateResponse(
+                error_code=ErrorCode.OFFSET_OUT_OF_RANGE,
+                error_message=f"Changes are known from revision {state.history_from} on.",
+                revision=state.revision,
+            )
+        last, events = _events(state, ranges, from_revision, rights)
+        left = deadline - broker.world.clock.monotonic()
+        if events or left <= 0:
+            found = WatchStateResponse(revision=last, events=events)
+            if events and reads.success and not broker.state.demands(_locks(reads)):
+                found.results = _read(state, rights, reads).results
+            return found
+        from_revision = last + 1
+        await broker.state.watches.changed(ranges, left)
+        check_offered(broker.image)
 
 
 def _check_watch(rights: StateRights, ranges: list[StateRange], reads: ChangeStateRequest) -> None:
@@ -363,18 +383,15 @@ def _check_watch(rights: StateRights, ranges: list[StateRange], reads: ChangeSta
 
 
 def _events(
-    state: SharedState,
-    ranges: list[tuple[str, str | None]],
-    from_revision: int,
-    rights: StateRights,
+    state: SharedState, ranges: Ranges, from_revision: int, rights: StateRights
 ) -> tuple[int, list[StateEventData]]:
     """Events in these ranges, and the revision up to which there are no others."""
-    concerns, sees = Ranges(ranges), rights.sees
+    sees = rights.sees
     found: list[StateEventData] = []
     size = 0
     for revision, events in state.events(from_revision):
         for event in events:
-            if event.key in concerns and (sees is None or sees(event.key)):
+            if event.key in ranges and (sees is None or sees(event.key)):
                 found.append(_event(revision, event))
                 size += size_of_events((event,))
         if size > EVENT_BYTES_MAX:

@@ -7,7 +7,7 @@ import logging
 import uuid
 from collections import deque
 from collections.abc import Awaitable, Callable
-from contextlib import suppress
+from contextlib import nullcontext, suppress
 
 from pegel.errors import error_name
 from pegel.protocol.errors import ErrorCode
@@ -16,6 +16,7 @@ from pegel.runtime.beat import next_beat
 from pegel.runtime.log_events import Event
 from pegel.runtime.patience import Bell, end_tasks
 from pegel_controller.metadata import MetadataDelta, MetadataImage, decode_records, decode_snapshot
+from pegel_controller.metadata.wire import Wire
 from pegel_controller.rpc import messages as m
 from pegel_controller.rpc.channel import ControllerChannel, ControllerUnavailableError
 from pegel_controller.rpc.framing import RpcError, RpcRefusedError
@@ -44,7 +45,7 @@ HEARTBEAT_TIMEOUT_MAX = 4.800
 DISK_STALL_MAX = 10.0
 METADATA_WAIT_MS = 10_000
 METADATA_TIMEOUT = 15.0
-# While shared values keep changing and nobody reads them here, they are fetched at most this often.
+# While nobody reads shared state here, its changes may be collected for this long.
 VALUES_WAIT_MS = 10
 # Seconds. A controller that follows the log learns of a commit with the next heartbeat.
 SETTLED_AFTER = 3.0
@@ -114,6 +115,7 @@ class BrokerSession:
         self._image_at = image_at
         self._unreachable = unreachable
         self._reads_state = reads_state
+        self._unhurried: asyncio.Timeout | None = None  # ends a fetch that collects shared state
         # By how much this broker's wall clock is ahead of the active controller's, at least.
         self.clock_ahead_ms = 0
         # For recent heartbeats: when the response arrived, and the metadata index at that time.
@@ -366,25 +368,53 @@ class BrokerSession:
 
     # -- metadata
 
-    async def _follow(self) -> None:
-        collects = False
-        while True:
-            request = m.MetadataFetchRequest(
-                self._registration.broker_id, self._fetched.index, METADATA_WAIT_MS,
-                applied_index=self.applied_index, values_wait_ms=VALUES_WAIT_MS if collects else 0,
-            )  # fmt: skip
+    def hurry(self) -> None:
+        """A client reads shared state: replace a fetch for which changes are collected."""
+        unhurried, self._unhurried = self._unhurried, None
+        if unhurried is not None:
+            unhurried.reschedule(0.0)
+
+    def on_state_changed(self, image: MetadataImage) -> None:
+        """The controller of this node has committed that: watches need not wait for the fetch."""
+        known = self.image
+        if (
+            self._reads_state()
+            and self._fetched is known
+            and image.index > known.index
+            and image.is_same_but_state(known)
+            and not any(task.done() for task in self._tasks)
+        ):
+            self._fetched = image
             try:
-                response = await self._channel.call("metadata_fetch", request, METADATA_TIMEOUT)
-            except ControllerUnavailableError:
+                self._adopt(image)
+            except Exception as error:
+                self.on_untaken(error)
+
+    async def _follow(self) -> None:
+        while True:
+            try:
+                response = await self._fetch()
+            except (ControllerUnavailableError, TimeoutError):
                 continue
             except (RpcError, RpcRefusedError) as error:
                 _log.info("cannot fetch metadata: %s", error)
                 await asyncio.sleep(EAGER_INTERVAL)
                 continue
             assert isinstance(response, m.MetadataFetchResponse)
-            state = self.image.state
             self._take(response)
-            collects = self.image.state is not state and not self._reads_state()
+
+    async def _fetch(self) -> Wire:
+        """Raises RpcError; TimeoutError after ``hurry``."""
+        is_read = self._reads_state()
+        request = m.MetadataFetchRequest(
+            self._registration.broker_id, self._fetched.index, METADATA_WAIT_MS,
+            applied_index=self.applied_index, values_wait_ms=0 if is_read else VALUES_WAIT_MS,
+        )  # fmt: skip
+        try:
+            async with nullcontext() if is_read else asyncio.timeout(None) as self._unhurried:
+                return await self._channel.call("metadata_fetch", request, METADATA_TIMEOUT)
+        finally:
+            self._unhurried = None
 
     def _take(self, response: m.MetadataFetchResponse) -> None:
         new = self._fetched
@@ -401,14 +431,14 @@ class BrokerSession:
         self._fetched = new
         if self._history_end is None:
             self._history_end = response.commit_index
-        old = self.image
         # The log's history is applied in one step: halfway through, topics of logs on this broker
         # may not exist yet, and their files would be treated as strays.
-        if new is old or new.index < self._history_end or not self._knows_this_life(new):
-            return
-        self.image = new
-        delta = MetadataDelta.between(old, new)
-        self._on_metadata(delta, new)
+        if new is not self.image and new.index >= self._history_end and self._knows_this_life(new):
+            self._adopt(new)
+
+    def _adopt(self, image: MetadataImage) -> None:
+        old, self.image = self.image, image
+        self._on_metadata(MetadataDelta.between(old, image), image)
         if self.fenced:
             self.wake()
 

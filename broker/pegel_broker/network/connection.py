@@ -9,7 +9,7 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections import deque
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Awaitable, Callable, Coroutine, Sequence
 from dataclasses import dataclass
 from functools import partial
 from typing import Protocol, TypeGuard
@@ -364,12 +364,22 @@ class ClientConnection(FrameProtocol):
         self._release()
 
     def _wait(self, slot: Slot, answer: Awaitable[Message]) -> None:
-        future = answer if isinstance(answer, asyncio.Future) else asyncio.ensure_future(answer)
+        if isinstance(answer, Coroutine):
+            future: asyncio.Future[Message] = self._loop.create_task(self._respond(slot, answer))
+            future.add_done_callback(lambda _: answer.close())  # if cancelled before it began
+        else:
+            future = asyncio.ensure_future(answer)
         self._waiting[future] = slot
         if isinstance(future, PromptFuture):
             future.listener = self._answered_promptly
         else:
             future.add_done_callback(self._answered)
+
+    async def _respond(self, slot: Slot, answer: Awaitable[Message]) -> Message:
+        """Respond in the handler's last step: a callback would run after everything that is due."""
+        message = await answer
+        self._on_response(slot, message)
+        return message
 
     def _answered_promptly(self, future: asyncio.Future[Message]) -> None:
         """This runs in the middle of other code, which must not be affected by errors."""
@@ -387,8 +397,11 @@ class ClientConnection(FrameProtocol):
         if error is not None:
             _log.error("closing the connection of %s: a request failed", self.peer, exc_info=error)
             self.abort()
-            return
-        slot.message = future.result()
+        elif slot.message is None:
+            self._on_response(slot, future.result())
+
+    def _on_response(self, slot: Slot, message: Message) -> None:
+        slot.message = message
         slot.ready = self._now()
         if self._slots and self._slots[0] is slot:
             if self.is_patient and self._turn.is_over(had_some=False):  # thousands at once

@@ -479,6 +479,9 @@ class Node:
         )  # fmt: skip
         self.replicas.pending_replicas.on_all_here = self.session.wake
         self.replicas.pending_replicas.on_failed = self.session.on_untaken
+        self.broker.state.hurry = self.session.hurry
+        if self.controller is not None:
+            self.controller.on_state_changed = self.session.on_state_changed
         self.session.start()
         self.session.on_failed = self._fail
         self.session.on_silence = self._on_silence

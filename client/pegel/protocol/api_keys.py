@@ -231,7 +231,7 @@ _VERSIONS = {
     ApiKey.DESCRIBE_SHARE_PARTITIONS: (0, 2, 0),
     ApiKey.STATE_TRANSACTION: (0, 0, 0),
     ApiKey.STATE_SESSION: (0, 0, 0),
-    ApiKey.WATCH_STATE: (0, 1, 0),
+    ApiKey.WATCH_STATE: (0, 2, 0),
     ApiKey.DESCRIBE_GROUP_ACTIVITY: (0, 1, 0),
 }
 

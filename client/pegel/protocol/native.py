@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Awaitable, Generator
-from inspect import isgenerator
 from typing import TYPE_CHECKING, Any, Generic, TypeVar
 
 __all__ = ["Forwarded", "mypyc_attr"]
@@ -29,7 +28,8 @@ class Forwarded(Generic[T]):
 
     def __init__(self, awaitable: Awaitable[T]) -> None:
         # What ``types.coroutine`` makes is awaitable without having ``__await__``.
-        self._steps = awaitable if isgenerator(awaitable) else awaitable.__await__()
+        steps: Any = awaitable.__await__() if hasattr(awaitable, "__await__") else awaitable
+        self._steps = steps
 
     def __await__(self) -> Generator[Any, Any, T]:
         return self

@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
+from collections.abc import Set
 from operator import attrgetter
 
-from pegel.protocol.shared_state import ELECTIONS, LOCKS, prefix_end, queue_prefix
+from pegel.protocol.shared_state import lock_of, prefix_end, queue_prefix
 from pegel_controller.metadata.records import StateChangedRecord, StateRecord
 from pegel_controller.metadata.shared_state import SharedState, StateEntry
 
@@ -22,8 +23,8 @@ def owner(state: SharedState, kind: str, name: str) -> StateEntry | None:
     return min(queue, key=attrgetter("create_revision"), default=None)
 
 
-def concerns_queues(record: StateRecord) -> bool:
-    """Whether a lock or an election may have another owner or candidate after this record."""
-    if not isinstance(record, StateChangedRecord):
-        return True
-    return any(key.startswith((LOCKS, ELECTIONS)) for key, _, _ in record.changes)
+def concerns_locks(record: StateRecord, names: Set[str]) -> bool:
+    """Whether one of these locks may have another owner after this record."""
+    if not names or not isinstance(record, StateChangedRecord):
+        return bool(names)
+    return any(lock_of(key) in names for key, _, _ in record.changes)

@@ -15,7 +15,7 @@ MAX_TAIL_BYTES = 8 * 1024 * 1024
 class MetadataFeed:
     """Committed entries with an index above ``base``, and the fetches waiting for the next one.
 
-    Entries are urgent unless they only change shared values: those may wait for others.
+    Entries are urgent unless they only change shared state: those may wait for others.
     """
 
     def __init__(self) -> None:

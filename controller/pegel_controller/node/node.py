@@ -19,6 +19,7 @@ from pegel.protocol.errors import ErrorCode
 from pegel.runtime import World
 from pegel.runtime.log_events import Event
 from pegel_controller.control.controller import Controller, NotActiveError
+from pegel_controller.control.demanded_locks import DemandedLocks
 from pegel_controller.control.options import ControllerOptions
 from pegel_controller.metadata import (
     MetadataImage,
@@ -27,7 +28,7 @@ from pegel_controller.metadata import (
 )
 from pegel_controller.metadata.features import level_of
 from pegel_controller.metadata.image import SHARED_STATE
-from pegel_controller.metadata.locks import concerns_queues
+from pegel_controller.metadata.locks import concerns_locks
 from pegel_controller.metadata.records import BrokerFencedRecord
 from pegel_controller.metadata.wire import Wire
 from pegel_controller.node.broker_probes import BrokerProbes
@@ -98,7 +99,11 @@ class ControllerNode:
         self.world = world
         self.stats = ControllerStats(node_id)
         self.feed = MetadataFeed()
+        self._demanded = DemandedLocks()
         self.leader_known = asyncio.Event()  # a controller leads, or has led
+        # While this controller is active, gets the image after each change of shared state, before
+        # anybody else does. It must not raise.
+        self.on_state_changed: Callable[[MetadataImage], None] = lambda _image: None
         self._wanted_cluster_id = cluster_id
         self._own = own
         self._on_controllers = on_controllers
@@ -243,7 +248,11 @@ class ControllerNode:
         only = self.controller.replay(records, index)
         self._recent.append((index, term, self.image))
         if only is not None:  # no more than this depends on it
-            self.feed.append(m.MetadataEntry(index, term, data), is_urgent=concerns_queues(only))
+            if self.controller.active:
+                self.on_state_changed(self.image)
+            # The next owner of a lock that a topic demands waits until every broker knows.
+            is_urgent = concerns_locks(only, self._demanded.among(self.image.configs))
+            self.feed.append(m.MetadataEntry(index, term, data), is_urgent=is_urgent)
             self._leadership.on_applied(index)
             return
         if self.image.controllers is not before.controllers:

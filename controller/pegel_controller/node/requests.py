@@ -209,15 +209,15 @@ class ControllerRequests:
             # Either this controller was suspended and another is active, or the log really did lose
             # its end. Only in the second case must the broker go back.
             await self._leadership.confirm()
-        if request.values_wait_ms > 0:
-            wait = min(request.values_wait_ms / 1000, MAX_METADATA_WAIT)
-            await self._feed.collect(request.from_index, wait)
-        entries = self._feed.after(request.from_index, request.max_bytes)
-        if entries == ():
-            await self._feed.changed(min(request.max_wait_ms / 1000, MAX_METADATA_WAIT))
+        feed = self._feed
+        if request.from_index == feed.index:
+            await feed.changed(min(request.max_wait_ms / 1000, MAX_METADATA_WAIT))
             if not self._leadership.active:
                 raise self._leadership.not_controller()
-            entries = self._feed.after(request.from_index, request.max_bytes)
+        if request.values_wait_ms > 0 and request.from_index < feed.index:
+            wait = min(request.values_wait_ms / 1000, MAX_METADATA_WAIT)
+            await feed.collect(request.from_index, wait)
+        entries = feed.after(request.from_index, request.max_bytes)
         if entries is None:
             image = self._controller.committed
             return m.MetadataFetchResponse(
@@ -252,7 +252,7 @@ class ControllerRequests:
         return response
 
     async def _everywhere(self, index: int, timeout: float) -> None:
-        """Wait until every live broker has applied ``index``, which may be a change of a value."""
+        """Wait until every live broker has applied ``index``, even if it is not urgent."""
         self._feed.hurry()
         await self._spreading.wait(index, timeout)
 

@@ -420,7 +420,7 @@ class MetadataFetchRequest(Wire):
     """Committed entries after `from_index` (exclusive); waits up to `max_wait_ms` for one.
 
     `applied_index`: how far the broker has applied what it fetched. `values_wait_ms`: nobody on
-    this broker needs shared values, so entries that only change those may be collected this long.
+    this broker reads shared state, so entries that only change that may be collected this long.
     """
 
     broker_id: int

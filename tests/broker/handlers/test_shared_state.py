@@ -179,6 +179,33 @@ def test_who_watches_also_learns_whose_turn_it_is_unless_a_topic_demands_the_loc
     run(main)
 
 
+def test_only_a_few_may_choose_the_node_of_the_active_controller_for_their_watch(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    monkeypatch.setattr("pegel_broker.coordinator.state.seats.SEATS", 1)
+    monkeypatch.setattr("pegel_broker.coordinator.state.seats.KEPT_FOR", 3_600.0)
+
+    async def main(node: NodeUnderTest) -> None:
+        first, second = await node.connect(), await node.connect()
+        revision = (await transact(first, put("a"))).revision
+
+        async def found(client: RawClient, *, at_controller: bool = True) -> tuple[int, int]:
+            request = w.WatchStateRequest(
+                ranges=[w.StateRange(key="a")], from_revision=revision, at_controller=at_controller
+            )
+            response = await client.ask(request, 2, w.WatchStateResponse)
+            return response.error_code, len(response.events)
+
+        await watch(first, revision, w.StateRange(key="a"))  # the broker has the change
+        assert await found(first) == await found(first) == (0, 1)
+        assert await found(second) == (ErrorCode.NOT_CONTROLLER, 0)
+        assert await found(second, at_controller=False) == (0, 1)
+        with patch.object(node.node.broker.controllers, "controller_id", 99):
+            assert await found(first) == (ErrorCode.NOT_CONTROLLER, 0)
+
+    run(main)
+
+
 def test_a_range_is_as_wide_as_the_rights_of_the_client() -> None:
     async def main(node: NodeUnderTest) -> None:
         admin, alice = await connected(node, "admin"), await connected(node, "alice")

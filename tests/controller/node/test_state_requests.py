@@ -217,13 +217,17 @@ def _finds_state(node: ControllerNode) -> bool:
     )
 
 
-def test_only_changes_of_values_are_collected_for_a_broker_that_can_wait(tmp_path: Path) -> None:
+def test_shared_state_is_collected_for_a_broker_that_can_wait_unless_a_topic_demands_it(
+    tmp_path: Path,
+) -> None:
+    other = StateOperation(OperationKind.PUT, queue_key(LOCKS, "b", 1))
     value = ChangeStateRequest((), (StateOperation(OperationKind.PUT, "a", value=b"v"),), ())
     config = ConfigRecord(RESOURCE_TOPIC, "t", "retention.ms", "1")
 
     async def test(cluster: Cluster) -> None:
         node, broker = await offered(cluster)
         ask = node.requests.dispatch
+        await node._leadership.record(ConfigRecord(RESOURCE_TOPIC, "t", "fencing.lock", "a"))
         for urgent in (
             lambda: ask(PUT),
             lambda: ask(OpenStateSessionRequest(600_000)),
@@ -233,6 +237,7 @@ def test_only_changes_of_values_are_collected_for_a_broker_that_can_wait(tmp_pat
             fetch = m.MetadataFetchRequest(8, node.image.index, values_wait_ms=3_600_000)
             fetching = asyncio.create_task(ask(fetch))
             await ask(value)
+            await ask(ChangeStateRequest((), (other,), ()))
             await until(lambda: broker.image.index == node.image.index, "others have it at once")
             assert not fetching.done()
             await urgent()

@@ -12,6 +12,7 @@ from pegel.protocol.errors import ErrorCode
 from pegel.runtime.clock import Clock
 from pegel.runtime.patience import Bell
 from pegel_broker.coordinator.state.combined import Combined
+from pegel_broker.coordinator.state.seats import Seats
 from pegel_broker.coordinator.state.watches import StateWatches
 from pegel_controller.control.demanded_locks import DemandedLocks
 from pegel_controller.metadata import MetadataImage
@@ -62,10 +63,12 @@ class StateAccessError(Exception):
 
 
 class StateAccess:
-    """``on_metadata`` gets each new image of the broker."""
+    """``on_metadata`` gets each new image of the broker. ``hurry`` is called when it is read."""
 
     def __init__(self, controllers: Controllers, clock: Clock) -> None:
         self.watches = StateWatches()
+        self.seats = Seats()
+        self.hurry: Callable[[], None] = lambda: None
         self._controllers = controllers
         self._clock = clock
         self._image = MetadataImage()
@@ -91,10 +94,13 @@ class StateAccess:
     def on_read(self) -> None:
         """A client reads or watches."""
         self._read_at = self._clock.monotonic()
+        self.hurry()
 
     def is_read(self) -> bool:
-        """Whether this broker needs each change of a value at once."""
-        return self._clock.monotonic() < self._read_at + READ_AGAIN_WITHIN
+        """Whether this broker needs each change of shared state at once."""
+        return (
+            self.watches.waiting > 0 or self._clock.monotonic() < self._read_at + READ_AGAIN_WITHIN
+        )
 
     @property
     def revision(self) -> int:

@@ -57,10 +57,9 @@ class StateWatches:
         self._by_range: dict[Waiter, Ranges] = {}
         self.waiting = 0
 
-    async def changed(self, ranges: Sequence[Range], timeout: float) -> None:
-        """Return when an entry in ``ranges`` changes, or after ``timeout`` seconds."""
+    async def changed(self, wanted: Ranges, timeout: float) -> None:
+        """Return when an entry in ``wanted`` changes, or after ``timeout`` seconds."""
         waiter: Waiter = asyncio.get_running_loop().create_future()
-        wanted = Ranges(ranges)
         self.waiting += 1
         if wanted.is_wide:
             self._by_range[waiter] = wanted

@@ -1,4 +1,8 @@
-"""Waits for changes of shared state, at whichever broker responds."""
+"""Waits for changes of shared state, at whichever broker responds.
+
+The node of the active controller is asked first, as the others hear of changes from it. It accepts
+only a few such watches, since it also elects the leaders of partitions.
+"""
 
 from __future__ import annotations
 
@@ -7,14 +11,19 @@ from collections.abc import Iterable
 
 from pegel.cluster.cluster import Cluster
 from pegel.cluster.network.pool import Endpoint
-from pegel.cluster.state.requests import NOT_OFFERED, state_error
+from pegel.cluster.state.requests import CONTROLLER_AVOIDED, NOT_OFFERED, state_error
 from pegel.errors import PegelError, UnsupportedFeatureError, UnsupportedVersionError
+from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.state_transaction import StateOperation
 from pegel.protocol.messages.watch_state import StateRange, WatchStateRequest, WatchStateResponse
 
 # How long a broker waits for a change, and how much later its response may be.
 _WAIT_MS = 5_000
 _GRACE = 2.0
+# Seconds until the node of the active controller is asked again after it has declined. Thousands of
+# clients may try.
+DECLINED_FOR = 600.0
+_AT_CONTROLLER_SINCE = 2  # the version of WatchState
 
 
 class Watches:
@@ -23,6 +32,18 @@ class Watches:
     def __init__(self, cluster: Cluster) -> None:
         self.cluster = cluster
         self._taken: set[int] = set()
+        self._avoided_until = float("-inf")
+
+    def controller(self) -> Endpoint | None:
+        """The node of the active controller, if it is worth asking."""
+        cluster, view = self.cluster, self.cluster.metadata.view
+        endpoint = view.brokers.get(view.controller_id)
+        if endpoint is None or cluster.clock.monotonic() < self._avoided_until:
+            return None
+        return None if cluster.pool.is_failing(endpoint) else endpoint
+
+    def avoid_controller(self, seconds: float) -> None:
+        self._avoided_until = max(self._avoided_until, self.cluster.clock.monotonic() + seconds)
 
     def take(self) -> int:
         """The smallest free number of a connection."""
@@ -46,10 +67,12 @@ class Watch:
         self._watches, self._ranges, self._reads = watches, [*ranges], [*reads]
         self._cluster = watches.cluster
         self._broker: Endpoint | None = None
+        self._is_at_controller = False
         self._failures = 0
 
     def __enter__(self) -> Watch:
         self._number = self._watches.take()
+        self._purpose = f"state watch {self._number}"
         return self
 
     def __exit__(self, *_: object) -> None:
@@ -62,42 +85,64 @@ class Watch:
             OffsetOutOfRangeError: the changes from this revision on are no longer known.
             PegelError: the request was refused.
         """
-        request = WatchStateRequest(
-            ranges=self._ranges, from_revision=from_revision, max_wait_ms=_WAIT_MS,
-            reads=self._reads,
-        )  # fmt: skip
-        cluster, purpose = self._cluster, f"state watch {self._number}"
-        broker = self._broker = self._broker or cluster.metadata.endpoints(purpose)[0]
-        response: WatchStateResponse | None = None
         try:
-            response = await cluster.pool.ask(
-                broker, request, WatchStateResponse, purpose=purpose,
-                timeout=_WAIT_MS / 1000 + _GRACE,
-            )  # fmt: skip
+            response = await self._ask(from_revision)
+            if response is None:
+                self._watches.avoid_controller(DECLINED_FOR)
+                self._is_at_controller, self._broker = False, None
+                response = await self._ask(from_revision)
+            assert response is not None
+            if not response.error_code:
+                self._failures = 0
+                return response
+            raise state_error(response.error_code, "watching shared state", response.error_message)
         except UnsupportedVersionError:
             raise UnsupportedFeatureError(NOT_OFFERED) from None
         except PegelError as error:
             if not error.retriable:
                 raise
-        finally:
-            if response is None:  # nobody waits for its answer any more
-                cluster.pool.drop(broker.node_id, purpose)
-        if response is not None and response.error_code:
-            refused = state_error(response.error_code, "watching shared state",
-                                  response.error_message)  # fmt: skip
-            if not refused.retriable:
-                raise refused
-            response = None
-        if response is not None:
-            self._failures = 0
-            return response
         self.move_on()
-        await asyncio.sleep(cluster.retry_pause(self._failures))
+        await asyncio.sleep(self._cluster.retry_pause(self._failures))
         self._failures += 1
         return None
 
+    async def _ask(self, from_revision: int) -> WatchStateResponse | None:
+        """None: this was meant for the node of the active controller, which declines."""
+        broker, pool, at_controller = self._choose(), self._cluster.pool, self._is_at_controller
+        request = WatchStateRequest(
+            ranges=self._ranges, from_revision=from_revision, max_wait_ms=_WAIT_MS,
+            reads=self._reads, at_controller=at_controller,
+        )  # fmt: skip
+        response: WatchStateResponse | None = None
+        try:
+            found = await pool.ask(
+                broker, request, WatchStateResponse, purpose=self._purpose,
+                timeout=_WAIT_MS / 1000 + _GRACE,
+                min_version=_AT_CONTROLLER_SINCE if at_controller else 0,
+            )  # fmt: skip
+            if not (at_controller and found.error_code == ErrorCode.NOT_CONTROLLER):
+                response = found
+        except UnsupportedVersionError:
+            if not at_controller:
+                raise
+        finally:
+            if response is None:  # nobody waits for its answer, or will ask it again
+                pool.drop(broker.node_id, self._purpose)
+        return response
+
+    def _choose(self) -> Endpoint:
+        if not self._is_at_controller and (controller := self._watches.controller()) is not None:
+            if self._broker not in (None, controller):
+                self._cluster.pool.drop(self._broker.node_id, self._purpose)
+            self._is_at_controller, self._broker = True, controller
+        if self._broker is None:
+            self._broker = self._cluster.metadata.endpoints(self._purpose)[0]
+        return self._broker
+
     def move_on(self) -> None:
         """Ask another broker from now on."""
+        self._watches.avoid_controller(CONTROLLER_AVOIDED)
+        self._is_at_controller = False
         self._cluster.metadata.request_refresh()
         brokers = self._cluster.metadata.endpoints()
         self._broker = next((b for b in brokers if b != self._broker), brokers[0])

@@ -1,12 +1,22 @@
-"""WatchState (API 20010), versions 0 and 1: Pegel's own, waits for changes of shared state.
+"""WatchState (API 20010), versions 0 to 2: Pegel's own, waits for changes of shared state.
 
-Version 1 adds reads that are done with the first change.
+Version 1 adds reads that are done with the first change, version 2 ``at_controller``.
 """
 
 from __future__ import annotations
 
 from pegel.protocol.messages.state_transaction import StateEntryData, StateOperation, StateResult
-from pegel.protocol.schema import Message, Struct, array, int16, int32, int64, nested, string
+from pegel.protocol.schema import (
+    Message,
+    Struct,
+    array,
+    boolean,
+    int16,
+    int32,
+    int64,
+    nested,
+    string,
+)
 
 
 class StateRange(Struct):
@@ -20,12 +30,17 @@ class WatchStateRequest(Message):
     """Changes of ``from_revision`` and later ones (0: from now on).
 
     Responds at the first one, or after ``max_wait_ms``. ``reads``: what to get when there is one.
+
+    ``at_controller``: the client has chosen this broker because it hears of changes first. Unless
+    it is on the node of the active controller and has room for another such watch, it responds at
+    once with NOT_CONTROLLER.
     """
 
     ranges: list[StateRange] = array(StateRange, "0+")
     from_revision: int = int64("0+")
     max_wait_ms: int = int32("0+")
     reads: list[StateOperation] = array(StateOperation, "1+")
+    at_controller: bool = boolean("2+")
 
 
 class StateEventData(Struct):

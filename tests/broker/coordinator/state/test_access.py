@@ -239,7 +239,8 @@ def test_a_change_wakes_only_those_whose_keys_it_concerns() -> None:
             "from b": [("x", None), ("b", EVERYTHING)],
         }
         waiting = {
-            name: asyncio.create_task(watches.changed(where, 60)) for name, where in ranges.items()
+            name: asyncio.create_task(watches.changed(Ranges(where), 60))
+            for name, where in ranges.items()
         }
         await settle()
         watches.on_state(image("a", "b").state)
@@ -249,7 +250,7 @@ def test_a_change_wakes_only_those_whose_keys_it_concerns() -> None:
         await asyncio.gather(*waiting.values())
         assert not watches._by_key
         assert not watches._by_range
-        await watches.changed([("a", None)], 0.001)
+        await watches.changed(Ranges([("a", None)]), 0.001)
 
     run(test())
 
@@ -263,9 +264,10 @@ def test_a_broker_needs_each_value_at_once_while_its_clients_read_or_watch() -> 
         assert not access.is_read()
         await access.current()
         assert access.is_read()
-        watching = asyncio.create_task(access.watches.changed([("a", None)], 3_600))
+        watching = asyncio.create_task(access.watches.changed(Ranges([("a", None)]), 3_600))
         await settle()
         clock.now += READ_AGAIN_WITHIN
+        assert access.is_read()
         access.on_metadata(image("a"))
         await watching
         assert access.is_read()

@@ -51,11 +51,13 @@ def test_a_change_keeps_its_id_when_it_was_refused_for_now(refused: ErrorCode) -
 
 
 @asynccontextmanager
-async def three_brokers(seed: int = 0) -> AsyncGenerator[tuple[FakeCluster, Cluster], None]:
+async def three_brokers(
+    seed: int = 0, versions: dict[ApiKey, int] | None = None
+) -> AsyncGenerator[tuple[FakeCluster, Cluster], None]:
     """Brokers that answer changes of shared state, and a client that knows all of them."""
     async with FakeCluster(brokers=3) as brokers:
         api = ApiKey.STATE_TRANSACTION
-        brokers.versions[api] = APIS[api].max_version
+        brokers.versions.update({api: APIS[api].max_version, **(versions or {})})
         brokers.script(api, *[StateTransactionResponse()] * 10)
         cluster = Cluster(
             parse_bootstrap(brokers.bootstrap), network=RealNetwork(), clock=RealClock(),

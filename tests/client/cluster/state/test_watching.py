@@ -1,0 +1,65 @@
+"""Which broker a watch asks."""
+
+from __future__ import annotations
+
+import asyncio
+
+import pytest
+
+from pegel.cluster.state.watching import Watch, Watches
+from pegel.protocol.api_keys import APIS, ApiKey
+from pegel.protocol.errors import ErrorCode
+from pegel.protocol.messages.watch_state import StateRange, WatchStateRequest, WatchStateResponse
+from tests.client.cluster.state.test_requests import three_brokers
+from tests.support.fake_broker import Fault
+
+API = ApiKey.WATCH_STATE
+FOUND = WatchStateResponse(revision=7)
+
+
+def watched(
+    *script, version: int = APIS[API].max_version, seed: int = 0
+) -> tuple[list[bool], list[tuple[int, bool]]]:
+    """Two polls of a watch, and one of the next: whether each succeeded, and who was asked how."""
+
+    async def main():
+        async with three_brokers(seed, {API: version}) as (brokers, cluster):
+            brokers.controller_id = 3
+            brokers.script(API, *script, *[FOUND] * 3)
+            await cluster.metadata.refresh()
+            watches, found = Watches(cluster), []
+            for polls in 2, 1:
+                with Watch(watches, StateRange(key="a")) as watch:
+                    found += [await watch.poll(1) == FOUND for _ in range(polls)]
+            log = brokers.log
+            return found, [(n, m.at_controller) for n, m in log if isinstance(m, WatchStateRequest)]
+
+    return asyncio.run(main())
+
+
+@pytest.mark.parametrize("seed", range(4))
+def test_the_node_of_the_active_controller_is_asked_first(seed: int) -> None:
+    assert watched(seed=seed) == ([True] * 3, [(3, True)] * 3)
+
+
+def test_if_it_declines_clients_spread_over_all_brokers_without_a_failure() -> None:
+    nodes = set()
+    for seed in range(12):
+        found, asked = watched(WatchStateResponse(error_code=ErrorCode.NOT_CONTROLLER), seed=seed)
+        assert found == [True] * 3
+        assert [at_controller for _, at_controller in asked] == [True, False, False, False]
+        nodes.add(asked[1][0])
+    assert len(nodes) > 1
+
+
+def test_a_broker_that_cannot_decline_is_not_preferred() -> None:
+    runs = [watched(version=1, seed=seed) for seed in range(12)]
+    assert all(found == [True] * 3 for found, _ in runs)
+    assert len({asked[0][0] for _, asked in runs}) > 1
+
+
+def test_if_it_fails_the_watch_goes_on_at_another(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("pegel.cluster.state.watching.CONTROLLER_AVOIDED", 3_600.0)
+    found, asked = watched(Fault.DROP)
+    assert found == [False, True, True]
+    assert [node == 3 for node, _ in asked] == [True, False, False]
