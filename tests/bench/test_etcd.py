@@ -12,7 +12,7 @@ import pytest
 from pegel.runtime.parsing.addresses import write_address
 from pegel.testing import ClusterError
 from pegel_bench.etcd import elections, measures
-from pegel_bench.etcd.__main__ import Measure, run_rounds, table
+from pegel_bench.etcd.__main__ import Measure, all_measures, in_turns, run_rounds, table
 from pegel_bench.etcd.cluster import EtcdCluster, find_program
 from pegel_bench.etcd.sides import PegelCluster, Side
 from tests.support.node import NodeUnderTest, run
@@ -37,21 +37,32 @@ class OneNode:
 
 def test_both_clients_are_measured(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(measures, "SETTLE", 0.0)
-    chosen = [
-        Measure("passed on", lambda side, n: measures.hand_over(side, f"a-{n}", waiters=3), 1000),
-        Measure("writes", lambda side, _: measures.writes(side, 2, 0.01)),
-        Measure("notice", lambda side, _: measures.notice(side, 2), 1000, 1),
-    ]
+    monkeypatch.setattr(measures, "PAUSE", 0.0)
+    monkeypatch.setattr(measures, "BURST", 2)
+    monkeypatch.setattr(measures, "_WAITERS", 2)
+    chosen = [m for m in all_measures(5, 0.01, 2, random.Random(0)) if "killed" not in m.name][:-1]
 
     async def main(node: NodeUnderTest) -> None:
         one = OneNode(node)
-        sides = [Side("etcd", one), Side("Pegel", one, one.bootstrap)]
-        results = await run_rounds(sides, chosen, 2)
-        for rounds in results.values():
-            assert [len(figures) for figures in rounds] == [2, 2]
-            assert all(figure > 0 for figures in rounds for figure in figures)
+        for side in Side("etcd", one), Side("Pegel", one, one.bootstrap):
+            results = await run_rounds([side], chosen, 2)
+            assert len(results) == 7
+            assert all(first > 0 and second > 0 for (first,), (second,) in results.values())
 
     run(main, pages=True)
+
+
+def test_the_sides_take_turns_and_the_first_figures_do_not_count() -> None:
+    order = []
+
+    async def figures(side: Side):
+        for figure in 100, 100, 100, 1, 3:
+            order.append(side.name)
+            yield figure * len(side.name)
+
+    sides = [Side("a", None), Side("bb", None)]
+    assert asyncio.run(in_turns(sides, Measure("", figures, turns=2), 1)) == {"a": 2, "bb": 4}
+    assert order[:6] == ["bb", "a", "a", "bb", "bb", "a"]
 
 
 @pytest.mark.long
@@ -66,7 +77,7 @@ def test_the_owner_of_a_lock_is_killed() -> None:
 
 def test_the_table_shows_medians_and_ratios_within_rounds() -> None:
     sides = [Side("etcd", None), Side("Pegel", None)]  # type: ignore[arg-type]
-    measure = Measure("lock, ms", lambda *_: asyncio.sleep(0, 0.0), 1000, 1)
+    measure = Measure("lock, ms", None, 1000, 1)
     results = {"lock, ms": [[0.001, 0.002], [0.002, 0.002], [0.004, 0.002]]}
     assert table(sides, [measure], results).splitlines() == [
         "| | etcd | Pegel | Pegel / etcd |",

@@ -2,8 +2,9 @@
 
 Three nodes of each run on this machine, with their default settings: both write every change to
 the disks of a majority, with a sync, before they confirm it. One program measures them in turns. It
-uses etcd's JSON interface, which both serve, and beside it Pegel's own client. Each ratio is
-calculated within a round; the table shows the medians of all rounds, and the range of the ratios.
+uses etcd's JSON interface, which both serve, and beside it Pegel's own client. Where an operation
+takes milliseconds, the turn changes after each one. Each ratio is calculated within a round; the
+table shows the medians of all rounds, and the range of the ratios.
 """
 
 from __future__ import annotations
@@ -13,7 +14,9 @@ import asyncio
 import random
 import sys
 from collections.abc import Awaitable, Callable, Sequence
+from contextlib import AsyncExitStack, aclosing
 from dataclasses import dataclass
+from functools import partial
 from statistics import median
 
 from pegel.errors import PegelError
@@ -21,46 +24,60 @@ from pegel.runtime.version import current_version
 from pegel.testing import ClusterError
 from pegel_bench.etcd import elections, measures
 from pegel_bench.etcd.cluster import EtcdCluster, find_program, version
+from pegel_bench.etcd.measures import Figures
 from pegel_bench.etcd.sides import PegelCluster, Side
 
-_WRITERS = (1, 16, 64)
+_WRITERS = (16, 64)
+# Turns that do not count, in which each program connects.
+_WARM_UP = 3
 
 
 @dataclass(frozen=True, slots=True)
 class Measure:
-    """``scale``: from the measured figure to that in the table."""
+    """A round takes the median of ``turns`` figures. ``scale``: from that to the table's."""
 
     name: str
-    take: Callable[[Side, int], Awaitable[float]]
+    figures: Callable[[Side], Figures]
     scale: float = 1.0
     digits: int = 0
+    turns: int = 1
 
 
-def all_measures(ttl: int, seconds: float, times: int, rng: random.Random) -> list[Measure]:
+def once(take: Callable[[Side], Awaitable[float]]) -> Callable[[Side], Figures]:
+    """For what takes seconds."""
+
+    async def figures(side: Side) -> Figures:
+        yield await take(side)
+
+    return figures
+
+
+def all_measures(ttl: int, seconds: float, turns: int, rng: random.Random) -> list[Measure]:
     """What is measured in each round, in this order; a killed leader comes last."""
+    short = {
+        "a lock goes to the next of 10 programs that wait": partial(measures.hand_overs, lock="a"),
+        "a value that was written reaches another program": measures.notices,
+        "a write is confirmed": measures.single_writes,
+    }
+    paces = {"after a pause": (True, turns), "one after the other": (False, max(2, turns // 5))}
     return [
-        Measure(
-            "a lock goes to the next of 10 programs that wait, ms",
-            lambda side, number: measures.hand_over(side, f"passed-on-{number}"), 1000, 1,
+        *(
+            Measure(f"{name}, {pace}, ms", partial(figures, pause=pause), 1000, 1, count)
+            for name, figures in short.items()
+            for pace, (pause, count) in paces.items()
         ),
         *(
             Measure(
-                f"writes a second, {writers} writer{'s' * (writers > 1)}",
-                lambda side, _, writers=writers: measures.writes(side, writers, seconds),  # type: ignore[misc]
+                f"writes a second, {writers} writers",
+                once(partial(measures.writes, writers=writers, seconds=seconds)),
             )
             for writers in _WRITERS
         ),
         Measure(
-            "a value that was written reaches another program, ms",
-            lambda side, _: measures.notice(side, times), 1000, 1,
-        ),
-        Measure(
             f"a lock has a new owner after the last one was killed (TTL {ttl} s), s",
-            lambda side, number: measures.unowned(side, f"left-{number}", ttl, rng), 1, 1,
+            once(partial(measures.unowned, lock="b", ttl=ttl, rng=rng)), 1, 1,
         ),
-        Measure(
-            "no writes after the leader was killed, s", lambda side, _: measures.outage(side), 1, 2
-        ),
+        Measure("no writes after the leader was killed, s", once(measures.outage), 1, 2),
     ]  # fmt: skip
 
 
@@ -73,13 +90,24 @@ async def run_rounds(sides: Sequence[Side], chosen: Sequence[Measure], rounds: i
     await measures.until_ready(sides)
     for number in range(rounds):
         for measure in chosen:
-            # Each side is the first one in turn.
-            order = [*sides[number % len(sides) :], *sides[: number % len(sides)]]
-            taken = {side.name: await measure.take(side, number) for side in order}
+            taken = await in_turns(sides, measure, number)
             results[measure.name].append([taken[side.name] for side in sides])
             cells = "  ".join(f"{name} {_shown(measure, v)}" for name, v in taken.items())
             print(f"round {number + 1}, {measure.name}: {cells}", file=sys.stderr, flush=True)
     return results
+
+
+async def in_turns(sides: Sequence[Side], measure: Measure, first: int) -> dict[str, float]:
+    """The median figure of each side, by its name. Each side is the first one in turn."""
+    warm_up = _WARM_UP if measure.turns > 1 else 0
+    taken: list[list[float]] = [[] for _ in sides]
+    async with AsyncExitStack() as stack:
+        figures = [await stack.enter_async_context(aclosing(measure.figures(s))) for s in sides]
+        for turn in range(first, first + warm_up + measure.turns):
+            for place in range(len(sides)):
+                number = (turn + place) % len(sides)
+                taken[number].append(await anext(figures[number]))
+    return {side.name: median(each[warm_up:]) for side, each in zip(sides, taken, strict=True)}
 
 
 def table(sides: Sequence[Side], chosen: Sequence[Measure], results: Results) -> str:
@@ -107,7 +135,7 @@ def _options() -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="make compare-etcd", description=__doc__)
     parser.add_argument("--etcd", metavar="PROGRAM", help="[default: the one on the PATH]")
     parser.add_argument("--rounds", type=int, default=5)
-    parser.add_argument("--seconds", type=float, default=5.0, help="for each number of writers")
+    parser.add_argument("--seconds", type=float, default=2.0, help="for each number of writers")
     parser.add_argument("--ttl", type=int, default=5, help="of the lock whose owner is killed")
     parser.add_argument(
         "--quick", action="store_true", help="one round of a minute, to see that it works"
@@ -134,15 +162,16 @@ def main() -> int:
             return 0
         program = find_program(given.etcd)
         print(f"etcd {version(program)}, Pegel {current_version()}, three nodes each", flush=True)
-        cluster = PegelCluster(brokers=3)
-        with EtcdCluster(program) as etcd, cluster:
+        # Two, since brokers do less while nobody watches on them.
+        over_http, cluster = PegelCluster(brokers=3), PegelCluster(brokers=3)
+        with EtcdCluster(program) as etcd, over_http, cluster:
             sides = (
                 Side("etcd", etcd),
-                Side("Pegel over HTTP", cluster),
+                Side("Pegel over HTTP", over_http),
                 Side("Pegel's client", cluster, cluster.bootstrap),
             )
-            times = 10 if given.quick else 100
-            chosen = all_measures(given.ttl, given.seconds, times, random.Random(0))
+            turns = 9 if given.quick else 45  # multiples of the pairs of nodes
+            chosen = all_measures(given.ttl, given.seconds, turns, random.Random(0))
             results = asyncio.run(run_rounds(sides, chosen, given.rounds))
     except (ClusterError, PegelError) as error:
         print(error, file=sys.stderr)

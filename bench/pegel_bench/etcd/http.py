@@ -79,8 +79,8 @@ class JsonConnection:
             "content-length": str(len(data)),
         }  # fmt: skip
         request = h11.Request(method="POST", target=f"/v3/{path}", headers=[*headers.items()])
-        for event in (request, h11.Data(data), h11.EndOfMessage()):
-            writer.write(self._http.send(event) or b"")
+        events = (request, h11.Data(data), h11.EndOfMessage())
+        writer.write(b"".join(self._http.send(event) or b"" for event in events))  # one packet
         response = await self._event(reader)
         assert isinstance(response, h11.Response)
         if response.status_code != 200:

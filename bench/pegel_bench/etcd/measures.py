@@ -1,4 +1,8 @@
-"""What people wait for when they use locks and shared values; times in seconds."""
+"""What people wait for when they use locks and shared values; times in seconds.
+
+What takes milliseconds yields one figure after the other, so that the sides can take turns faster
+than the machine's speed changes.
+"""
 
 from __future__ import annotations
 
@@ -7,8 +11,8 @@ import random
 import time
 from asyncio.subprocess import PIPE
 from collections.abc import AsyncGenerator, Sequence
-from contextlib import asynccontextmanager, suppress
-from itertools import pairwise
+from contextlib import AsyncExitStack, aclosing, asynccontextmanager, suppress
+from itertools import count, cycle, pairwise, product
 from statistics import median
 
 from pegel.errors import PegelError
@@ -18,7 +22,11 @@ from pegel_bench.etcd.sides import Side
 
 # For programs that have sent their request to be in the queue, and for connections to be used once.
 SETTLE = 1.0
-_WARM_UP = 3
+# Between operations that do not follow each other at once: caches are cold, and nothing is batched.
+PAUSE = 0.025
+# Operations without a pause, of which the median is one figure.
+BURST = 10
+_WAITERS = 10
 # Writes while a leader is replaced: one at each interval, however long the earlier ones take.
 _INTERVAL = 0.02
 _AFTERWARDS = 1.0
@@ -27,36 +35,84 @@ _NEVER = float("inf")
 _READY_TIMEOUT = 60.0
 _VALUE = b"x" * 100
 
+Figures = AsyncGenerator[float, None]
+
 
 @asynccontextmanager
-async def _programs(side: Side, count: int, without: int = 0) -> AsyncGenerator[list[Program]]:
-    programs = [side.program(number, without) for number in range(count)]
+async def _programs(side: Side, size: int) -> AsyncGenerator[list[Program]]:
+    programs = [side.program(number) for number in range(size)]
     try:
         yield programs
     finally:
         await asyncio.gather(*(p.close() for p in programs), return_exceptions=True)
 
 
-async def hand_over(side: Side, lock: str, waiters: int = 10) -> float:
-    """From one owner's request to release a lock until the next one has it; the median."""
-    released_at = 0.0
-    times: list[float] = []
+async def hand_overs(side: Side, lock: str, *, pause: bool) -> Figures:
+    """From one owner's request to release a lock until the next of ten that wait has it.
 
-    async def take_turn(program: Program) -> None:
-        nonlocal released_at
+    Without a ``pause``, all of them release it at once, and the figure is the median.
+    """
+
+    async def turn(program: Program) -> tuple[Program, float]:
         await program.lock(lock, 60)
-        times.append(time.perf_counter() - released_at)
-        released_at = time.perf_counter()
-        await program.unlock()
+        return program, time.perf_counter()
 
-    async with _programs(side, waiters + 1) as (first, *others):
-        await first.lock(lock, 60)
-        turns = [asyncio.create_task(take_turn(program)) for program in others]
-        await asyncio.sleep(SETTLE)
-        released_at = time.perf_counter()
-        await first.unlock()
-        await asyncio.gather(*turns)
-    return median(times)
+    async with _programs(side, _WAITERS + 1) as programs:
+        owner, *joining = programs
+        await owner.lock(lock, 60)
+        waiting: list[asyncio.Task[tuple[Program, float]]] = []
+        try:
+            while True:
+                # The first time, they have to connect and to open their sessions.
+                settle = PAUSE * len(joining) if waiting or not pause else SETTLE
+                waiting += [asyncio.create_task(turn(program)) for program in joining]
+                await asyncio.sleep(settle)
+                joining, times = [], []
+                for _ in range(1 if pause else _WAITERS):
+                    began = time.perf_counter()
+                    joining.append(owner)
+                    await owner.unlock()
+                    (done,), _ = await asyncio.wait(waiting, return_when=asyncio.FIRST_COMPLETED)
+                    waiting.remove(done)
+                    owner, arrived = done.result()
+                    times.append(arrived - began)
+                yield median(times)
+        finally:
+            await end_tasks(waiting)
+
+
+async def single_writes(side: Side, *, pause: bool) -> Figures:
+    """From a request to write a value until it is confirmed, at each node in turn."""
+    async with _programs(side, len(side.cluster.addresses)) as programs:
+        for program in cycle(programs):
+            await asyncio.sleep(PAUSE)
+            times = []
+            for _ in range(1 if pause else BURST):
+                began = time.perf_counter()
+                await program.put("bench/written", _VALUE)
+                times.append(time.perf_counter() - began)
+            yield median(times)
+
+
+async def notices(side: Side, *, pause: bool) -> Figures:
+    """From a request to write a value until another program has it, for each pair of nodes."""
+    nodes, numbers = len(side.cluster.addresses), count()
+    async with _programs(side, 2 * nodes) as programs, AsyncExitStack() as stack:
+        watches = [
+            (key, await stack.enter_async_context(aclosing(await watcher.watch(key))))
+            for key, watcher in ((f"bench/watched/{n}", programs[nodes + n]) for n in range(nodes))
+        ]
+        for writer, (key, changes) in cycle(product(programs[:nodes], watches)):
+            times: list[float] = []
+            for _ in range(1 if pause else BURST):
+                value = b"%d" % next(numbers)
+                arrival = asyncio.create_task(_arrival(changes, value))
+                if not times:
+                    await asyncio.sleep(PAUSE)
+                began = time.perf_counter()
+                await writer.put(key, value)
+                times.append(await arrival - began)
+            yield median(times)
 
 
 async def writes(side: Side, writers: int, seconds: float) -> float:
@@ -66,30 +122,14 @@ async def writes(side: Side, writers: int, seconds: float) -> float:
         began = time.perf_counter()
 
         async def write(number: int, program: Program) -> int:
-            count = 0
-            while not count or time.perf_counter() - began < seconds:
+            done = 0
+            while not done or time.perf_counter() - began < seconds:
                 await program.put(f"bench/{number}", _VALUE)
-                count += 1
-            return count
+                done += 1
+            return done
 
         counts = await asyncio.gather(*(write(n, p) for n, p in enumerate(programs)))
         return sum(counts) / (time.perf_counter() - began)
-
-
-async def notice(side: Side, times: int) -> float:
-    """From a program's request to write a value until another one has it; the median."""
-    found = []
-    async with _programs(side, 2) as (writer, watcher):
-        changes = await watcher.watch("bench/watched")
-        try:
-            for number in range(_WARM_UP + times):
-                arrival = asyncio.create_task(_arrival(changes, b"%d" % number))
-                began = time.perf_counter()
-                await writer.put("bench/watched", b"%d" % number)
-                found.append(await arrival - began)
-        finally:
-            await changes.aclose()
-    return median(found[_WARM_UP:])
 
 
 async def _arrival(changes: AsyncGenerator[bytes, None], value: bytes) -> float:

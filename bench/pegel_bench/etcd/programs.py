@@ -61,8 +61,9 @@ class JsonProgram:
 
     async def lock(self, name: str, ttl: int) -> None:
         """See ``Program``."""
-        self._lease = (await self._requests.ask("lease/grant", TTL=ttl))["ID"]
-        self._renewing = asyncio.create_task(self._renew(ttl), name="renew a lease")
+        if self._renewing is None:
+            self._lease = (await self._requests.ask("lease/grant", TTL=ttl))["ID"]
+            self._renewing = asyncio.create_task(self._renew(ttl), name="renew a lease")
         owned = await self._requests.ask(
             "lock/lock", name=_b64(name.encode()), lease=self._lease
         )  # fmt: skip
