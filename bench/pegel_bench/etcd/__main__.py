@@ -54,7 +54,7 @@ def once(take: Callable[[Side], Awaitable[float]]) -> Callable[[Side], Figures]:
 
 def all_measures(ttl: int, seconds: float, turns: int, rng: random.Random) -> list[Measure]:
     """What is measured in each round, in this order; a killed leader comes last."""
-    short = {
+    short: dict[str, Callable[..., Figures]] = {
         "a lock goes to the next of 10 programs that wait": partial(measures.hand_overs, lock="a"),
         "a value that was written reaches another program": measures.notices,
         "a write is confirmed": measures.single_writes,

@@ -11,8 +11,8 @@ import random
 import time
 from asyncio.subprocess import PIPE
 from collections.abc import AsyncGenerator, Sequence
-from contextlib import AsyncExitStack, aclosing, asynccontextmanager, suppress
-from itertools import count, cycle, pairwise, product
+from contextlib import aclosing, asynccontextmanager, suppress
+from itertools import cycle, pairwise, product
 from statistics import median
 
 from pegel.errors import PegelError
@@ -96,23 +96,36 @@ async def single_writes(side: Side, *, pause: bool) -> Figures:
 
 async def notices(side: Side, *, pause: bool) -> Figures:
     """From a request to write a value until another program has it, for each pair of nodes."""
-    nodes, numbers = len(side.cluster.addresses), count()
-    async with _programs(side, 2 * nodes) as programs, AsyncExitStack() as stack:
-        watches = [
-            (key, await stack.enter_async_context(aclosing(await watcher.watch(key))))
-            for key, watcher in ((f"bench/watched/{n}", programs[nodes + n]) for n in range(nodes))
-        ]
-        for writer, (key, changes) in cycle(product(programs[:nodes], watches)):
-            times: list[float] = []
-            for _ in range(1 if pause else BURST):
-                value = b"%d" % next(numbers)
-                arrival = asyncio.create_task(_arrival(changes, value))
-                if not times:
-                    await asyncio.sleep(PAUSE)
-                began = time.perf_counter()
-                await writer.put(key, value)
-                times.append(await arrival - began)
-            yield median(times)
+    nodes = len(side.cluster.addresses)
+    arrivals: asyncio.Queue[float] = asyncio.Queue()
+
+    async def follow(changes: AsyncGenerator[bytes, None]) -> None:
+        async with aclosing(changes):
+            async for _ in changes:
+                arrivals.put_nowait(time.perf_counter())
+
+    async with _programs(side, 2 * nodes) as programs:
+        watchers = {f"bench/watched/{n}": program for n, program in enumerate(programs[nodes:])}
+        tasks = [asyncio.create_task(follow(await w.watch(key))) for key, w in watchers.items()]
+        try:
+            for writer, key in cycle(product(programs[:nodes], watchers)):
+                await asyncio.sleep(PAUSE)
+                times = []
+                for _ in range(1 if pause else BURST):
+                    began = time.perf_counter()
+                    await writer.put(key, _VALUE)
+                    times.append(await _arrival(arrivals) - began)
+                yield median(times)
+        finally:
+            await end_tasks(tasks)
+
+
+async def _arrival(arrivals: asyncio.Queue[float]) -> float:
+    try:
+        async with asyncio.timeout(_READY_TIMEOUT):
+            return await arrivals.get()
+    except TimeoutError:
+        raise PegelError("a watch has not reported a change") from None
 
 
 async def writes(side: Side, writers: int, seconds: float) -> float:
@@ -130,13 +143,6 @@ async def writes(side: Side, writers: int, seconds: float) -> float:
 
         counts = await asyncio.gather(*(write(n, p) for n, p in enumerate(programs)))
         return sum(counts) / (time.perf_counter() - began)
-
-
-async def _arrival(changes: AsyncGenerator[bytes, None], value: bytes) -> float:
-    async for change in changes:
-        if change == value:
-            return time.perf_counter()
-    raise PegelError("the watch has ended")
 
 
 async def unowned(side: Side, lock: str, ttl: int, rng: random.Random) -> float:

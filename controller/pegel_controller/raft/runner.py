@@ -73,6 +73,7 @@ class RaftRunner:
         self._unsaved: list[Ready] = []
         self._syncing = False
         self._sync_began = 0.0
+        self._unapplied: Ready | None = None
         self._waiting = Waiting()
         self._told: tuple[int | None, int, bool] = (None, 0, False)
         self._awake_since = float("-inf")  # when this process last continued after a standstill
@@ -334,10 +335,20 @@ class RaftRunner:
             self._send(ready.messages)
             self._unsaved.append(ready)
         self._sync()
-        if ready is not None:
+        earlier, self._unapplied = self._unapplied, None
+        if earlier is not None:
+            self._apply(earlier)
+        if ready is not None and ready.entries and self._is_follower and ready.snapshot is None:
+            # The leader waits for the disk's thread, which needs the interpreter's lock to begin.
+            self._unapplied = ready
+        elif ready is not None:
             self._apply(ready)
         self._tell()
         self._arm()
+
+    @property
+    def _is_follower(self) -> bool:
+        return self.leader_id not in (None, self.node_id)
 
     def _send(self, envelopes: Sequence[Envelope]) -> None:
         for envelope in envelopes:
