@@ -11,7 +11,7 @@ import pytest
 
 from pegel.runtime.parsing.addresses import write_address
 from pegel.testing import ClusterError
-from pegel_bench.etcd import elections, measures
+from pegel_bench.etcd import elections, loads, measures
 from pegel_bench.etcd.__main__ import Measure, all_measures, in_turns, run_rounds, table
 from pegel_bench.etcd.cluster import EtcdCluster, find_program
 from pegel_bench.etcd.sides import PegelCluster, Side
@@ -113,10 +113,10 @@ def test_etcd_replaces_its_leader() -> None:
 
 @pytest.mark.long
 @pytest.mark.process
-def test_an_election_is_measured_while_values_change(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(elections, "WRITERS", 2)
+def test_an_election_is_measured_under_each_load(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(loads, "KEYS", 100)
     monkeypatch.setattr(elections, "_SAVED_FOR", 0.0)
     with PegelCluster(brokers=3) as cluster:
         lines = asyncio.run(elections.compare(cluster, 1)).splitlines()
-    assert lines[0] == "| killed | no writers | 2 writers |"
-    assert [line.count(" ms (") for line in lines[2:]] == [2, 2]
+    assert lines[3].startswith("| 64 writers |")
+    assert [line.count(" ms (") for line in lines[2:]] == [2] * 4

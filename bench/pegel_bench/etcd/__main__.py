@@ -142,7 +142,7 @@ def _options() -> argparse.Namespace:
     )
     parser.add_argument(
         "--elections", action="store_true",
-        help="instead, measure whether changes delay elections of partition leaders; needs no etcd",
+        help="instead, measure whether heavy use delays elections of partition leaders (no etcd)",
     )  # fmt: skip
     given = parser.parse_args()
     if given.rounds < 1 or given.ttl < 2 or given.seconds <= 0:

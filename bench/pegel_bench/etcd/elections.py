@@ -1,4 +1,4 @@
-"""How long the election of a partition's leader takes, with and without changes of values."""
+"""How long the election of a partition's leader takes, with and without use of shared state."""
 
 from __future__ import annotations
 
@@ -6,9 +6,8 @@ import asyncio
 import random
 import sys
 import time
-from asyncio.subprocess import PIPE
-from collections.abc import AsyncGenerator, Sequence
-from contextlib import asynccontextmanager, suppress
+from collections.abc import Sequence
+from contextlib import suppress
 from itertools import product
 from statistics import median
 
@@ -16,32 +15,31 @@ import pegel
 from pegel.cluster.cluster import Cluster
 from pegel.cluster.network.pool import Endpoint
 from pegel.config import ClientOptions, parse_bootstrap
-from pegel.errors import PegelError
 from pegel.protocol.messages.metadata import MetadataRequest, MetadataResponse
 from pegel.runtime.clock import RealClock
 from pegel.runtime.network import RealNetwork
 from pegel.testing import LocalCluster
-from pegel_bench.etcd.measures import SETTLE
+from pegel_bench.etcd import loads
 
-WRITERS = 64
 _PARTITIONS = 10
 # Between questions to a broker, and until the changes that a pause had saved are used up.
 _INTERVAL = 0.002
-_SAVED_FOR = 2.0
+_SAVED_FOR = 3.0
 _TIMEOUT = 60.0
-_KILLED = {False: "another node", True: "the node of the active controller"}
+_KILLED = {False: "a broker dies", True: "the active controller dies with it"}
 
 
 async def compare(cluster: LocalCluster, rounds: int) -> str:
     """A table in Markdown. Raises PegelError."""
-    times: dict[tuple[bool, int], list[float]] = {}
-    for _, is_active, writers in product(range(rounds), _KILLED, (0, WRITERS)):
-        taken = await election(cluster, writers, is_active=is_active)
-        times.setdefault((is_active, writers), []).append(taken)
-        print(f"{_KILLED[is_active]}, {writers} writers: {taken * 1000:.0f} ms", file=sys.stderr)
-    lines = [f"| killed | no writers | {WRITERS} writers |", "|---|---|---|"]
-    for is_active, name in _KILLED.items():
-        cells = [_shown(times[is_active, writers]) for writers in (0, WRITERS)]
+    times: dict[tuple[bool, str], list[float]] = {}
+    await loads.fill(cluster.bootstrap)
+    for _, is_active, load in product(range(rounds), _KILLED, loads.LOADS):
+        taken = await election(cluster, load, is_active=is_active)
+        times.setdefault((is_active, load), []).append(taken)
+        print(f"{_KILLED[is_active]}, load {load}: {taken * 1000:.0f} ms", file=sys.stderr)
+    lines = [f"| load | {' | '.join(_KILLED.values())} |", "|---|---|---|"]
+    for load, name in loads.LOADS.items():
+        cells = [_shown(times[is_active, load]) for is_active in _KILLED]
         lines.append(f"| {name} | {' | '.join(cells)} |")
     return "\n".join(lines)
 
@@ -50,9 +48,10 @@ def _shown(times: Sequence[float]) -> str:
     return f"{median(times) * 1000:.0f} ms ({min(times) * 1000:.0f} to {max(times) * 1000:.0f})"
 
 
-async def election(cluster: LocalCluster, writers: int, *, is_active: bool) -> float:
+async def election(cluster: LocalCluster, load: str, *, is_active: bool) -> float:
     """From the death of a leader until both other brokers name the next one.
 
+    It is dead when the kernel has closed its connections: before that, nobody can know.
     The node is started again afterwards. ``is_active``: it is the active controller.
     """
     active = cluster.active_controller()
@@ -78,10 +77,15 @@ async def election(cluster: LocalCluster, writers: int, *, is_active: bool) -> f
             replicas = dict.fromkeys(range(_PARTITIONS), (leader, *others))
             await client.admin.create_topic("elected", assignment=replicas)
             await until_led_by([leader])
-            async with _writing(cluster.bootstrap, writers):
-                await asyncio.sleep(SETTLE + _SAVED_FOR)
-                began = time.perf_counter()
+            async with loads.running(cluster.bootstrap, load):
+                await asyncio.sleep(_SAVED_FOR)
+                address = parse_bootstrap(cluster.nodes[leader].client)[0]
+                reader, writer = await asyncio.open_connection(*address)
                 killing = asyncio.create_task(asyncio.to_thread(cluster.kill, leader))
+                with suppress(OSError):
+                    await reader.read()
+                began = time.perf_counter()
+                writer.close()
                 await until_led_by(others)
                 taken = time.perf_counter() - began
                 await killing
@@ -90,39 +94,3 @@ async def election(cluster: LocalCluster, writers: int, *, is_active: bool) -> f
     finally:
         await asking.close()
     return taken
-
-
-@asynccontextmanager
-async def _writing(bootstrap: str, writers: int) -> AsyncGenerator[None]:
-    """In a process of their own, so that they do not delay the one that measures."""
-    command = [sys.executable, "-m", __name__, bootstrap, str(writers)]
-    process = await asyncio.create_subprocess_exec(*command, stdin=PIPE, stdout=PIPE)
-    try:
-        assert process.stdout is not None
-        if not await process.stdout.readline():
-            raise PegelError("the writers have ended by themselves")
-        yield
-    finally:
-        with suppress(ProcessLookupError):
-            process.kill()
-        await process.wait()
-
-
-async def _write(bootstrap: str, writers: int) -> None:
-    """Ends with its standard input, so that it does not outlive the benchmark."""
-
-    async def write(key: str) -> None:
-        async with pegel.AsyncClient(bootstrap) as client:
-            while True:
-                with suppress(PegelError):
-                    await client.state.put(key, b"x" * 100)
-
-    tasks = [asyncio.create_task(write(f"bench/{number}")) for number in range(writers)]
-    print("writing", flush=True)
-    await asyncio.to_thread(sys.stdin.read)
-    for task in tasks:
-        task.cancel()
-
-
-if __name__ == "__main__":
-    asyncio.run(_write(sys.argv[1], int(sys.argv[2])))

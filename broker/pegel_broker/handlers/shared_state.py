@@ -1,4 +1,4 @@
-"""StateTransaction, StateSession, WatchState: locks, elections and small values of programs.
+"""StateTransaction, StateSession: locks, elections and small values of programs.
 
 This broker answers what only reads, from its copy of the metadata, as soon as that has everything
 that was committed before. The active controller decides about changes and sessions.
@@ -10,7 +10,7 @@ import asyncio
 from collections.abc import Iterable
 from dataclasses import replace
 from hashlib import sha256
-from itertools import chain, repeat
+from itertools import chain, islice, repeat
 
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
@@ -26,18 +26,12 @@ from pegel.protocol.messages.state_transaction import (
     StateTransactionResponse,
 )
 from pegel.protocol.messages.state_transaction import StateOperation as Operation
-from pegel.protocol.messages.watch_state import (
-    StateEventData,
-    StateRange,
-    WatchStateRequest,
-    WatchStateResponse,
-)
 from pegel.protocol.shared_state import OperationKind, SessionRequestKind, lock_of, resource_of
 from pegel.security.acl.rules import Operation as Right
 from pegel.security.acl.rules import words
-from pegel_broker.coordinator.state.access import StateAccessError
-from pegel_broker.coordinator.state.watches import Ranges
-from pegel_broker.handlers.context import Broker, Request
+from pegel_broker.coordinator.state.access import StateAccess, StateAccessError
+from pegel_broker.coordinator.state.pacing import SLICE, Slices, Spaced, cost_of
+from pegel_broker.handlers.context import Request
 from pegel_broker.handlers.registry import handles
 from pegel_broker.handlers.state_rights import StateRights
 from pegel_controller.control.state_checks import (
@@ -51,10 +45,9 @@ from pegel_controller.control.state_limits import StateLimits
 from pegel_controller.metadata.shared_state import (
     SharedState,
     StateEntry,
-    StateEvent,
-    size_of_events,
 )
 from pegel_controller.metadata.state_transaction import (
+    ENTRIES_MAX,
     StateCompare,
     StateOperation,
     TooManyEntriesError,
@@ -71,13 +64,12 @@ from pegel_controller.rpc.state_messages import (
 )
 
 REQUEST_ID_MAX = 64
-# Of a watch: its ranges, how long it may wait, and the bytes after which it goes on in the next.
-RANGES_MAX = 1_000
-WAIT_MS_MAX = 30_000
-EVENT_BYTES_MAX = 1024 * 1024
+# Seconds that a large read waits for others before it is refused; clients give up after three.
+LARGE_WAIT = 2.0
+_RETRY_MS = 500
 # Seconds in which a broker that stood still notices which clients are gone.
 _NOTICED_WITHIN = 0.05
-_LIMITS = StateLimits()
+LIMITS = StateLimits()
 
 
 @handles(ApiKey.STATE_TRANSACTION)
@@ -89,13 +81,13 @@ async def transact(request: Request) -> StateTransactionResponse:
     )
     try:
         asked = ChangeStateRequest(
-            compares, _operations(message.success), _operations(message.failure), rights.principal,
-            request_id=_request_id(request, message.request_id),
+            compares, operations_of(message.success), operations_of(message.failure),
+            rights.principal, request_id=_request_id(request, message.request_id),
         )  # fmt: skip
         check_offered(request.broker.image)
-        check_transaction(_LIMITS, compares, (*asked.success, *asked.failure))
-        _check_rights(rights, asked)
-        locks = _locks(asked) if message.everywhere else ()
+        check_transaction(LIMITS, compares, (*asked.success, *asked.failure))
+        check_rights(rights, asked)
+        locks = locks_of(asked) if message.everywhere else ()
         if any(o.kind != OperationKind.GET for o in (*asked.success, *asked.failure)):
             if locks:
                 request.broker.state.on_read()  # ``joined`` will wait for this broker's copy
@@ -103,7 +95,9 @@ async def transact(request: Request) -> StateTransactionResponse:
             if locks and not response.error_code:
                 await request.broker.state.joined(response.revision, locks)
             return response
-        return _read((await request.broker.state.current(locks)).state, rights, asked)
+        state = (await request.broker.state.current(locks)).state
+        turns = await _turn(request.broker.state, is_large=is_large(state, asked))
+        return read(state, rights, asked, turns)
     except (StateAccessError, StateError) as error:
         return StateTransactionResponse(
             error_code=error.code, error_message=error.message,
@@ -111,15 +105,42 @@ async def transact(request: Request) -> StateTransactionResponse:
         )  # fmt: skip
 
 
-def _read(
-    state: SharedState, rights: StateRights, asked: ChangeStateRequest
+def is_large(state: SharedState, asked: ChangeStateRequest) -> bool:
+    """Whether its ranges may return more entries than a broker handles at a time."""
+    left = SLICE
+    for one in (*asked.success, *asked.failure):
+        if one.range_end is not None and left >= 0:
+            most = min(one.limit, left + 1) if one.limit > 0 else left + 1
+            left -= len([*islice(state.entries.items(*keys_in(one.key, one.range_end)), most)])
+    return left < 0
+
+
+async def _turn(access: StateAccess, *, is_large: bool) -> Slices | Spaced:
+    """Wait until a read may be done; returns what to charge it to. Raises StateError."""
+    if not is_large:
+        await access.small_reads.turn()
+        return access.small_reads
+    try:
+        async with asyncio.timeout(LARGE_WAIT):
+            await access.large_reads.turn()
+    except TimeoutError:
+        text = f"This broker is busy with reads of more than {SLICE} entries. Try again, or watch."
+        raise StateError(ErrorCode.THROTTLING_QUOTA_EXCEEDED, text, _RETRY_MS) from None
+    return access.large_reads
+
+
+def read(
+    state: SharedState, rights: StateRights, asked: ChangeStateRequest, turns: Slices | Spaced
 ) -> StateTransactionResponse:
-    """Raises StateError if that is too much."""
+    """Charges the work to ``turns``. Raises StateError if it is too much."""
     try:
         found = evaluate(state, asked.compares, asked.success, asked.failure, is_seen=rights.sees)
     except TooManyEntriesError as error:
+        turns.charge(cost_of(looked_at=ENTRIES_MAX))
         raise StateError(ErrorCode.MESSAGE_TOO_LARGE, str(error)) from None
-    check_read(_LIMITS, found)
+    entries = sum(len(result.entries) for result in found.results)
+    turns.charge(cost_of(entries, found.size, found.looked_at))
+    check_read(LIMITS, found)
     return _transaction(
         ChangeStateResponse(
             succeeded=found.succeeded, revision=state.revision, results=found.results
@@ -140,7 +161,7 @@ def _request_id(request: Request, given: bytes, kind: int = 0) -> bytes:
     return sha256(whose + given).digest() if given else b""
 
 
-def _operations(operations: Iterable[Operation]) -> tuple[StateOperation, ...]:
+def operations_of(operations: Iterable[Operation]) -> tuple[StateOperation, ...]:
     return tuple(
         StateOperation(
             o.kind, o.key, o.range_end, o.value, o.session_id, o.limit, o.keys_only, o.order,
@@ -150,20 +171,20 @@ def _operations(operations: Iterable[Operation]) -> tuple[StateOperation, ...]:
     )  # fmt: skip
 
 
-def _check_rights(rights: StateRights, asked: ChangeStateRequest) -> None:
+def check_rights(rights: StateRights, asked: ChangeStateRequest) -> None:
     """Rights on all keys that the request names; ranges are only as wide as the client's rights."""
     if not rights.restricted:
         return
     named = [o for o in (*asked.success, *asked.failure) if o.range_end is None]
-    read = [o.key for o in named if o.kind == OperationKind.GET]
+    seen = [o.key for o in named if o.kind == OperationKind.GET]
     for operation, keys in (
         (Right.WRITE, [o.key for o in named if o.kind != OperationKind.GET]),
-        (Right.DESCRIBE, [*read, *(c.key for c in asked.compares)]),
+        (Right.DESCRIBE, [*seen, *(c.key for c in asked.compares)]),
     ):
-        _refuse(operation, rights.refused(operation, keys))
+        refuse(operation, rights.refused(operation, keys))
 
 
-def _refuse(operation: Right, name: str | None) -> None:
+def refuse(operation: Right, name: str | None) -> None:
     if name is not None:
         raise StateError(
             ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED,
@@ -171,7 +192,7 @@ def _refuse(operation: Right, name: str | None) -> None:
         )
 
 
-def _locks(asked: ChangeStateRequest) -> tuple[str, ...]:
+def locks_of(asked: ChangeStateRequest) -> tuple[str, ...]:
     keys = [one.key for one in asked.compares]
     keys += [one.key for one in (*asked.success, *asked.failure)]
     return tuple(dict.fromkeys(lock for lock in map(lock_of, keys) if lock is not None))
@@ -226,7 +247,9 @@ def _transaction(
         entries = [StateEntry(*e) for e in result.entries if sees is None or sees(e[0])]
         hidden = len(result.entries) - len(entries)
         entries = entries[:limit] if limit > 0 else entries
-        results.append(StateResult(count=result.count - hidden, entries=[*map(_entry, entries)]))
+        results.append(
+            StateResult(count=result.count - hidden, entries=[*map(entry_data, entries)])
+        )
     return StateTransactionResponse(
         throttle_time_ms=response.throttle_ms, error_code=response.error,
         error_message=response.message or None, succeeded=response.succeeded,
@@ -234,7 +257,7 @@ def _transaction(
     )  # fmt: skip
 
 
-def _entry(entry: StateEntry) -> StateEntryData:
+def entry_data(entry: StateEntry) -> StateEntryData:
     return StateEntryData(
         key=entry.key, value=entry.value, create_revision=entry.create_revision,
         mod_revision=entry.mod_revision, version=entry.version, session_id=entry.session_id,
@@ -253,7 +276,7 @@ async def session(request: Request) -> StateSessionResponse:
         match message.kind:
             case SessionRequestKind.OPEN:
                 if not rights.may_open_session():
-                    _refuse(Right.WRITE, "")
+                    refuse(Right.WRITE, "")
                 opening = OpenStateSessionRequest(
                     message.ttl_ms, message.name, request.principal, message.session_id,
                     _request_id(request, message.request_id, message.kind),
@@ -279,7 +302,10 @@ async def session(request: Request) -> StateSessionResponse:
                 return StateSessionResponse(sessions=sessions)
         raise StateError(ErrorCode.INVALID_REQUEST, f"Unknown kind of request: {message.kind}")
     except (StateAccessError, StateError) as error:
-        return StateSessionResponse(error_code=error.code, error_message=error.message)
+        return StateSessionResponse(
+            error_code=error.code, error_message=error.message,
+            throttle_time_ms=getattr(error, "throttle_ms", 0),
+        )  # fmt: skip
 
 
 def _session(
@@ -299,6 +325,10 @@ async def _sessions(
     access = request.broker.state
     remaining = await access.remaining()
     state = (await access.current()).state
+    count = len(state.sessions)
+    (await _turn(access, is_large=count > SLICE and not session_id)).charge(
+        cost_of(looked_at=count) if session_id else cost_of(count + len(state.owned))
+    )
     all_of_them = rights.sees_all_sessions()
     return [
         StateSessionData(
@@ -310,99 +340,3 @@ async def _sessions(
         if session_id in (0, one.session_id)
         and (all_of_them or one.principal == request.principal)
     ]  # fmt: skip
-
-
-# -- watches
-
-
-@handles(ApiKey.WATCH_STATE)
-async def watch(request: Request) -> WatchStateResponse:
-    """Long poll; the history in this broker's metadata is the same on all brokers."""
-    message, broker, clock = request.message, request.broker, request.broker.world.clock
-    assert isinstance(message, WatchStateRequest)
-    rights, seats, now = StateRights(request), broker.state.seats, clock.monotonic()
-    reads = ChangeStateRequest((), _operations(message.reads), ())
-    deadline = now + min(max(message.max_wait_ms, 0), WAIT_MS_MAX) / 1000
-    try:
-        check_offered(broker.image)
-        _check_watch(rights, message.ranges, reads)
-        if message.at_controller and not (
-            broker.controllers.controller_id == broker.node_id
-            and seats.take(request.peer, now, deadline)
-        ):
-            return WatchStateResponse(error_code=ErrorCode.NOT_CONTROLLER)
-        return await _next_changes(broker, message, rights, reads, deadline)
-    except StateError as error:
-        return WatchStateResponse(error_code=error.code, error_message=error.message)
-    finally:
-        seats.on_answered(request.peer, clock.monotonic())
-
-
-async def _next_changes(
-    broker: Broker,
-    message: WatchStateRequest,
-    rights: StateRights,
-    reads: ChangeStateRequest,
-    deadline: float,
-) -> WatchStateResponse:
-    """Raises StateError."""
-    ranges = Ranges([(one.key, one.range_end) for one in message.ranges])
-    broker.state.on_read()
-    from_revision = message.from_revision or await broker.state.revision_now() + 1
-    while True:
-        state = broker.image.state
-        if not state.covers(from_revision):
-            return WatchStateResponse(
-                error_code=ErrorCode.OFFSET_OUT_OF_RANGE,
-                error_message=f"Changes are known from revision {state.history_from} on.",
-                revision=state.revision,
-            )
-        last, events = _events(state, ranges, from_revision, rights)
-        left = deadline - broker.world.clock.monotonic()
-        if events or left <= 0:
-            found = WatchStateResponse(revision=last, events=events)
-            if events and reads.success and not broker.state.demands(_locks(reads)):
-                found.results = _read(state, rights, reads).results
-            return found
-        from_revision = last + 1
-        await broker.state.watches.changed(ranges, left)
-        check_offered(broker.image)
-
-
-def _check_watch(rights: StateRights, ranges: list[StateRange], reads: ChangeStateRequest) -> None:
-    check_transaction(_LIMITS, (), reads.success)
-    if any(o.kind != OperationKind.GET for o in reads.success):
-        raise StateError(ErrorCode.INVALID_REQUEST, "A watch only reads.")
-    _check_rights(rights, reads)
-    if len(ranges) > RANGES_MAX:
-        text = f"A request can watch at most {RANGES_MAX:,} ranges."
-        raise StateError(ErrorCode.INVALID_REQUEST, text)
-    if rights.restricted:
-        named = [one.key for one in ranges if one.range_end is None]
-        _refuse(Right.DESCRIBE, rights.refused(Right.DESCRIBE, named))
-
-
-def _events(
-    state: SharedState, ranges: Ranges, from_revision: int, rights: StateRights
-) -> tuple[int, list[StateEventData]]:
-    """Events in these ranges, and the revision up to which there are no others."""
-    sees = rights.sees
-    found: list[StateEventData] = []
-    size = 0
-    for revision, events in state.events(from_revision):
-        for event in events:
-            if event.key in ranges and (sees is None or sees(event.key)):
-                found.append(_event(revision, event))
-                size += size_of_events((event,))
-        if size > EVENT_BYTES_MAX:
-            return revision, found
-    return max(state.revision, from_revision - 1), found
-
-
-def _event(revision: int, event: StateEvent) -> StateEventData:
-    return StateEventData(
-        revision=revision,
-        key=event.key,
-        entry=None if event.entry is None else _entry(event.entry),
-        previous=None if event.previous is None else _entry(event.previous),
-    )

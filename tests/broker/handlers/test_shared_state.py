@@ -206,6 +206,33 @@ def test_only_a_few_may_choose_the_node_of_the_active_controller_for_their_watch
     run(main)
 
 
+def test_large_reads_wait_for_each_other_while_small_ones_and_watches_go_on(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    monkeypatch.setattr("pegel_broker.coordinator.state.pacing.LARGE_PER_SECOND", 1e-3)
+
+    async def main(node: NodeUnderTest) -> None:
+        client = await node.connect()
+        made = [
+            await transact(client, *(put(f"{n}/{i}") for i in range(101))) for n in range(5)
+        ]  # fmt: skip
+        everything = get("", range_end=EVERYTHING)
+        assert len((await transact(client, everything)).results[0].entries) == 505
+        monkeypatch.setattr("pegel_broker.handlers.shared_state.LARGE_WAIT", 0.0)
+        refused = await transact(client, everything)
+        assert refused.error_code == ErrorCode.THROTTLING_QUOTA_EXCEEDED
+        assert refused.throttle_time_ms > 0
+        for small, count in (get("", range_end=EVERYTHING, limit=500), 500), (get("0/0"), 1):
+            assert len((await transact(client, small)).results[0].entries) == count
+        # Each response of a watch has whole transactions.
+        whole = w.StateRange(key="", range_end=EVERYTHING)
+        first = await watch(client, made[0].revision, whole)
+        rest = await watch(client, first.revision + 1, whole)
+        assert (len(first.events), len(rest.events)) == (303, 202)
+
+    run(main)
+
+
 def test_a_range_is_as_wide_as_the_rights_of_the_client() -> None:
     async def main(node: NodeUnderTest) -> None:
         admin, alice = await connected(node, "admin"), await connected(node, "alice")

@@ -12,6 +12,7 @@ from pegel.protocol.errors import ErrorCode
 from pegel.runtime.clock import Clock
 from pegel.runtime.patience import Bell
 from pegel_broker.coordinator.state.combined import Combined
+from pegel_broker.coordinator.state.pacing import Slices, Spaced
 from pegel_broker.coordinator.state.seats import Seats
 from pegel_broker.coordinator.state.watches import StateWatches
 from pegel_controller.control.demanded_locks import DemandedLocks
@@ -68,6 +69,7 @@ class StateAccess:
     def __init__(self, controllers: Controllers, clock: Clock) -> None:
         self.watches = StateWatches()
         self.seats = Seats()
+        self.small_reads, self.large_reads = Slices(), Spaced(clock)
         self.hurry: Callable[[], None] = lambda: None
         self._controllers = controllers
         self._clock = clock

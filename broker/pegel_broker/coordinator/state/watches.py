@@ -3,16 +3,14 @@
 from __future__ import annotations
 
 import asyncio
-from bisect import bisect_right
+from bisect import bisect_left, bisect_right
 from collections.abc import Iterable, Sequence
-from contextlib import suppress
 from operator import itemgetter
 
-from pegel.runtime.patience import within
 from pegel_controller.metadata.shared_state import NO_STATE, SharedState
 from pegel_controller.metadata.state_transaction import keys_in
 
-Waiter = asyncio.Future[None]
+Waiter = asyncio.Future[int]
 # Key and end, as in requests.
 Range = tuple[str, str | None]
 
@@ -47,6 +45,14 @@ class Ranges:
         high = self._highs[at]
         return high is None or key < high
 
+    def spans_any(self, keys: Sequence[str]) -> bool:
+        """Whether a wide range has one of these sorted keys."""
+        for low, high in zip(self._lows, self._highs, strict=True):
+            at = bisect_left(keys, low)
+            if at < len(keys) and (high is None or keys[at] < high):
+                return True
+        return False
+
 
 class StateWatches:
     """``on_state`` gets each new state of the broker. ``waiting``: how many wait now."""
@@ -57,18 +63,22 @@ class StateWatches:
         self._by_range: dict[Waiter, Ranges] = {}
         self.waiting = 0
 
-    async def changed(self, wanted: Ranges, timeout: float) -> None:
-        """Return when an entry in ``wanted`` changes, or after ``timeout`` seconds."""
+    async def changed(self, wanted: Ranges, timeout: float) -> int:
+        """Return when an entry in ``wanted`` changes, or after ``timeout`` seconds.
+
+        Returns a revision up to which none has changed since this call.
+        """
         waiter: Waiter = asyncio.get_running_loop().create_future()
         self.waiting += 1
         if wanted.is_wide:
             self._by_range[waiter] = wanted
         for key in wanted.keys:
             self._by_key.setdefault(key, {})[waiter] = None
+        timer = waiter.get_loop().call_later(timeout, self._on_timeout, waiter)
         try:
-            with suppress(TimeoutError):
-                await within(waiter, timeout)
+            return await waiter
         finally:
+            timer.cancel()
             self.waiting -= 1
             self._by_range.pop(waiter, None)
             for key in wanted.keys:
@@ -77,21 +87,24 @@ class StateWatches:
                 if not others:
                     self._by_key.pop(key, None)
 
+    def _on_timeout(self, waiter: Waiter) -> None:
+        self._wake([waiter], self._state.revision)
+
     def on_state(self, state: SharedState) -> None:
         old, self._state = self._state, state
         if state is old or not (self._by_key or self._by_range):
             return
         if not state.covers(old.revision + 1):
-            self._wake([w for waiters in self._by_key.values() for w in waiters])
-            self._wake(self._by_range)
+            self._wake([w for waiters in self._by_key.values() for w in waiters], old.revision)
+            self._wake(self._by_range, old.revision)
             return
-        for _, events in state.events(old.revision + 1):
-            for event in events:
-                self._wake(self._by_key.get(event.key, ()))
-                self._wake(w for w, ranges in self._by_range.items() if event.key in ranges)
+        keys = sorted({e.key for _, events in state.events(old.revision + 1) for e in events})
+        for key in keys:
+            self._wake(self._by_key.get(key, ()), old.revision)
+        self._wake((w for w, its in self._by_range.items() if its.spans_any(keys)), old.revision)
 
     @staticmethod
-    def _wake(waiters: Iterable[Waiter]) -> None:
+    def _wake(waiters: Iterable[Waiter], unchanged_to: int) -> None:
         for waiter in waiters:
             if not waiter.done():
-                waiter.set_result(None)
+                waiter.set_result(unchanged_to)

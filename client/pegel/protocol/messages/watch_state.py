@@ -58,7 +58,8 @@ class WatchStateResponse(Message):
     OFFSET_OUT_OF_RANGE: earlier events are no longer known. Read the state, and go on from there.
 
     ``results``: one for each of ``reads``, at this revision or a later one. None without an event,
-    or if a topic demands the token of a lock that they are about: ask StateTransaction then.
+    if they are large, or if a topic demands the token of a lock that they are about: ask
+    StateTransaction then.
     """
 
     throttle_time_ms: int = int32("0+")

@@ -226,6 +226,8 @@ def test_ranges_that_overlap_are_together_as_wide_as_each() -> None:
             )
         ]  # fmt: skip
         assert [key for key in letters if key in Ranges(ranges)] == expected, ranges
+        wide, keys = Ranges([r for r in ranges if r[1]]), sorted(random.sample(letters, 2))
+        assert wide.spans_any(keys) == any(key in wide for key in keys), (ranges, keys)
 
 
 def test_a_change_wakes_only_those_whose_keys_it_concerns() -> None:
@@ -251,6 +253,23 @@ def test_a_change_wakes_only_those_whose_keys_it_concerns() -> None:
         assert not watches._by_key
         assert not watches._by_range
         await watches.changed(Ranges([("a", None)]), 0.001)
+
+    run(test())
+
+
+def test_a_watch_learns_up_to_where_nothing_concerned_it() -> None:
+    """So it need not search what others have changed while it waited."""
+
+    async def test() -> None:
+        watches = StateAccess(Controllers(), RealClock()).watches
+        states = [image(*"abc"[:count]).state for count in (1, 2, 3)]
+        watches.on_state(states[0])
+        waiting = asyncio.create_task(watches.changed(Ranges([("c", "d")]), 60))
+        await settle()
+        watches.on_state(states[1])
+        watches.on_state(states[2])
+        assert await waiting == states[1].revision
+        assert await watches.changed(Ranges([("c", None)]), 0) == states[2].revision
 
     run(test())
 
