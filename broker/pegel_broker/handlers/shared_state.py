@@ -13,7 +13,9 @@ from hashlib import sha256
 from itertools import chain, islice, repeat
 
 from pegel.protocol.api_keys import ApiKey
+from pegel.protocol.compiler import struct_codec
 from pegel.protocol.errors import ErrorCode
+from pegel.protocol.kept import EncodedList
 from pegel.protocol.messages.state_session import (
     StateSessionData,
     StateSessionRequest,
@@ -48,6 +50,7 @@ from pegel_controller.metadata.shared_state import (
 )
 from pegel_controller.metadata.state_transaction import (
     ENTRIES_MAX,
+    Outcome,
     StateCompare,
     StateOperation,
     TooManyEntriesError,
@@ -97,7 +100,9 @@ async def transact(request: Request) -> StateTransactionResponse:
             return response
         state = (await request.broker.state.current(locks)).state
         turns = await _turn(request.broker.state, is_large=is_large(state, asked))
-        return read(state, rights, asked, turns)
+        if isinstance(turns, Slices):
+            return read(state, rights, asked, turns)
+        return await _in_slices(_evaluated(state, rights, asked, turns), state, request.version)
     except (StateAccessError, StateError) as error:
         return StateTransactionResponse(
             error_code=error.code, error_message=error.message,
@@ -130,9 +135,36 @@ async def _turn(access: StateAccess, *, is_large: bool) -> Slices | Spaced:
 
 
 def read(
-    state: SharedState, rights: StateRights, asked: ChangeStateRequest, turns: Slices | Spaced
+    state: SharedState, rights: StateRights, asked: ChangeStateRequest, turns: Slices
 ) -> StateTransactionResponse:
-    """Charges the work to ``turns``. Raises StateError if it is too much."""
+    """Raises StateError if that is too much."""
+    found = _evaluated(state, rights, asked, turns)
+    return _transaction(
+        ChangeStateResponse(
+            succeeded=found.succeeded, revision=state.revision, results=found.results
+        )
+    )
+
+
+async def _in_slices(found: Outcome, state: SharedState, version: int) -> StateTransactionResponse:
+    """The response to a large read; other work gets a turn after each slice."""
+    is_flexible = version >= StateTransactionResponse.flexible_from
+    encode, results = struct_codec(StateEntryData, version, is_flexible).encode, []
+    for result in found.results:
+        entries = EncodedList[StateEntryData](encode)
+        for start in range(0, len(result.entries), SLICE):
+            await asyncio.sleep(0)
+            entries.add([entry_data(StateEntry(*e)) for e in result.entries[start : start + SLICE]])
+        results.append(StateResult(count=result.count, entries=entries))
+    return StateTransactionResponse(
+        succeeded=found.succeeded, revision=state.revision, results=results
+    )
+
+
+def _evaluated(
+    state: SharedState, rights: StateRights, asked: ChangeStateRequest, turns: Slices | Spaced
+) -> Outcome:
+    """Charges the whole read to ``turns``. Raises StateError if it is too much."""
     try:
         found = evaluate(state, asked.compares, asked.success, asked.failure, is_seen=rights.sees)
     except TooManyEntriesError as error:
@@ -141,11 +173,7 @@ def read(
     entries = sum(len(result.entries) for result in found.results)
     turns.charge(cost_of(entries, found.size, found.looked_at))
     check_read(LIMITS, found)
-    return _transaction(
-        ChangeStateResponse(
-            succeeded=found.succeeded, revision=state.revision, results=found.results
-        )
-    )
+    return found
 
 
 def _request_id(request: Request, given: bytes, kind: int = 0) -> bytes:

@@ -12,7 +12,7 @@ from typing import Any, NamedTuple
 
 from pegel.protocol.api_keys import NEWEST
 from pegel.protocol.errors import ProtocolError
-from pegel.protocol.kept import Kept
+from pegel.protocol.kept import EncodedList, Kept
 from pegel.protocol.meaning import MEANT, refuse
 from pegel.protocol.schema import Field, StructType
 from pegel.protocol.wire import HELPERS, Budget, TagWriter, Writer, cheap_elements
@@ -63,7 +63,7 @@ class _Compiler:
             **HELPERS,
             "new": object.__new__,
             "refuse": refuse,
-            "Kept": Kept,
+            "Kept": (Kept, EncodedList),
         }
         self._count = 0
 

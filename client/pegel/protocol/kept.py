@@ -1,11 +1,11 @@
-"""Caches the encoded form of structs that are part of many responses."""
+"""Structs that are encoded before their response is: for many responses, or a few at a time."""
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Any, Generic, Protocol, TypeVar
 
-from pegel.protocol.wire import Writer
+from pegel.protocol.wire import TagWriter, Writer
 
 
 class _Answer(Protocol):
@@ -13,6 +13,7 @@ class _Answer(Protocol):
 
 
 T = TypeVar("T", bound=_Answer)
+S = TypeVar("S")
 
 
 class Kept(Generic[T]):
@@ -52,3 +53,27 @@ class Kept(Generic[T]):
             self._encoded[encode] = bytes(writer.buffer[begin:])
         else:
             writer.buffer += encoded
+
+
+class EncodedList(list[S]):
+    """A long list of structs that are encoded as they are added, so other work can go in between.
+
+    Change it only with ``add``. ``encode`` writes one struct, in the version of the response.
+    """
+
+    def __init__(self, encode: Callable[[Any, Writer], None]) -> None:
+        super().__init__()
+        self._encode = encode
+        self._pieces: list[bytes] = []
+
+    def add(self, structs: Sequence[S]) -> None:
+        writer = TagWriter()
+        for struct in structs:
+            self._encode(struct, writer)
+        self._pieces.append(writer.joined())
+        self.extend(structs)
+
+    def write(self, writer: Writer, encode: Callable[[Any, Writer], None]) -> None:
+        assert encode is self._encode, "the response has another version"
+        for piece in self._pieces:
+            writer.put_large(piece)

@@ -214,16 +214,19 @@ def test_large_reads_wait_for_each_other_while_small_ones_and_watches_go_on(
     async def main(node: NodeUnderTest) -> None:
         client = await node.connect()
         made = [
-            await transact(client, *(put(f"{n}/{i}") for i in range(101))) for n in range(5)
-        ]  # fmt: skip
+            await transact(client, *(put(f"{n}/{i}", b"v" * i) for i in range(101)))
+            for n in range(5)
+        ]
         everything = get("", range_end=EVERYTHING)
-        assert len((await transact(client, everything)).results[0].entries) == 505
+        large = await transact(client, get("0/0"), everything, get("none"))
+        assert [len(result.entries) for result in large.results] == [1, 505, 0]
+        start = await transact(client, get("", range_end=EVERYTHING, limit=500))
+        assert large.results[1].entries[:500] == start.results[0].entries
         monkeypatch.setattr("pegel_broker.handlers.shared_state.LARGE_WAIT", 0.0)
         refused = await transact(client, everything)
         assert refused.error_code == ErrorCode.THROTTLING_QUOTA_EXCEEDED
         assert refused.throttle_time_ms > 0
-        for small, count in (get("", range_end=EVERYTHING, limit=500), 500), (get("0/0"), 1):
-            assert len((await transact(client, small)).results[0].entries) == count
+        assert (await transact(client, get("0/0"))).results == large.results[:1]
         # Each response of a watch has whole transactions.
         whole = w.StateRange(key="", range_end=EVERYTHING)
         first = await watch(client, made[0].revision, whole)

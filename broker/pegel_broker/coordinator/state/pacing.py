@@ -19,8 +19,8 @@ BYTES_PER_ENTRY = 1_000
 LOOKED_AT_PER_ENTRY = 10
 # The work of one iteration of the event loop. A read of more entries than this is large.
 SLICE = 500
-# Large reads follow each other at this rate, which leaves three quarters of the time to others.
-LARGE_PER_SECOND = 100_000
+# Large reads follow each other at this rate, which leaves five sixths of the time to others.
+LARGE_PER_SECOND = 50_000
 
 
 def cost_of(entries: int = 0, size: int = 0, looked_at: int = 0) -> int:
