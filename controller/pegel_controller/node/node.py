@@ -104,6 +104,8 @@ class ControllerNode:
         # While this controller is active, gets the image after each change of shared state, before
         # anybody else does. It must not raise.
         self.on_state_changed: Callable[[MetadataImage], None] = lambda _image: None
+        # Called when another node may have died.
+        self.on_suspicion: Callable[[], None] = lambda: None
         self._wanted_cluster_id = cluster_id
         self._own = own
         self._on_controllers = on_controllers
@@ -385,8 +387,10 @@ class ControllerNode:
     def on_peer_closed(self, connection: RpcConnection, reason: str) -> None:
         if connection.peer_role == ROLE_CONTROLLER:
             self.links.check(connection.peer_id)
+            self.on_suspicion()
         elif not self._closed and self._probes.on_connection_closed(connection.peer_id):
             self._pacing.pause()
+            self.on_suspicion()
 
     # -- RaftLinks
 

@@ -69,7 +69,7 @@ class StateAccess:
     def __init__(self, controllers: Controllers, clock: Clock) -> None:
         self.watches = StateWatches()
         self.seats = Seats()
-        self.small_reads, self.large_reads = Slices(), Spaced(clock)
+        self.small_reads, self.large_reads = Slices(clock), Spaced(clock)
         self.hurry: Callable[[], None] = lambda: None
         self._controllers = controllers
         self._clock = clock

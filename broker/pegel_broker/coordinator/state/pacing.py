@@ -11,6 +11,7 @@ from heapq import heappop, heappush
 from itertools import count
 
 from pegel.runtime.clock import Clock
+from pegel_controller.node.state_pacing import ELECTION_PAUSE
 
 # What a response costs besides its entries, and how many bytes, or entries that are only passed,
 # cost as much as one.
@@ -21,6 +22,8 @@ LOOKED_AT_PER_ENTRY = 10
 SLICE = 500
 # Large reads follow each other at this rate, which leaves five sixths of the time to others.
 LARGE_PER_SECOND = 50_000
+# Seconds after a pause in which there is no other: a link may break again and again.
+BETWEEN_PAUSES = 0.250
 
 
 def cost_of(entries: int = 0, size: int = 0, looked_at: int = 0) -> int:
@@ -31,7 +34,9 @@ def cost_of(entries: int = 0, size: int = 0, looked_at: int = 0) -> int:
 class Slices:
     """First come, first served. Await ``turn``, do the work without waiting, and ``charge`` it."""
 
-    def __init__(self) -> None:
+    def __init__(self, clock: Clock) -> None:
+        self._clock = clock
+        self._paused_until = float("-inf")
         self._used = 0
         self._tickets = count()
         self._waiting: list[tuple[int, asyncio.Future[None]]] = []
@@ -52,7 +57,19 @@ class Slices:
     def charge(self, cost: int) -> None:
         self._used += cost
 
+    def pause(self) -> None:
+        """A node may have died: leave the processor to the election of new leaders."""
+        now = self._clock.monotonic()
+        if now >= self._paused_until + BETWEEN_PAUSES:
+            self._paused_until, self._used = now + ELECTION_PAUSE, SLICE
+
     def _next_slice(self) -> None:
+        if (left := self._paused_until - self._clock.monotonic()) > 0:
+            asyncio.get_running_loop().call_later(left, self._begin_slice)
+        else:
+            self._begin_slice()
+
+    def _begin_slice(self) -> None:
         self._used = 0
         for _ in range(min(len(self._waiting), SLICE // RESPONSE_COST)):
             _, waiter = heappop(self._waiting)

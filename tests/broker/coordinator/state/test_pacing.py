@@ -8,6 +8,7 @@ from collections import Counter
 import pytest
 
 from pegel_broker.coordinator.state.pacing import (
+    BETWEEN_PAUSES,
     LARGE_PER_SECOND,
     RESPONSE_COST,
     SLICE,
@@ -20,7 +21,7 @@ from tests.support.broker_session import HandClock
 @pytest.mark.parametrize("cost", [RESPONSE_COST, SLICE // 3, 2 * SLICE])
 def test_an_iteration_of_the_loop_does_one_slice_in_the_order_of_arrival(cost: int) -> None:
     async def main() -> None:
-        slices, order, work, iteration = Slices(), [], Counter(), 0
+        slices, order, work, iteration = Slices(HandClock()), [], Counter(), 0
 
         async def read(number: int) -> None:
             await slices.turn()
@@ -36,6 +37,29 @@ def test_an_iteration_of_the_loop_does_one_slice_in_the_order_of_arrival(cost: i
                 task.cancel()
         assert order == [*range(50), *range(100, 200)]
         assert SLICE <= max(work.values()) < SLICE + cost
+
+    asyncio.run(main())
+
+
+def test_reads_pause_when_a_node_may_have_died_but_not_again_and_again(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    monkeypatch.setattr("pegel_broker.coordinator.state.pacing.ELECTION_PAUSE", 3_600.0)
+
+    async def is_paused(slices: Slices) -> bool:
+        reading = asyncio.create_task(slices.turn())
+        for _ in range(10):
+            await asyncio.sleep(0)
+        return reading.cancel()
+
+    async def main() -> None:
+        for later, expected in (BETWEEN_PAUSES / 2, False), (BETWEEN_PAUSES, True):
+            clock = HandClock()
+            slices = Slices(clock)
+            slices.pause()
+            clock.now += 3_600.0 + later
+            slices.pause()
+            assert await is_paused(slices) == expected
 
     asyncio.run(main())
 
