@@ -32,7 +32,13 @@ from pegel.protocol.shared_state import OperationKind, SessionRequestKind, lock_
 from pegel.security.acl.rules import Operation as Right
 from pegel.security.acl.rules import words
 from pegel_broker.coordinator.state.access import StateAccess, StateAccessError
-from pegel_broker.coordinator.state.pacing import SLICE, Slices, Spaced, cost_of
+from pegel_broker.coordinator.state.pacing import (
+    LOOKED_AT_PER_ENTRY,
+    SLICE,
+    Slices,
+    Spaced,
+    cost_of,
+)
 from pegel_broker.handlers.context import Request
 from pegel_broker.handlers.registry import handles
 from pegel_broker.handlers.state_rights import StateRights
@@ -69,7 +75,6 @@ from pegel_controller.rpc.state_messages import (
 REQUEST_ID_MAX = 64
 # Seconds that a large read waits for others before it is refused; clients give up after three.
 LARGE_WAIT = 2.0
-_RETRY_MS = 500
 # Seconds in which a broker that stood still notices which clients are gone.
 _NOTICED_WITHIN = 0.05
 LIMITS = StateLimits()
@@ -99,10 +104,11 @@ async def transact(request: Request) -> StateTransactionResponse:
                 await request.broker.state.joined(response.revision, locks)
             return response
         state = (await request.broker.state.current(locks)).state
-        turns = await _turn(request.broker.state, is_large=is_large(state, asked))
-        if isinstance(turns, Slices):
-            return read(state, rights, asked, turns)
-        return await _in_slices(_evaluated(state, rights, asked, turns), state, request.version)
+        if is_large(state, asked):
+            found = _evaluated(state, rights, asked, await _large_turn(request.broker.state))
+            return await _in_slices(found, state, request.version)
+        await request.broker.state.small_reads.turn()
+        return read(state, rights, asked, request.broker.state.small_reads)
     except (StateAccessError, StateError) as error:
         return StateTransactionResponse(
             error_code=error.code, error_message=error.message,
@@ -111,26 +117,25 @@ async def transact(request: Request) -> StateTransactionResponse:
 
 
 def is_large(state: SharedState, asked: ChangeStateRequest) -> bool:
-    """Whether its ranges may return more entries than a broker handles at a time."""
-    left = SLICE
+    """Whether its ranges may be more work than a slice, counting entries beyond a limit too."""
+    returned, unseen = 0, SLICE * LOOKED_AT_PER_ENTRY + 1
     for one in (*asked.success, *asked.failure):
-        if one.range_end is not None and left >= 0:
-            most = min(one.limit, left + 1) if one.limit > 0 else left + 1
-            left -= len([*islice(state.entries.items(*keys_in(one.key, one.range_end)), most)])
-    return left < 0
+        if one.range_end is not None:
+            entries = state.entries.items(*keys_in(one.key, one.range_end))
+            count = len([*islice(entries, unseen if one.limit > 0 else min(unseen, SLICE + 1))])
+            returned += min(count, one.limit) if one.limit > 0 else count
+            unseen -= count
+    return returned > SLICE or not unseen
 
 
-async def _turn(access: StateAccess, *, is_large: bool) -> Slices | Spaced:
-    """Wait until a read may be done; returns what to charge it to. Raises StateError."""
-    if not is_large:
-        await access.small_reads.turn()
-        return access.small_reads
+async def _large_turn(access: StateAccess) -> Spaced:
+    """Wait until a large read may be done; returns what to charge it to. Raises StateError."""
     try:
         async with asyncio.timeout(LARGE_WAIT):
             await access.large_reads.turn()
     except TimeoutError:
-        text = f"This broker is busy with reads of more than {SLICE} entries. Try again, or watch."
-        raise StateError(ErrorCode.THROTTLING_QUOTA_EXCEEDED, text, _RETRY_MS) from None
+        text = "This broker is busy with other large reads. Try again, or watch the keys instead."
+        raise StateError(ErrorCode.THROTTLING_QUOTA_EXCEEDED, text) from None
     return access.large_reads
 
 
@@ -330,10 +335,7 @@ async def session(request: Request) -> StateSessionResponse:
                 return StateSessionResponse(sessions=sessions)
         raise StateError(ErrorCode.INVALID_REQUEST, f"Unknown kind of request: {message.kind}")
     except (StateAccessError, StateError) as error:
-        return StateSessionResponse(
-            error_code=error.code, error_message=error.message,
-            throttle_time_ms=getattr(error, "throttle_ms", 0),
-        )  # fmt: skip
+        return StateSessionResponse(error_code=error.code, error_message=error.message)
 
 
 def _session(
@@ -353,10 +355,8 @@ async def _sessions(
     access = request.broker.state
     remaining = await access.remaining()
     state = (await access.current()).state
-    count = len(state.sessions)
-    (await _turn(access, is_large=count > SLICE and not session_id)).charge(
-        cost_of(looked_at=count) if session_id else cost_of(count + len(state.owned))
-    )
+    if len(state.sessions) > SLICE and not session_id:
+        (await _large_turn(access)).charge(cost_of(len(state.sessions) + len(state.owned)))
     all_of_them = rights.sees_all_sessions()
     return [
         StateSessionData(

@@ -50,11 +50,10 @@ async def watch(request: Request) -> WatchStateResponse:
     try:
         check_offered(broker.image)
         _check(rights, message.ranges, reads)
-        if message.at_controller and not (
-            broker.controllers.controller_id == broker.node_id
-            and seats.take(request.peer, now, deadline)
-        ):
+        if message.at_controller and broker.controllers.controller_id != broker.node_id:
             return WatchStateResponse(error_code=ErrorCode.NOT_CONTROLLER)
+        if message.at_controller and not seats.take(request.peer, now, deadline):
+            return WatchStateResponse(error_code=ErrorCode.THROTTLING_QUOTA_EXCEEDED)
         return await _next_changes(broker, message, rights, reads, deadline)
     except StateError as error:
         return WatchStateResponse(error_code=error.code, error_message=error.message)

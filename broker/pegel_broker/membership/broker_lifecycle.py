@@ -134,6 +134,7 @@ class BrokerSession:
         self._woken = False
         self._bell = Bell()  # ends the wait for the next heartbeat
         self._tasks: list[asyncio.Task[None]] = []
+        self._has_ended = False
         self._patience = HEARTBEAT_TIMEOUT
         self.on_failed: Callable[[str], None] = lambda _reason: None
         # Called again and again while no controller responds.
@@ -185,12 +186,14 @@ class BrokerSession:
 
     def _fail(self, what: str, error: BaseException) -> None:
         _log.critical(what, exc_info=error)
+        self._has_ended = True
         for other in self._tasks:
             other.cancel()
         self._on_lost()
         self.on_failed(f"{what}: {type(error).__name__}: {error}")
 
     async def close(self) -> None:
+        self._has_ended = True
         await end_tasks(self._tasks)
 
     def wake(self) -> None:
@@ -382,7 +385,7 @@ class BrokerSession:
             and self._fetched is known
             and image.index > known.index
             and image.is_same_but_state(known)
-            and not any(task.done() for task in self._tasks)
+            and not self._has_ended
         ):
             self._fetched = image
             try:
@@ -392,6 +395,7 @@ class BrokerSession:
 
     async def _follow(self) -> None:
         while True:
+            asked_with = self._fetched
             try:
                 response = await self._fetch()
             except (ControllerUnavailableError, TimeoutError):
@@ -401,7 +405,9 @@ class BrokerSession:
                 await asyncio.sleep(EAGER_INTERVAL)
                 continue
             assert isinstance(response, m.MetadataFetchResponse)
-            self._take(response)
+            # A snapshot may be older than what ``on_state_changed`` has applied in the meantime.
+            if response.snapshot is None or self._fetched is asked_with:
+                self._take(response)
 
     async def _fetch(self) -> Wire:
         """Raises RpcError; TimeoutError after ``hurry``."""

@@ -63,7 +63,7 @@ class _Compiler:
             **HELPERS,
             "new": object.__new__,
             "refuse": refuse,
-            "Kept": (Kept, EncodedList),
+            "ENCODED": (Kept, EncodedList),
         }
         self._count = 0
 
@@ -126,7 +126,7 @@ class _Compiler:
                 return [*self._write_count(value), f" if {value} is not None:", f"  {each}"]
             if field.kept:
                 encode = self._bind(self._nested(field).encode)
-                whole = f" if isinstance({value}, Kept): {value}.write(w, {encode})"
+                whole = f" if isinstance({value}, ENCODED): {value}.write(w, {encode})"
                 return [*check, *self._write_count(value), whole, f" else:\n  {each}"]
             return [*check, *self._write_count(value), f" {each}"]
         if field.is_array:

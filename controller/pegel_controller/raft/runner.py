@@ -340,6 +340,7 @@ class RaftRunner:
             self._apply(earlier)
         if ready is not None and ready.entries and self._is_follower and ready.snapshot is None:
             # The leader waits for the disk's thread, which needs the interpreter's lock to begin.
+            # So apply at the next pump: after the sync, or the next heartbeat if the disk is slow.
             self._unapplied = ready
         elif ready is not None:
             self._apply(ready)

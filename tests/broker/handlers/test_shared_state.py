@@ -198,7 +198,7 @@ def test_only_a_few_may_choose_the_node_of_the_active_controller_for_their_watch
 
         await watch(first, revision, w.StateRange(key="a"))  # the broker has the change
         assert await found(first) == await found(first) == (0, 1)
-        assert await found(second) == (ErrorCode.NOT_CONTROLLER, 0)
+        assert await found(second) == (ErrorCode.THROTTLING_QUOTA_EXCEEDED, 0)
         assert await found(second, at_controller=False) == (0, 1)
         with patch.object(node.node.broker.controllers, "controller_id", 99):
             assert await found(first) == (ErrorCode.NOT_CONTROLLER, 0)
@@ -225,7 +225,10 @@ def test_large_reads_wait_for_each_other_while_small_ones_and_watches_go_on(
         monkeypatch.setattr("pegel_broker.handlers.shared_state.LARGE_WAIT", 0.0)
         refused = await transact(client, everything)
         assert refused.error_code == ErrorCode.THROTTLING_QUOTA_EXCEEDED
-        assert refused.throttle_time_ms > 0
+        # A limit does not save looking at the rest.
+        firsts = [get("", range_end=EVERYTHING, limit=1)] * 10
+        assert (await transact(client, *firsts)).error_code == refused.error_code
+        assert not (await transact(client, *firsts[1:])).error_code
         assert (await transact(client, get("0/0"))).results == large.results[:1]
         # Each response of a watch has whole transactions.
         whole = w.StateRange(key="", range_end=EVERYTHING)

@@ -10,7 +10,7 @@ import pytest
 from pegel.protocol.errors import ErrorCode
 from pegel_broker.membership import broker_lifecycle
 from pegel_broker.membership.broker_lifecycle import DISK_STALL_MAX
-from pegel_controller.metadata import MetadataImage, encode_records
+from pegel_controller.metadata import MetadataImage, encode_records, encode_snapshot
 from pegel_controller.metadata import records as r
 from pegel_controller.metadata.wire import Wire
 from pegel_controller.rpc import messages as m
@@ -540,12 +540,26 @@ def test_it_does_not_overtake_other_metadata_nor_reach_a_closed_session() -> Non
     run(main)
 
 
+def test_a_snapshot_that_it_has_overtaken_is_dropped() -> None:
+    async def main(s: Session) -> None:
+        second = _after(await _read_from_entry_1(s), _change(2))
+        third = _after(second, _change(3))
+        s.session.on_state_changed(third)
+        s.controller.metadata.put_nowait(m.MetadataFetchResponse(snapshot=encode_snapshot(second)))
+        await s.until(lambda: s.controller.named("metadata_fetch")[-1].from_index > 1)
+        assert s.session.image is third
+
+    run(main)
+
+
 def test_if_it_cannot_be_applied_the_session_fails_and_not_the_controller() -> None:
     async def main(s: Session) -> None:
         first, reasons = await _read_from_entry_1(s), []
         s.session.on_failed = reasons.append
         s.changes = None  # the broker raises
-        s.session.on_state_changed(_after(first, _change(2)))
+        second = _after(first, _change(2))
+        for image in second, _after(second, _change(3)):
+            s.session.on_state_changed(image)
         assert ["cannot apply the metadata" in reason for reason in reasons] == [True]
 
     run(main)

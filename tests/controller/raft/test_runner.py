@@ -337,6 +337,25 @@ def test_a_commit_is_applied_before_the_followers_hear_of_it(tmp_path: Path) -> 
     run(tmp_path, test)
 
 
+def test_a_follower_whose_disk_hangs_still_applies_what_is_committed(tmp_path: Path) -> None:
+    """Although it begins a sync before it applies what came with the new entries."""
+
+    async def test(cluster: Cluster) -> None:
+        leader = await cluster.leader()
+        await leader.propose(b"0")
+        slow = next(r for r in cluster.runners.values() if r is not leader)
+        machine = cluster.machines[slow.node_id]
+        await machine.until(lambda: machine.commands == [b"0"])
+        slow._storage.save = lambda _batch, _done: None
+        commands = [b"%d" % i for i in range(5)]
+        for command in commands[1:]:
+            await leader.propose(command)
+        await machine.until(lambda: len(machine.commands) >= len(commands))
+        assert machine.commands == commands
+
+    run(tmp_path, test)
+
+
 def test_a_leader_whose_disk_fails_sends_nothing_more(tmp_path: Path) -> None:
     async def test(cluster: Cluster) -> None:
         leader = await cluster.leader()

@@ -32,7 +32,10 @@ def cost_of(entries: int = 0, size: int = 0, looked_at: int = 0) -> int:
 
 
 class Slices:
-    """First come, first served. Await ``turn``, do the work without waiting, and ``charge`` it."""
+    """Await ``turn``, do the work without waiting, and ``charge`` it.
+
+    Those that wait keep their order; a newcomer can only overtake those of the current slice.
+    """
 
     def __init__(self, clock: Clock) -> None:
         self._clock = clock

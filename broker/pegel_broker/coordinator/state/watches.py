@@ -46,7 +46,7 @@ class Ranges:
         return high is None or key < high
 
     def spans_any(self, keys: Sequence[str]) -> bool:
-        """Whether a wide range has one of these sorted keys."""
+        """Whether a wide range has one of these sorted keys; ``self.keys`` do not count."""
         for low, high in zip(self._lows, self._highs, strict=True):
             at = bisect_left(keys, low)
             if at < len(keys) and (high is None or keys[at] < high):

@@ -22,12 +22,14 @@ from pegel.protocol.messages.state_transaction import (
     StateTransactionRequest,
     StateTransactionResponse,
 )
-from pegel.protocol.shared_state import OperationKind
+from pegel.protocol.shared_state import OperationKind, SessionRequestKind
 
 R = TypeVar("R", StateTransactionResponse, StateSessionResponse)
 
 # The name of its connections: a change may wait for a quorum, and nothing else should wait for it.
 _PURPOSE = "state"
+# The same for reads that may be large: these wait for those of other clients.
+_LARGE_READS = "state ranges"
 # Controllers remember the outcome of a change for a little longer than this after it was sent.
 REPEATABLE = 14.0
 # How long one broker may take before the next one is asked. One that is cut off from the
@@ -118,6 +120,7 @@ class StateRequests:
         request.request_id = cluster.random.randbytes(_ID_BYTES)
         learn_brokers(cluster)
         avoided: Endpoint | None = None
+        purpose = _LARGE_READS if _may_be_large(request) else _PURPOSE
         while True:
             ends = min(deadline, repeatable_until)
             try:
@@ -128,7 +131,7 @@ class StateRequests:
                     )  # fmt: skip
                 else:
                     response = await cluster.ask_any(
-                        request, response_type, purpose=_PURPOSE, patience=PATIENCE, last=avoided,
+                        request, response_type, purpose=purpose, patience=PATIENCE, last=avoided,
                         timeout=max(_SHORTEST, ends - clock.monotonic()),
                     )  # fmt: skip
             except UnsupportedVersionError:
@@ -162,6 +165,13 @@ class StateRequests:
 
 def _is_change(request: StateTransactionRequest) -> bool:
     return any(operation.kind != OperationKind.GET for operation in request.success)
+
+
+def _may_be_large(request: StateTransactionRequest | StateSessionRequest) -> bool:
+    if isinstance(request, StateSessionRequest):
+        return request.kind == SessionRequestKind.LIST
+    is_wide = any(one.range_end is not None and one.limit != 1 for one in request.success)
+    return is_wide and not _is_change(request)
 
 
 def learn_brokers(cluster: Cluster) -> None:

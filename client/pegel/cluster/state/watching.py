@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Iterable
+from math import inf
 
 from pegel.cluster.cluster import Cluster
 from pegel.cluster.network.pool import Endpoint
@@ -32,18 +33,21 @@ class Watches:
     def __init__(self, cluster: Cluster) -> None:
         self.cluster = cluster
         self._taken: set[int] = set()
-        self._avoided_until = float("-inf")
+        # Until when the active controller is not asked: by its node id; None: whichever it is.
+        self._avoided: dict[int | None, float] = {}
 
     def controller(self) -> Endpoint | None:
         """The node of the active controller, if it is worth asking."""
         cluster, view = self.cluster, self.cluster.metadata.view
         endpoint = view.brokers.get(view.controller_id)
-        if endpoint is None or cluster.clock.monotonic() < self._avoided_until:
+        until = max(self._avoided.get(node, -inf) for node in (None, view.controller_id))
+        if endpoint is None or cluster.clock.monotonic() < until:
             return None
         return None if cluster.pool.is_failing(endpoint) else endpoint
 
-    def avoid_controller(self, seconds: float) -> None:
-        self._avoided_until = max(self._avoided_until, self.cluster.clock.monotonic() + seconds)
+    def avoid_controller(self, seconds: float, node_id: int | None = None) -> None:
+        until = self.cluster.clock.monotonic() + seconds
+        self._avoided[node_id] = max(self._avoided.get(node_id, until), until)
 
     def take(self) -> int:
         """The smallest free number of a connection."""
@@ -88,7 +92,6 @@ class Watch:
         try:
             response = await self._ask(from_revision)
             if response is None:
-                self._watches.avoid_controller(DECLINED_FOR)
                 self._is_at_controller, self._broker = False, None
                 response = await self._ask(from_revision)
             assert response is not None
@@ -120,11 +123,17 @@ class Watch:
                 timeout=_WAIT_MS / 1000 + _GRACE,
                 min_version=_AT_CONTROLLER_SINCE if at_controller else 0,
             )  # fmt: skip
-            if not (at_controller and found.error_code == ErrorCode.NOT_CONTROLLER):
+            if at_controller and found.error_code == ErrorCode.NOT_CONTROLLER:
+                self._watches.avoid_controller(DECLINED_FOR, broker.node_id)
+                self._cluster.metadata.request_refresh()
+            elif at_controller and found.error_code == ErrorCode.THROTTLING_QUOTA_EXCEEDED:
+                self._watches.avoid_controller(DECLINED_FOR)
+            else:
                 response = found
         except UnsupportedVersionError:
             if not at_controller:
                 raise
+            self._watches.avoid_controller(DECLINED_FOR, broker.node_id)
         finally:
             if response is None:  # nobody waits for its answer, or will ask it again
                 pool.drop(broker.node_id, self._purpose)

@@ -11,7 +11,7 @@ from types import SimpleNamespace
 import pytest
 
 from pegel.cluster.cluster import Cluster
-from pegel.cluster.state.places import leave
+from pegel.cluster.state.places import Kind, leave, members
 from pegel.cluster.state.requests import StateRequests
 from pegel.config import ClientOptions, parse_bootstrap
 from pegel.protocol.api_keys import APIS, ApiKey
@@ -100,6 +100,18 @@ def test_they_leave_a_broker_that_does_not_answer() -> None:
             await asyncio.wait([asking])
             others = {cluster.metadata.endpoints("state")[0].node_id for _ in range(20)}
             assert others - {used.node_id}
+
+    asyncio.run(main())
+
+
+def test_reads_of_ranges_have_connections_of_their_own() -> None:
+    """They may wait for seconds, and responses leave in order."""
+
+    async def main() -> None:
+        async with three_brokers() as (_, cluster):
+            await StateRequests(cluster).transact(members(Kind.LOCK, "a"), "x")
+            brokers = cluster.metadata.view.brokers.values()
+            assert not any(cluster.pool.ready(broker, "state") for broker in brokers)
 
     asyncio.run(main())
 

@@ -42,14 +42,34 @@ def test_the_node_of_the_active_controller_is_asked_first(seed: int) -> None:
     assert watched(seed=seed) == ([True] * 3, [(3, True)] * 3)
 
 
-def test_if_it_declines_clients_spread_over_all_brokers_without_a_failure() -> None:
+@pytest.mark.parametrize("code", [ErrorCode.NOT_CONTROLLER, ErrorCode.THROTTLING_QUOTA_EXCEEDED])
+def test_if_it_declines_clients_spread_over_all_brokers_without_a_failure(code: ErrorCode) -> None:
     nodes = set()
     for seed in range(12):
-        found, asked = watched(WatchStateResponse(error_code=ErrorCode.NOT_CONTROLLER), seed=seed)
+        found, asked = watched(WatchStateResponse(error_code=code), seed=seed)
         assert found == [True] * 3
         assert [at_controller for _, at_controller in asked] == [True, False, False, False]
         nodes.add(asked[1][0])
     assert len(nodes) > 1
+
+
+@pytest.mark.parametrize(
+    ("code", "next_one"),
+    [(ErrorCode.NOT_CONTROLLER, 2), (ErrorCode.THROTTLING_QUOTA_EXCEEDED, None)],
+)
+def test_the_next_controller_is_asked_unless_the_last_had_too_many(code, next_one) -> None:
+    async def main():
+        async with three_brokers(0, {API: APIS[API].max_version}) as (brokers, cluster):
+            brokers.script(API, WatchStateResponse(error_code=code), FOUND)
+            watches = Watches(cluster)
+            with Watch(watches, StateRange(key="a")) as watch:
+                await watch.poll(1)
+            brokers.controller_id = 2
+            await cluster.metadata.refresh()
+            await cluster.metadata.refresh()  # the first one may have been under way
+            assert getattr(watches.controller(), "node_id", None) == next_one
+
+    asyncio.run(main())
 
 
 def test_a_broker_that_cannot_decline_is_not_preferred() -> None:
