@@ -359,9 +359,10 @@ def _described(moment: Moment) -> dict[str, object]:
 def _access(moment: Moment) -> str:
     """What a backup without topics has."""
     users = counted(len({user.user for user in moment.users}), "user")
-    return (
-        f"{users}, {counted(len(moment.rules), 'ACL')} and {counted(len(moment.quotas), 'quota')}"
-    )
+    parts = [users, counted(len(moment.rules), "ACL"), counted(len(moment.quotas), "quota")]
+    if moment.shared_state:
+        parts.append(counted(len(moment.shared_state), "shared value"))
+    return f"{', '.join(parts[:-1])} and {parts[-1]}"
 
 
 def _groups(moment: Moment) -> int:

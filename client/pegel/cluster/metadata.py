@@ -54,6 +54,8 @@ _SHUT_OUT_AFTER = 5
 _MIN_INTERVAL = 0.02
 # Seconds for which to trust one broker while its metadata does not help: elections take less.
 _DOUBT = 2.0
+# Seconds for which a broker that did not respond is asked last; by then, a hung one is not listed.
+_SUSPECTED = 10.0
 
 
 class Metadata:
@@ -86,6 +88,7 @@ class Metadata:
         self._failures = 0
         # The broker that responded last, and the period in which its metadata has been of no help.
         self._told_by: tuple[str, int] | None = None
+        self._suspected_until: dict[tuple[str, int], float] = {}
         self._in_vain_since = self._in_vain_until = float("-inf")
         self._listeners: list[Callable[[], None]] = []
         self._closed = False
@@ -415,6 +418,19 @@ class Metadata:
             self._pool.retire(endpoint.node_id, CONTROL)
         return response, version
 
+    def suspect(self, broker: Endpoint) -> None:
+        """It has not responded, and its other connections may only look healthy."""
+        self._suspected_until[broker.host, broker.port] = self._clock.monotonic() + _SUSPECTED
+
+    def is_suspected(self, broker: Endpoint) -> bool:
+        until = self._suspected_until.get((broker.host, broker.port))
+        return until is not None and self._clock.monotonic() < until
+
+    def controller(self) -> Endpoint | None:
+        """The broker that is named as the controller, unless it is suspected."""
+        broker = self.view.brokers.get(self.view.controller_id)
+        return None if broker is None or self.is_suspected(broker) else broker
+
     def endpoints(self, purpose: str = CONTROL) -> list[Endpoint]:
         """All brokers, in the order in which to ask them: connected, untried, then those that fail.
 
@@ -432,7 +448,7 @@ class Metadata:
         pool = self._pool
 
         def rank(endpoint: Endpoint) -> int:
-            if (endpoint.host, endpoint.port) == doubted:
+            if (endpoint.host, endpoint.port) == doubted or self.is_suspected(endpoint):
                 return 3
             connection = pool.ready(endpoint, purpose)
             if connection is not None:

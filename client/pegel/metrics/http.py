@@ -30,7 +30,8 @@ _log = logging.getLogger("pegel.http")
 
 MAX_REQUEST_BYTES = 16 * 1024
 MAX_CONNECTIONS = 32
-# Requests to the ``api`` at a time, which do not count as connections meanwhile.
+# Requests to the ``api`` at a time. With an ``api``, there can be so many more connections, but not
+# for pages or long requests.
 MAX_API_REQUESTS = 500
 # Seconds: between requests, for a request to arrive, for a response to be read.
 IDLE_TIMEOUT = 120.0
@@ -39,6 +40,7 @@ READ_TIMEOUT = 10.0
 # The maximum share of time spent on writing pages.
 MAX_SHARE = 1 / 3
 _COMPRESS_FROM = 1024
+_BUSY = "this node is busy with other pages and long requests: try again"
 
 
 _Key = tuple[HttpRequest, bool]
@@ -73,6 +75,8 @@ class HttpServer:
         self.connections: dict[_Connection, None] = {}
         # Connections with a request to the ``api``.
         self.calling: set[_Connection] = set()
+        # Connections that need much memory: for a page, or for a long request.
+        self._heavy: set[_Connection] = set()
         self._network = network
         self._new_queue = new_queue
         self._quick = quick
@@ -116,7 +120,8 @@ class HttpServer:
         Otherwise readiness probes would fail while idle connections stay open, and a healthy node
         would be taken out of service.
         """
-        if len(self.connections) >= MAX_CONNECTIONS:
+        most = MAX_CONNECTIONS + (0 if self.api is None else MAX_API_REQUESTS)
+        if len(self.connections) + len(self.calling) >= most:
             idle = next((other for other in self.connections if not other.is_busy), None)
             if idle is None:
                 self.counters.refused += 1
@@ -127,7 +132,14 @@ class HttpServer:
         self.connections[connection] = None
         return True
 
+    def has_room_for(self, connection: _Connection) -> bool:
+        """Whether it may take much memory, until it has had its response."""
+        if len(self._heavy) < MAX_CONNECTIONS:
+            self._heavy.add(connection)
+        return connection in self._heavy
+
     def forget(self, connection: _Connection) -> None:
+        self._heavy.discard(connection)
         if connection in self.connections or connection in self.calling:
             self.connections.pop(connection, None)
             self.calling.discard(connection)
@@ -137,6 +149,7 @@ class HttpServer:
 
     def on_idle(self, connection: _Connection) -> None:
         """The connection has received its response, and is idle."""
+        self._heavy.discard(connection)
         if connection in self.connections or connection in self.calling:
             self.connections.pop(connection, None)
             self.calling.discard(connection)
@@ -186,6 +199,8 @@ class HttpServer:
         quick = self._quick.get(request.path)
         if self.api is not None and self.api.serves(request):
             self._ask_api(self.api, connection, request)
+        elif quick is None and not self.has_room_for(connection):
+            connection.respond(text_page(f"{_BUSY}\n", 503), compressed=False)
         elif self.site is not None and self.site.serves(request):
             self._ask_site(self.site, connection, connection.whole(request))
         elif quick is not None:
@@ -203,6 +218,7 @@ class HttpServer:
             connection.respond(text_page(text, 503), compressed=False)
             return
         self.connections.pop(connection, None)
+        self._heavy.discard(connection)
         self.calling.add(connection)
         connection.wait_for(self._ask_site(api, connection, connection.whole(request)))
 
@@ -408,6 +424,8 @@ class _Connection(asyncio.Protocol):
             raise h11.RemoteProtocolError("no request here has a body", 413)
         if len(self._body) + len(data) > body_max:
             raise h11.RemoteProtocolError(f"at most {body_max} bytes", 413)
+        if len(self._body) + len(data) > MAX_REQUEST_BYTES and not self._server.has_room_for(self):
+            raise h11.RemoteProtocolError(_BUSY, 503)
         self._body += data
 
     def _dispatch(self) -> None:

@@ -82,8 +82,7 @@ class StateRequests:
 
     def _controller(self) -> Endpoint | None:
         """The node of the active controller, unless another broker may respond sooner."""
-        cluster, view = self._cluster, self._cluster.metadata.view
-        endpoint = view.brokers.get(view.controller_id)
+        cluster, endpoint = self._cluster, self._cluster.metadata.controller()
         if endpoint is None or cluster.clock.monotonic() < self._avoided_until:
             return None
         connection = cluster.pool.ready(endpoint, _PURPOSE)
@@ -98,6 +97,7 @@ class StateRequests:
     async def _on_controller_failed(self, endpoint: Endpoint, deadline: float) -> None:
         cluster = self._cluster
         self._avoid(endpoint)
+        cluster.metadata.suspect(endpoint)
         if not cluster.pool.is_failing(endpoint):  # it was there until now
             left = deadline - cluster.clock.monotonic()
             await asyncio.sleep(min(left / 2, ELECTION_TIME * cluster.random.uniform(1, 2)))
@@ -146,6 +146,8 @@ class StateRequests:
                 continue
             code = response.error_code
             if not code:
+                if avoided is not None and cluster.metadata.is_suspected(avoided):
+                    cluster.metadata.request_refresh()  # another controller may be active by now
                 return response
             error = state_error(code, what, response.error_message)
             if first is not None and code == ErrorCode.THROTTLING_QUOTA_EXCEEDED:

@@ -12,15 +12,19 @@ from math import inf
 
 from pegel.cluster.cluster import Cluster
 from pegel.cluster.network.pool import Endpoint
-from pegel.cluster.state.requests import CONTROLLER_AVOIDED, NOT_OFFERED, state_error
+from pegel.cluster.state.requests import NOT_OFFERED, state_error
 from pegel.errors import PegelError, UnsupportedFeatureError, UnsupportedVersionError
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.state_transaction import StateOperation
 from pegel.protocol.messages.watch_state import StateRange, WatchStateRequest, WatchStateResponse
 
-# How long a broker waits for a change, and how much later its response may be.
-_WAIT_MS = 5_000
-_GRACE = 2.0
+# Seconds for which a poll waits for a change.
+POLL_TIME = 5.0
+# A broker that hangs must not hide changes for long, so a poll consists of shorter requests. The
+# few at the controller can be frequent. The response may be later by the grace, which doubles with
+# each failure in succession: the link may be slow.
+_WAIT, _WAIT_AT_CONTROLLER = 2.5, 0.5
+_GRACE, _GRACE_MAX = 0.75, 6.0
 # Seconds until the node of the active controller is asked again after it has declined. Thousands of
 # clients may try.
 DECLINED_FOR = 600.0
@@ -38,16 +42,14 @@ class Watches:
 
     def controller(self) -> Endpoint | None:
         """The node of the active controller, if it is worth asking."""
-        cluster, view = self.cluster, self.cluster.metadata.view
-        endpoint = view.brokers.get(view.controller_id)
-        until = max(self._avoided.get(node, -inf) for node in (None, view.controller_id))
-        if endpoint is None or cluster.clock.monotonic() < until:
+        cluster, endpoint = self.cluster, self.cluster.metadata.controller()
+        if endpoint is None or cluster.pool.is_failing(endpoint):
             return None
-        return None if cluster.pool.is_failing(endpoint) else endpoint
+        until = max(self._avoided.get(node, -inf) for node in (None, endpoint.node_id))
+        return None if cluster.clock.monotonic() < until else endpoint
 
-    def avoid_controller(self, seconds: float, node_id: int | None = None) -> None:
-        until = self.cluster.clock.monotonic() + seconds
-        self._avoided[node_id] = max(self._avoided.get(node_id, until), until)
+    def on_declined(self, node_id: int | None = None) -> None:
+        self._avoided[node_id] = self.cluster.clock.monotonic() + DECLINED_FOR
 
     def take(self) -> int:
         """The smallest free number of a connection."""
@@ -89,16 +91,22 @@ class Watch:
             OffsetOutOfRangeError: the changes from this revision on are no longer known.
             PegelError: the request was refused.
         """
+        now = self._cluster.clock.monotonic
+        ends = now() + POLL_TIME
         try:
-            response = await self._ask(from_revision)
-            if response is None:
-                self._is_at_controller, self._broker = False, None
+            while True:
                 response = await self._ask(from_revision)
-            assert response is not None
-            if not response.error_code:
-                self._failures = 0
-                return response
-            raise state_error(response.error_code, "watching shared state", response.error_message)
+                if response is None:
+                    self._is_at_controller, self._broker = False, None
+                    continue
+                if code := response.error_code:
+                    raise state_error(code, "watching shared state", response.error_message)
+                if self._failures:  # another controller may be active by now
+                    self._failures = 0
+                    self._cluster.metadata.request_refresh()
+                if response.events or now() >= ends:
+                    return response
+                from_revision = response.revision + 1
         except UnsupportedVersionError:
             raise UnsupportedFeatureError(NOT_OFFERED) from None
         except PegelError as error:
@@ -112,28 +120,29 @@ class Watch:
     async def _ask(self, from_revision: int) -> WatchStateResponse | None:
         """None: this was meant for the node of the active controller, which declines."""
         broker, pool, at_controller = self._choose(), self._cluster.pool, self._is_at_controller
+        wait = _WAIT_AT_CONTROLLER if at_controller else _WAIT
         request = WatchStateRequest(
-            ranges=self._ranges, from_revision=from_revision, max_wait_ms=_WAIT_MS,
+            ranges=self._ranges, from_revision=from_revision, max_wait_ms=round(wait * 1000),
             reads=self._reads, at_controller=at_controller,
         )  # fmt: skip
         response: WatchStateResponse | None = None
         try:
             found = await pool.ask(
                 broker, request, WatchStateResponse, purpose=self._purpose,
-                timeout=_WAIT_MS / 1000 + _GRACE,
+                timeout=wait + min(_GRACE * 2 ** min(self._failures, 8), _GRACE_MAX),
                 min_version=_AT_CONTROLLER_SINCE if at_controller else 0,
             )  # fmt: skip
             if at_controller and found.error_code == ErrorCode.NOT_CONTROLLER:
-                self._watches.avoid_controller(DECLINED_FOR, broker.node_id)
+                self._watches.on_declined(broker.node_id)
                 self._cluster.metadata.request_refresh()
             elif at_controller and found.error_code == ErrorCode.THROTTLING_QUOTA_EXCEEDED:
-                self._watches.avoid_controller(DECLINED_FOR)
+                self._watches.on_declined()
             else:
                 response = found
         except UnsupportedVersionError:
             if not at_controller:
                 raise
-            self._watches.avoid_controller(DECLINED_FOR, broker.node_id)
+            self._watches.on_declined(broker.node_id)
         finally:
             if response is None:  # nobody waits for its answer, or will ask it again
                 pool.drop(broker.node_id, self._purpose)
@@ -150,7 +159,8 @@ class Watch:
 
     def move_on(self) -> None:
         """Ask another broker from now on."""
-        self._watches.avoid_controller(CONTROLLER_AVOIDED)
+        if self._broker is not None:
+            self._cluster.metadata.suspect(self._broker)
         self._is_at_controller = False
         self._cluster.metadata.request_refresh()
         brokers = self._cluster.metadata.endpoints()

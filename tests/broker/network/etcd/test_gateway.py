@@ -367,6 +367,34 @@ def test_those_who_wait_are_not_in_the_way(monkeypatch: pytest.MonkeyPatch) -> N
     play(scene)
 
 
+def test_many_may_connect_before_any_of_them_asks_but_few_send_long_requests(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    monkeypatch.setattr(http, "MAX_CONNECTIONS", 2)
+    head = b"POST /v3/kv/range HTTP/1.1\r\nhost: localhost\r\ncontent-length: %d\r\n\r\n"
+
+    async def scene(etcd: Etcd) -> None:
+        streams = [await asyncio.open_connection(*etcd._address) for _ in range(20)]
+        body = json.dumps({"key": b64("a")}).encode()
+        for _, writer in streams:
+            writer.write(head % len(body) + body)
+        calls = [Call(*stream) for stream in streams]
+        for call in calls:
+            await call.line()
+        assert {call.status for call in calls} == {200}
+        for _, writer in streams[:3]:
+            writer.write(head % 100_000 + b" " * 20_000)
+        heads = [asyncio.create_task(call.head()) for call in calls[:3]]
+        done, waiting = await asyncio.wait(heads, return_when=asyncio.FIRST_COMPLETED)
+        assert [task.result() for task in done] == [503]
+        for task in waiting:
+            task.cancel()
+        for call in calls:
+            call.hang_up()
+
+    play(scene)
+
+
 def test_quotas_delay_responses() -> None:
     async def main(node: NodeUnderTest) -> None:
         await limit(node, "request_percentage", 1e-9, client_id="http")

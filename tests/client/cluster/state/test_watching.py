@@ -9,12 +9,17 @@ import pytest
 from pegel.cluster.state.watching import Watch, Watches
 from pegel.protocol.api_keys import APIS, ApiKey
 from pegel.protocol.errors import ErrorCode
-from pegel.protocol.messages.watch_state import StateRange, WatchStateRequest, WatchStateResponse
+from pegel.protocol.messages.watch_state import (
+    StateEventData,
+    StateRange,
+    WatchStateRequest,
+    WatchStateResponse,
+)
 from tests.client.cluster.state.test_requests import three_brokers
 from tests.support.fake_broker import Fault
 
 API = ApiKey.WATCH_STATE
-FOUND = WatchStateResponse(revision=7)
+FOUND = WatchStateResponse(revision=7, events=[StateEventData(revision=7, key="a")])
 
 
 def watched(
@@ -78,8 +83,17 @@ def test_a_broker_that_cannot_decline_is_not_preferred() -> None:
     assert len({asked[0][0] for _, asked in runs}) > 1
 
 
-def test_if_it_fails_the_watch_goes_on_at_another(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("pegel.cluster.state.watching.CONTROLLER_AVOIDED", 3_600.0)
-    found, asked = watched(Fault.DROP)
+@pytest.mark.parametrize("fault", [Fault.DROP, Fault.SILENCE])
+@pytest.mark.parametrize("seed", range(2))
+def test_if_it_fails_this_watch_and_the_next_go_on_at_another(
+    fault: Fault, seed: int, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("pegel.cluster.metadata._SUSPECTED", 3_600.0)
+    found, asked = watched(fault, seed=seed)
     assert found == [False, True, True]
     assert [node == 3 for node, _ in asked] == [True, False, False]
+
+
+def test_a_poll_goes_on_after_a_response_without_changes(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("pegel.cluster.state.watching.POLL_TIME", 3_600.0)
+    assert watched(WatchStateResponse(revision=3)) == ([True] * 3, [(3, True)] * 4)
