@@ -3,8 +3,11 @@
 from __future__ import annotations
 
 import asyncio
+import subprocess
+import sys
 import threading
 from collections.abc import Iterator
+from pathlib import Path
 
 import pytest
 
@@ -81,6 +84,19 @@ def test_late_writes_are_refused(cluster: LocalCluster) -> None:
         with client.consumer("reports", offset_reset="earliest") as consumer:
             values = [record.value for _, record in zip(range(3), consumer, strict=False)]
     assert values == [b"begin", b"2 orders", b"30 euros"]
+
+
+def test_a_paused_owner_cannot_write(cluster: LocalCluster, tmp_path: Path) -> None:
+    [code] = examples(
+        PAGE, "Try it: an owner that is paused", **{"localhost:9092": cluster.bootstrap}
+    )
+    program = tmp_path / "paused.py"
+    program.write_text(code)
+    done = subprocess.run([sys.executable, program], capture_output=True, text=True, check=True)
+    assert done.stdout == "the next owner has written\nthe late write was rejected\n"
+    with pegel.Client(cluster.bootstrap) as client:
+        [end] = client.admin.list_offsets({pegel.TopicPartition("ledger", 0): -1}).values()
+    assert end.offset == 1
 
 
 def test_settings_are_followed(cluster: LocalCluster) -> None:
