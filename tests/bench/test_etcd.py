@@ -56,12 +56,12 @@ def test_the_sides_take_turns_and_the_first_figures_do_not_count() -> None:
     order = []
 
     async def figures(side: Side):
-        for figure in 100, 100, 100, 1, 3:
+        for figure in 100, 1, 2, 3:
             order.append(side.name)
             yield figure * len(side.name)
 
     sides = [Side("a", None), Side("bb", None)]
-    assert asyncio.run(in_turns(sides, Measure("", figures, turns=2), 1)) == {"a": 2, "bb": 4}
+    assert asyncio.run(in_turns(sides, Measure("", figures, turns=3), 1)) == {"a": 2, "bb": 4}
     assert order[:6] == ["bb", "a", "a", "bb", "bb", "a"]
 
 

@@ -28,8 +28,8 @@ from pegel_bench.etcd.measures import Figures
 from pegel_bench.etcd.sides import PegelCluster, Side
 
 _WRITERS = (16, 64)
-# Turns that do not count, in which each program connects.
-_WARM_UP = 3
+# The share of additional turns that come first and do not count: each program has to connect.
+_WARM_UP = 0.2
 
 
 @dataclass(frozen=True, slots=True)
@@ -59,7 +59,7 @@ def all_measures(ttl: int, seconds: float, turns: int, rng: random.Random) -> li
         "a value that was written reaches another program": measures.notices,
         "a write is confirmed": measures.single_writes,
     }
-    paces = {"after a pause": (True, turns), "one after the other": (False, max(2, turns // 5))}
+    paces = {"after a pause": (True, turns), "one after the other": (False, max(3, turns // 5))}
     return [
         *(
             Measure(f"{name}, {pace}, ms", partial(figures, pause=pause), 1000, 1, count)
@@ -99,7 +99,7 @@ async def run_rounds(sides: Sequence[Side], chosen: Sequence[Measure], rounds: i
 
 async def in_turns(sides: Sequence[Side], measure: Measure, first: int) -> dict[str, float]:
     """The median figure of each side, by its name. Each side is the first one in turn."""
-    warm_up = _WARM_UP if measure.turns > 1 else 0
+    warm_up = round(_WARM_UP * measure.turns)
     taken: list[list[float]] = [[] for _ in sides]
     async with AsyncExitStack() as stack:
         figures = [await stack.enter_async_context(aclosing(measure.figures(s))) for s in sides]
@@ -170,7 +170,7 @@ def main() -> int:
                 Side("Pegel over HTTP", over_http),
                 Side("Pegel's client", cluster, cluster.bootstrap),
             )
-            turns = 9 if given.quick else 45  # multiples of the pairs of nodes
+            turns = 9 if given.quick else 90  # multiples of the pairs of nodes
             chosen = all_measures(given.ttl, given.seconds, turns, random.Random(0))
             results = asyncio.run(run_rounds(sides, chosen, given.rounds))
     except (ClusterError, PegelError) as error:
