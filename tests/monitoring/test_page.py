@@ -18,7 +18,7 @@ from prometheus_client.parser import text_string_to_metric_families as read_text
 
 import pegel
 from grafana.document import document, fixed, growing
-from pegel.metrics.http import MAX_CONNECTIONS
+from pegel.metrics.http import MAX_API_REQUESTS, MAX_CONNECTIONS
 from pegel.testing import LocalCluster
 from pegel_broker.monitoring.metrics import declared as d
 from tests.monitoring.tools import tool
@@ -174,12 +174,29 @@ def test_the_json_views(cluster: LocalCluster) -> None:
 
 @pytest.mark.long
 def test_slow_and_malicious_scrapers_do_not_affect_clients() -> None:
-    """On every node there are more connections than allowed: incomplete requests, unread
-    responses, invalid bytes. Writes continue, and so do health checks once those are closed."""
+    """Every node has incomplete requests, unread responses and invalid bytes, and one has more
+    connections than allowed. Writes continue, and so do health checks once those are closed."""
     # Its own topic: the other tests count what they write, in any order.
     with LocalCluster(brokers=3, settings=PATIENT) as cluster:
         asyncio.run(_load(cluster.bootstrap))
         _hang_and_lie(cluster)
+
+
+def _overfill(address: str, held: list[socket.socket]) -> None:
+    """Begin requests until the node refuses a connection, as all others are busy."""
+    host, _, port = address.rpartition(":")
+    for number in range(MAX_CONNECTIONS + MAX_API_REQUESTS + 200):
+        try:
+            held.append(socket.create_connection((host, int(port)), WAIT))
+            held[-1].sendall(b"GET /metrics HTTP/1.1\r\n")
+            if number >= MAX_API_REQUESTS:
+                held[-1].settimeout(0.05)  # for the node to read all earlier ones
+                if not held[-1].recv(1):
+                    return
+        except TimeoutError:
+            continue
+        except ConnectionError:
+            return
 
 
 def _hang_and_lie(cluster: LocalCluster) -> None:
@@ -200,6 +217,7 @@ def _hang_and_lie(cluster: LocalCluster) -> None:
                 await client.send_many("orders", [b"y"] * 20, timeout=WAIT)
 
     try:
+        _overfill(cluster.nodes[1].http, held)
         asyncio.run(write())
     finally:
         for connection in held:
