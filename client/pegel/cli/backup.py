@@ -25,7 +25,7 @@ from pegel.cli.options import (
 from pegel.cli.output import echo, print_json, print_table, show_progress
 from pegel.cli.rates import size_text
 from pegel.cli.value_types import PAST_TIME, RATE
-from pegel.runtime.plurals import counted
+from pegel.runtime.plurals import counted, joined
 
 if TYPE_CHECKING:
     from pegel.operations.backup.create import Created
@@ -362,7 +362,7 @@ def _access(moment: Moment) -> str:
     parts = [users, counted(len(moment.rules), "ACL"), counted(len(moment.quotas), "quota")]
     if moment.shared_state:
         parts.append(counted(len(moment.shared_state), "shared value"))
-    return f"{', '.join(parts[:-1])} and {parts[-1]}"
+    return joined(parts)
 
 
 def _groups(moment: Moment) -> int:

@@ -12,7 +12,7 @@ from enum import IntEnum
 
 from pegel.admin.types import PartitionDescription, TopicDescription
 from pegel.operations.problem import Health, Problem
-from pegel.runtime.plurals import counted
+from pegel.runtime.plurals import counted, joined
 
 # Partitions and topics listed by name in one line; the others are counted.
 _NAMED_MAX = 5
@@ -270,4 +270,4 @@ def _named(having: Sequence[tuple[str, PartitionDescription]]) -> str:
 def _list(names: Sequence[str], more: int, what: str) -> str:
     if more:
         return f"{', '.join(names)} and {more} more{what}{'s' if what and more > 1 else ''}"
-    return " and ".join([", ".join(names[:-1]), names[-1]]) if len(names) > 1 else names[0]
+    return joined(names)

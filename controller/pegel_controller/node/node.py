@@ -138,8 +138,9 @@ class ControllerNode:
         self.surroundings = NodeLinks(self.controller, self.raft, world.clock)
         self._pacing = StatePacing(self.controller.state.changes_allowed, world.clock)
         state = StateRequests(
-            self.controller, self._leadership, spreading, self.feed, self._pacing, world.clock
-        )
+            self.controller, self._leadership, spreading, self.feed, self._pacing, world.clock,
+            self._demanded,
+        )  # fmt: skip
         self.requests = ControllerRequests(
             self.controller, self._leadership, self._membership, self.feed, spreading, world.clock,
             self.surroundings, state,

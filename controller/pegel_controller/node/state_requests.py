@@ -49,6 +49,7 @@ class StateRequests:
         feed: MetadataFeed,
         pacing: StatePacing,
         clock: Clock,
+        demanded: DemandedLocks,
     ) -> None:
         self._controller = controller
         self._leadership = leadership
@@ -57,7 +58,7 @@ class StateRequests:
         self._pacing = pacing
         self._clock = clock
         self._changing = 0
-        self._demanded = DemandedLocks()
+        self._demanded = demanded
 
     async def serve(self, request: StateRequest, request_id: bytes) -> Wire:
         now, controller = self._clock.monotonic(), self._controller
