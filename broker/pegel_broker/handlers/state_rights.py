@@ -10,10 +10,13 @@ from collections.abc import Iterable
 from functools import partial
 
 from pegel.protocol.api_keys import APIS
-from pegel.protocol.shared_state import resource_of
-from pegel.security.acl.rules import CLUSTER_NAME, Operation, Resource, Right
+from pegel.protocol.errors import ErrorCode
+from pegel.protocol.shared_state import OperationKind, resource_of
+from pegel.security.acl.rules import CLUSTER_NAME, Operation, Resource, Right, words
 from pegel_broker.handlers.context import Request
+from pegel_controller.control.state_checks import StateError
 from pegel_controller.metadata.state_transaction import Sees
+from pegel_controller.rpc.state_messages import ChangeStateRequest
 
 
 class StateRights:
@@ -67,3 +70,24 @@ class StateRights:
                 request.principal, request.peer, api, Operation(operation), Resource(resource), name
             )
         return False
+
+
+def check_rights(rights: StateRights, asked: ChangeStateRequest) -> None:
+    """Rights on all keys that the request names; ranges are only as wide as the client's rights."""
+    if not rights.restricted:
+        return
+    named = [o for o in (*asked.success, *asked.failure) if o.range_end is None]
+    seen = [o.key for o in named if o.kind == OperationKind.GET]
+    for operation, keys in (
+        (Operation.WRITE, [o.key for o in named if o.kind != OperationKind.GET]),
+        (Operation.DESCRIBE, [*seen, *(c.key for c in asked.compares)]),
+    ):
+        refuse(operation, rights.refused(operation, keys))
+
+
+def refuse(operation: Operation, name: str | None) -> None:
+    if name is not None:
+        raise StateError(
+            ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED,
+            f"The client lacks the right: {words(operation)} on TransactionalId {name}",
+        )

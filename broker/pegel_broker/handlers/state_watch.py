@@ -19,17 +19,9 @@ from pegel_broker.coordinator.state.pacing import SLICE, Slices, cost_of
 from pegel_broker.coordinator.state.watches import Ranges
 from pegel_broker.handlers.context import Broker, Request
 from pegel_broker.handlers.registry import handles
-from pegel_broker.handlers.shared_state import (
-    LIMITS,
-    check_rights,
-    entry_data,
-    is_large,
-    locks_of,
-    operations_of,
-    read,
-    refuse,
-)
-from pegel_broker.handlers.state_rights import StateRights
+from pegel_broker.handlers.state_messages import LIMITS, entry_data, locks_of, operations_of
+from pegel_broker.handlers.state_reads import is_large, read
+from pegel_broker.handlers.state_rights import StateRights, check_rights, refuse
 from pegel_controller.control.state_checks import StateError, check_offered, check_transaction
 from pegel_controller.metadata.shared_state import SharedState, StateEvent, size_of_events
 from pegel_controller.rpc.state_messages import ChangeStateRequest

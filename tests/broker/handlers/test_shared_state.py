@@ -222,7 +222,7 @@ def test_large_reads_wait_for_each_other_while_small_ones_and_watches_go_on(
         assert [len(result.entries) for result in large.results] == [1, 505, 0]
         start = await transact(client, get("", range_end=EVERYTHING, limit=500))
         assert large.results[1].entries[:500] == start.results[0].entries
-        monkeypatch.setattr("pegel_broker.handlers.shared_state.LARGE_WAIT", 0.0)
+        monkeypatch.setattr("pegel_broker.handlers.state_reads.LARGE_WAIT", 0.0)
         refused = await transact(client, everything)
         assert refused.error_code == ErrorCode.THROTTLING_QUOTA_EXCEEDED
         # A limit does not save looking at the rest.
