@@ -482,6 +482,7 @@ class Node:
         self.broker.state.hurry = self.session.hurry
         if self.controller is not None:
             self.controller.on_state_changed = self.session.on_state_changed
+            self.broker.state.begin_here = self.controller.requests.begin
             self.controller.on_suspicion = self.broker.state.small_reads.pause
         self.session.start()
         self.session.on_failed = self._fail

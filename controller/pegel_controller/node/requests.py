@@ -32,7 +32,11 @@ from pegel_controller.rpc.quota_messages import AlterQuotasRequest
 from pegel_controller.rpc.reassignment_messages import AlterReassignmentsRequest
 from pegel_controller.rpc.recovery_messages import ReportLogEndsRequest
 from pegel_controller.rpc.rights_messages import AlterRightsRequest
-from pegel_controller.rpc.state_messages import ChangeStateResponse, OpenStateSessionResponse
+from pegel_controller.rpc.state_messages import (
+    ChangeStateRequest,
+    ChangeStateResponse,
+    OpenStateSessionResponse,
+)
 
 MAX_METADATA_WAIT = 30.0
 MAX_TOPIC_WAIT = 60.0
@@ -104,9 +108,28 @@ class ControllerRequests:
         finally:
             del self._under_way[request_id]
         future.set_result(response)
+        self._remember(request_id, response)
+        return response
+
+    def begin(self, request: ChangeStateRequest) -> asyncio.Future[Wire] | None:
+        """Decide about a change and send it to the followers, if that is possible without waiting.
+
+        The request must have an id. If this returns None, or the future fails or takes too long,
+        ``dispatch`` the same request.
+        """
+        request_id = request.request_id
+        assert request_id
+        if request_id in self._under_way or self._without_effect.get(request_id) is not None:
+            return None
+        begun = self._state.begin(request)
+        if begun is not None and begun.done() and begun.exception() is None:
+            self._remember(request_id, begun.result())
+        return begun
+
+    def _remember(self, request_id: bytes, response: Wire) -> None:
+        """Keep a response that is not in the log."""
         if self._controller.history.answers.get(request_id) is None and _is_final(response):
             self._without_effect.add(Answer(request_id, 0, pack(response.to_wire())))
-        return response
 
     async def _serve(self, request: Wire, request_id: bytes) -> Wire:
         now, controller = self._clock.monotonic(), self._controller

@@ -36,11 +36,16 @@ class StatePacing:
         """Partitions may need new leaders: leave the processors to that."""
         self._paused_until = self._clock.monotonic() + ELECTION_PAUSE
 
+    def is_open(self, now: float, *, is_crowded: bool = False) -> bool:
+        """Whether a change may be decided now. One that ``is_crowded`` ignores the rate."""
+        if now < self._paused_until or self._released:
+            return False
+        return is_crowded or (not self._waiting and self._allowed(now) > 0)
+
     async def turn(self, *, is_crowded: bool = False) -> None:
-        """Return when a change may be decided. One that ``is_crowded`` ignores the rate."""
+        """Return when a change may be decided."""
         now = self._clock.monotonic()
-        is_open = now >= self._paused_until and not self._released
-        if is_open and (is_crowded or (not self._waiting and self._allowed(now))):
+        if self.is_open(now, is_crowded=is_crowded):
             return
         waiter: asyncio.Future[None] = asyncio.get_running_loop().create_future()
         self._waiting.append((now + WAIT_MAX, waiter))

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import Sequence
 
 from pegel.protocol.errors import ErrorCode
@@ -59,11 +60,25 @@ class StateRequests:
         self._clock = clock
         self._changing = 0
         self._demanded = demanded
+        self._begun: bytes | None = None  # the id of the last request that ``begin`` took
+
+    def begin(self, request: ChangeStateRequest) -> asyncio.Future[Wire] | None:
+        """The short cut for a new change that has nothing to wait for; None: ``serve`` it."""
+        now, request_id = self._clock.monotonic(), request.request_id
+        if not (self._leadership.is_idle and self._pacing.is_open(now)):
+            return None
+        if self._controller.history.state_answers.get(request_id) is not None:
+            return None
+        self._begun = request_id
+        result = self._controller.change_state(now, request)
+        return self._leadership.respond_promptly(result, request_id)
 
     async def serve(self, request: StateRequest, request_id: bytes) -> Wire:
         now, controller = self._clock.monotonic(), self._controller
         match request:
             case ChangeStateRequest():
+                if request_id == self._begun:  # its response is only remembered with its commit
+                    await self._leadership.all_committed()
                 # Before anything is looked up: another controller may be active in the meantime.
                 await self._pacing.turn(is_crowded=request.is_crowded)
                 now = self._clock.monotonic()

@@ -67,7 +67,7 @@ class RaftRunner:
         self._node: RaftNode | None = None
         self._loop = asyncio.get_running_loop()
         self._timer = DeadlineTimer(world.clock.monotonic, self._on_timer)
-        self._pump_scheduled = False
+        self._scheduled_pump: asyncio.Handle | None = None
         self._closed = False
         # Readys that wait for the sync in progress; the next sync covers them all.
         self._unsaved: list[Ready] = []
@@ -97,6 +97,11 @@ class RaftRunner:
     def is_leader(self) -> bool:
         """Whether it leads and has applied an entry of its own term."""
         return bool(self._node and not self._closed and self._node.is_leader)
+
+    @property
+    def is_idle(self) -> bool:
+        """Whether the whole log is applied; false while an entry is being applied."""
+        return self._node is not None and self._applied_index == self._node.log.last_index
 
     def lease_valid(self, now: float) -> bool:
         """Whether a quorum was heard within the minimum election timeout before ``now``."""
@@ -208,6 +213,10 @@ class RaftRunner:
         self._schedule_pump()
         return index
 
+    def flush(self) -> None:
+        """Send what was proposed now, instead of waiting for this iteration's other proposals."""
+        self._pump()
+
     async def propose(self, data: bytes) -> int:
         """Return the entry's index once it is committed and applied on this node.
 
@@ -270,8 +279,15 @@ class RaftRunner:
         """Handle a payload from ``peer_id``. Raises RaftError if it cannot be decoded."""
         if self._node is None or self._closed:
             return
+        committed = self._node.log.commit_index
         self._node.step(peer_id, decode(payload), self._world.clock.monotonic())
-        self._schedule_pump()
+        if self._node.log.commit_index == committed or self._is_follower:
+            self._schedule_pump()
+            return
+        try:
+            self._pump()  # somebody waits for this commit
+        except Exception as error:  # the peer is not to blame
+            self._loop.call_exception_handler({"message": "a commit failed", "exception": error})
 
     def on_committed(self, index: int, term: int) -> None:
         """Whoever follows the committed metadata knows this entry: apply it, if the log has it."""
@@ -320,12 +336,17 @@ class RaftRunner:
 
     def _schedule_pump(self) -> None:
         """Handle the core's effects after this iteration of the event loop, with all its inputs."""
-        if not self._pump_scheduled:
-            self._pump_scheduled = True
-            self._loop.call_soon(self._pump)
+        if self._scheduled_pump is None:
+            self._scheduled_pump = self._loop.call_soon(self._on_pump_due)
+
+    def _on_pump_due(self) -> None:
+        self._scheduled_pump = None
+        self._pump()
 
     def _pump(self) -> None:
-        self._pump_scheduled = False
+        if self._scheduled_pump is not None:
+            self._scheduled_pump.cancel()
+            self._scheduled_pump = None
         if self._closed:
             return
         assert self._node is not None

@@ -332,3 +332,17 @@ def test_replicas_and_coordinators_are_not_bothered_with_shared_state() -> None:
         assert (replicas.call_count, groups.call_count) == (0, 0)
 
     run(main)
+
+
+def test_a_single_change_takes_the_short_cut_unless_the_broker_may_have_stood_still() -> None:
+    async def main(node: NodeUnderTest) -> None:
+        client, broker = await node.connect(), node.node.broker
+        await transact(client, put("a"))
+        with patch.object(broker.state, "change", wraps=broker.state.change) as general:
+            assert (await transact(client, put("a"))).succeeded
+            assert not general.called
+            with patch.object(broker.replicas, "holds_lease", return_value=False):
+                assert (await transact(client, put("a"))).succeeded
+            assert general.called
+
+    run(main)

@@ -729,6 +729,18 @@ _TABLE: list[tuple[str, str, str, str]] = [
         "if False:",
     ),
     (
+        "a change of shared state that has taken the short cut is not made again before its commit",
+        "pegel_controller.node.state_requests:StateRequests.serve",
+        "if request_id == self._begun:",
+        "if False:",
+    ),
+    (
+        "a committed change of shared state does not take the short cut again",
+        "pegel_controller.node.state_requests:StateRequests.begin",
+        "state_answers.get(request_id) is not None:",
+        "state_answers is None:",
+    ),
+    (
         "a new controller gives each session its full time to live",
         "pegel_controller.control.shared_state:StateControl.take_over",
         "now + session.ttl_ms / 1000",
@@ -830,7 +842,7 @@ QUICK = {
     "a reopened log keeps its start offset": 0,
     "a new coordinator loads what was committed": 15,
     "a consumer retries after an error": 0,
-    "a change of shared state that a client repeats is made once": 27,
+    "a change of shared state that a client repeats is made once": 3,
     "a new controller gives each session its full time to live": 83,
     "a session lasts for its time to live after each renewal": 3,
 }

@@ -10,7 +10,7 @@ from typing import Protocol, TypeVar
 
 from pegel.protocol.errors import ErrorCode
 from pegel.runtime.clock import Clock
-from pegel.runtime.patience import Bell
+from pegel.runtime.patience import Bell, within
 from pegel_broker.coordinator.state.combined import Combined
 from pegel_broker.coordinator.state.pacing import Slices, Spaced
 from pegel_broker.coordinator.state.seats import Seats
@@ -33,6 +33,8 @@ from pegel_controller.rpc.state_messages import (
 
 # Seconds that a request may take. A lost leader of the controllers is replaced within one or two.
 TIMEOUT = 10.0
+# Seconds after which a change that took the short cut takes the general path too, with the same id.
+SHORT_CUT_TIMEOUT = 1.0
 # Changes that this broker has under way. The others wait here, so that never many of them are ahead
 # of an election on the active controller.
 CHANGES_MAX = 16
@@ -47,6 +49,7 @@ READ_AGAIN_WITHIN = 1.0
 NOW_TIMEOUT = 2.0
 
 W = TypeVar("W", bound=Wire)
+Begun = asyncio.Future[Wire]
 
 
 class Controllers(Protocol):
@@ -64,13 +67,17 @@ class StateAccessError(Exception):
 
 
 class StateAccess:
-    """``on_metadata`` gets each new image of the broker. ``hurry`` is called when it is read."""
+    """``on_metadata`` gets each new image of the broker. ``hurry`` is called when it is read.
+
+    ``begin_here``: the short cut to this node's controller (``ControllerRequests.begin``).
+    """
 
     def __init__(self, controllers: Controllers, clock: Clock) -> None:
         self.watches = StateWatches()
         self.seats = Seats()
         self.small_reads, self.large_reads = Slices(clock), Spaced(clock)
         self.hurry: Callable[[], None] = lambda: None
+        self.begin_here: Callable[[ChangeStateRequest], Begun | None] = lambda _request: None
         self._controllers = controllers
         self._clock = clock
         self._image = MetadataImage()
@@ -90,8 +97,8 @@ class StateAccess:
         self._image = image
         if self.watches.waiting:
             self.on_read()
-        self.watches.on_state(image.state)
         self._applied.ring()
+        self.watches.on_state(image.state)
 
     def on_read(self) -> None:
         """A client reads or watches."""
@@ -132,6 +139,23 @@ class StateAccess:
         assert isinstance(response, expected)
         return response
 
+    def begin(self, request: ChangeStateRequest) -> Begun | None:
+        """Take the short cut, unless that would overtake other changes; then call ``transact``."""
+        return None if self._changing else self.begin_here(request)
+
+    async def transact(
+        self, request: ChangeStateRequest, begun: Begun | None = None
+    ) -> ChangeStateResponse:
+        """The outcome of a transaction that changes something. Raises StateAccessError."""
+        response = None
+        if begun is not None:
+            with suppress(RpcRefusedError, TimeoutError):
+                response = await within(begun, SHORT_CUT_TIMEOUT)
+        if not isinstance(response, ChangeStateResponse):
+            response = await self.change("change_state", request, ChangeStateResponse)
+        self._confirmed_revision = max(self._confirmed_revision, response.revision)
+        return response
+
     async def change(self, method: str, request: Change, expected: type[W]) -> W:
         """Like ``call``, for a change; waits for its turn."""
         self._changing += 1
@@ -141,15 +165,12 @@ class StateAccess:
             async with limit, self._changes:
                 if self._changing > CROWD and isinstance(request, ChangeStateRequest):
                     request = replace(request, is_crowded=True)
-                response = await self.call(method, request, expected)
+                return await self.call(method, request, expected)
         except TimeoutError:
             text = "too many changes of shared state are waiting for the controllers"
             raise StateAccessError(ErrorCode.REQUEST_TIMED_OUT, text) from None
         finally:
             self._changing -= 1
-        if isinstance(response, ChangeStateResponse):
-            self._confirmed_revision = max(self._confirmed_revision, response.revision)
-        return response
 
     async def current(self, everywhere: Sequence[str] = ()) -> MetadataImage:
         """Metadata with everything that was committed before this call (linearizable reads).

@@ -2,15 +2,15 @@
 
 from __future__ import annotations
 
-import asyncio
 from bisect import bisect_left, bisect_right
-from collections.abc import Iterable, Sequence
+from collections.abc import Sequence
 from operator import itemgetter
 
+from pegel.runtime.patience import PromptWaiter
 from pegel_controller.metadata.shared_state import NO_STATE, SharedState
 from pegel_controller.metadata.state_transaction import keys_in
 
-Waiter = asyncio.Future[int]
+Waiter = PromptWaiter[int]
 # Key and end, as in requests.
 Range = tuple[str, str | None]
 
@@ -55,7 +55,10 @@ class Ranges:
 
 
 class StateWatches:
-    """``on_state`` gets each new state of the broker. ``waiting``: how many wait now."""
+    """``on_state`` gets each new state of the broker. ``waiting``: how many wait now.
+
+    On the node of the active controller, those that wait continue inside ``on_state``.
+    """
 
     def __init__(self) -> None:
         self._state: SharedState = NO_STATE
@@ -68,7 +71,7 @@ class StateWatches:
 
         Returns a revision up to which none has changed since this call.
         """
-        waiter: Waiter = asyncio.get_running_loop().create_future()
+        waiter: Waiter = PromptWaiter()
         self.waiting += 1
         if wanted.is_wide:
             self._by_range[waiter] = wanted
@@ -94,17 +97,17 @@ class StateWatches:
         old, self._state = self._state, state
         if state is old or not (self._by_key or self._by_range):
             return
-        if not state.covers(old.revision + 1):
-            self._wake([w for waiters in self._by_key.values() for w in waiters], old.revision)
-            self._wake(self._by_range, old.revision)
-            return
-        keys = sorted({e.key for _, events in state.events(old.revision + 1) for e in events})
-        for key in keys:
-            self._wake(self._by_key.get(key, ()), old.revision)
-        self._wake((w for w, its in self._by_range.items() if its.spans_any(keys)), old.revision)
+        if state.covers(old.revision + 1):
+            keys = sorted({e.key for _, events in state.events(old.revision + 1) for e in events})
+            woken = [waiter for key in keys for waiter in self._by_key.get(key, ())]
+            woken += [waiter for waiter, its in self._by_range.items() if its.spans_any(keys)]
+        else:
+            woken = [waiter for waiters in self._by_key.values() for waiter in waiters]
+            woken += self._by_range
+        self._wake(woken, old.revision)
 
     @staticmethod
-    def _wake(waiters: Iterable[Waiter], unchanged_to: int) -> None:
+    def _wake(waiters: list[Waiter], unchanged_to: int) -> None:
         for waiter in waiters:
             if not waiter.done():
                 waiter.set_result(unchanged_to)

@@ -338,9 +338,30 @@ def test_now_is_after_each_change_that_this_broker_has_confirmed() -> None:
         access = StateAccess(controllers, RealClock())
         access.on_metadata(image("a", "b"))
         controllers.index = 3
-        await access.change("change_state", ChangeStateRequest((), (), ()), ChangeStateResponse)
+        await access.transact(ChangeStateRequest((), (), ()))
         assert access.revision == 3
         access.on_metadata(image("a"))  # the metadata log was restored from an older copy
         assert access.revision == 1
 
     run(test())
+
+
+@pytest.mark.parametrize("outcome", ["response", "refusal", "silence"])
+def test_a_change_takes_the_general_path_unless_the_short_cut_has_a_response(
+    outcome: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    async def test() -> None:
+        controllers, begun = Controllers(), asyncio.get_running_loop().create_future()
+        controllers.index = 3
+        controllers.may_answer.set()
+        access = StateAccess(controllers, RealClock())
+        if outcome == "response":
+            begun.set_result(ChangeStateResponse(revision=3))
+        elif outcome == "refusal":
+            begun.set_exception(RpcRefusedError(ErrorCode.NOT_CONTROLLER, "replaced"))
+        request = ChangeStateRequest((), (), (), request_id=b"id")
+        assert (await access.transact(request, begun)).revision == access.revision == 3
+        assert controllers.asked == ([] if outcome == "response" else [request])
+
+    monkeypatch.setattr("pegel_broker.coordinator.state.access.SHORT_CUT_TIMEOUT", 0.0)
+    asyncio.run(test())
