@@ -148,7 +148,12 @@ class _Compiler:
         if field.kind == "string" and self._flexible:
             lines = [f" s = {value}.encode()", *self._write_length("s"), " w.buffer += s"]
             return self._or_null(value, lines) if nullable else [*check, *lines]
-        return [*check, f" write_{compact}{field.kind}(w, {value})"]
+        write = f"write_{compact}{field.kind}(w, {value})"
+        if field.kind == "bytes" and self._flexible:  # most are short, and need no call
+            short = f" if type({value}) is bytes and len({value}) < 0x7f:"
+            inline = f"  w.buffer.append(len({value}) + 1); w.buffer += {value}"
+            return [*check, short, inline, f" else: {write}"]
+        return [*check, f" {write}"]
 
     def _write_count(self, value: str) -> list[str]:
         if not self._flexible:
@@ -288,7 +293,6 @@ class _Compiler:
 
     def _decode_field(self, field: Field, target: str) -> list[str]:
         nullable = field.nullable_in(self._version)
-        compact = "compact_" if self._flexible else ""
         if field.is_array:
             return self._decode_array(field, target)
         if field.kind == "struct":
@@ -312,13 +316,8 @@ class _Compiler:
             # A null is accepted even if the declaration does not allow it: the broker then returns
             # an error for that partition, and handles the others.
             return self._decode_slice(target, "b[p:e]", ("i", 4), True)
-        null = "" if nullable else self._not_null(target)
-        return [f" {target}, p = read_{compact}{field.kind}(b, p){null}"]
-
-    @staticmethod
-    def _not_null(target: str) -> str:
-        name = target.removeprefix("m.")
-        return f"\n if {target} is None: raise ProtocolError('{name} is null')"
+        assert field.kind == "bytes"
+        return self._decode_slice(target, "bytes(b[p:e])", ("i", 4), nullable)
 
     def _read_size(self, code: str, width: int) -> list[str]:
         """Code that sets ``n`` to the size of what follows, -1 for null."""
@@ -427,8 +426,7 @@ class _Compiler:
         lines.append("   if end > len(b): raise ProtocolError('a tagged field past the end')")
         for field in self._tagged:
             lines.append(f"   if tag == {field.tag}:")
-            for line in self._decode_field(field, f"m.{field.name}"):
-                lines += ["   " + part for part in line.split("\n")]
+            lines += ["   " + line for line in self._decode_field(field, f"m.{field.name}")]
             lines.append("    if p != end: raise ProtocolError('a tagged field of another size')")
         lines.append("   p = end")
         return lines

@@ -94,24 +94,18 @@ class StateResult(Wire):
 
 
 class Outcome(NamedTuple):
-    """``changes`` have an effect, each on another key. ``looked_at``: entries in all ranges."""
+    """``changes`` have an effect, each on another key. ``looked_at``: entries in all ranges.
+
+    ``size``: bytes of the keys and values in the results and the changes. ``cost``: with what the
+    transaction and each of its keys cost besides.
+    """
 
     succeeded: bool
     results: tuple[StateResult, ...]
     changes: tuple[StateChange, ...]
     looked_at: int
-
-    @property
-    def size(self) -> int:
-        """Bytes of the keys and values in the results and the changes."""
-        read = sum(len(e[0]) + len(e[1]) for result in self.results for e in result.entries)
-        return read + sum(len(key) + len(value or b"") for key, value, _ in self.changes)
-
-    @property
-    def cost(self) -> int:
-        """Bytes, and what the transaction and each of its keys cost besides."""
-        keys = sum(len(result.entries) for result in self.results) + len(self.changes)
-        return self.size + _cost(keys, self.looked_at)
+    size: int
+    cost: int
 
 
 def _cost(keys: int, looked_at: int) -> int:
@@ -150,7 +144,7 @@ def evaluate(
     succeeded = all(compare.holds(state.entries.get(compare.key)) for compare in compares)
     draft, results = Draft(state, revision), []
     changes: dict[str, StateChange] = {}
-    looked_at = 0
+    looked_at = returned = size = 0
     operations = success if succeeded else failure
     for number, operation in enumerate(operations, 1):
         found = _in_range(draft.entries, operation)
@@ -160,13 +154,16 @@ def evaluate(
             text = f"The ranges of a transaction can have at most {ENTRIES_MAX:,} entries."
             raise TooManyEntriesError(text, cost)
         found = _selected(found, operation, is_seen)
-        results.append(_result(operation, found))
+        results.append(result := _result(operation, found))
+        returned += len(result.entries)
+        for entry in result.entries:
+            size += len(entry[0]) + len(entry[1])
         if operation.kind == OperationKind.GET:
             continue
         changed: list[StateChange] = (
             [(operation.key, operation.value, operation.session_id)]
             if operation.kind == OperationKind.PUT
-            else [(entry.key, None, 0) for entry in found]
+            else [(one.key, None, 0) for one in found]
         )
         if len(changes) + len(changed) > CHANGES_MAX:
             text = f"A transaction can change at most {CHANGES_MAX:,} keys: delete them in parts."
@@ -176,9 +173,11 @@ def evaluate(
                 text = f"A transaction can change each key once, not {change[0]!r} twice."
                 raise TransactionError(text, cost)
             changes[change[0]] = change
+            size += len(change[0]) + len(change[1] or b"")
             if number < len(operations):  # the draft is only for those that follow
                 draft.set(*change)
-    return Outcome(succeeded, tuple(results), tuple(changes.values()), looked_at)
+    cost = size + _cost(returned + len(changes), looked_at)
+    return Outcome(succeeded, tuple(results), tuple(changes.values()), looked_at, size, cost)
 
 
 def keys_in(key: str, range_end: str | None) -> tuple[str, str | None]:

@@ -160,7 +160,8 @@ def _numbers_of(message_type: type[Message]) -> Callable[[list[Any]], tuple[Any,
 
 _INTS = {t: _numbers_of(t) for t in _TYPES}
 _OTHERS = {
-    t: [(i, *field) for i, field in enumerate(_FIELDS[t]) if field[1] != "int"] for t in _TYPES
+    t: [(i, f"{t.__name__}.{name}", of) for i, (name, of) in enumerate(_FIELDS[t]) if of != "int"]
+    for t in _TYPES
 }
 
 
@@ -196,8 +197,8 @@ def decode(payload: bytes) -> Message:
     if {*map(type, numbers)} != {int} or min(numbers) < 0 or max(numbers) >= 1 << 63:
         for (name, annotation), value in zip(declared, values, strict=True):
             _check(value, annotation, f"{kind.__name__}.{name}")  # raises, and names the field
-    for place, name, annotation in _OTHERS[kind]:
-        values[place] = _check(values[place], annotation, f"{kind.__name__}.{name}")
+    for place, where, annotation in _OTHERS[kind]:
+        values[place] = _check(values[place], annotation, where)
     message = kind(*values)
     if isinstance(message, AppendRequest):
         _check_contiguous(message)

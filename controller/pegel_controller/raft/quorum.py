@@ -69,7 +69,7 @@ def _reached(
     """The highest value that a quorum has reached."""
     reached = sorted([values.get(voter, least) for voter in voters], reverse=True)
     by_size = reached[quorum_size(len(reached)) - 1]
-    if remembering is None:
+    if remembering is None or set(voters).issubset(remembering):
         return by_size
     known = [values.get(v, least) if v in remembering else least for v in voters]
     return min(by_size, sorted(known, reverse=True)[remembering_size(len(known)) - 1])

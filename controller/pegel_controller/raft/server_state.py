@@ -113,7 +113,9 @@ class ServerState:
         """Whether ``directory`` is the one that has the vote of ``voter``. None: not known yet."""
         if directory is None or voter == self.node_id:
             return True
-        return any(membership.is_voter(voter, directory) for membership in self.deciding)
+        return self.memberships.newest.is_voter(voter, directory) or any(
+            membership.is_voter(voter, directory) for membership in self.deciding
+        )
 
     def lose_memory(self, directory: bytes) -> None:
         """This directory lacks what it acknowledged: continue with another id, as a new one."""
