@@ -6,7 +6,7 @@ controller that has the change also has the response. The newest responses are k
 snapshots.
 """
 
-from collections import OrderedDict
+from collections import deque
 from collections.abc import Iterable
 
 from pegel.protocol.immutable import immutable
@@ -40,8 +40,8 @@ class Answers:
         count_max: int = ANSWERS_MAX,
         bytes_max: int = ANSWER_BYTES_MAX,
     ) -> None:
-        # Oldest first. To find its first key, a ``dict`` passes all those that were removed.
-        self._answers: OrderedDict[bytes, Answer] = OrderedDict()
+        self._by_id: dict[bytes, Answer] = {}
+        self._answers: deque[Answer] = deque()  # oldest first
         self._count_max, self._bytes_max = count_max, bytes_max
         self._bytes = 0
         for answer in answers:
@@ -49,16 +49,18 @@ class Answers:
 
     def all(self) -> tuple[Answer, ...]:
         """Oldest first."""
-        return tuple(self._answers.values())
+        return tuple(self._answers)
 
     def get(self, request_id: bytes) -> Answer | None:
-        return self._answers.get(request_id)
+        return self._by_id.get(request_id)
 
     def add(self, answer: Answer) -> None:
-        if answer.request_id in self._answers:
+        if answer.request_id in self._by_id:
             return
-        self._answers[answer.request_id] = answer
+        self._by_id[answer.request_id] = answer
+        self._answers.append(answer)
         self._bytes += len(answer.body)
         while len(self._answers) > self._count_max or self._bytes > self._bytes_max:
-            _, oldest = self._answers.popitem(last=False)
+            oldest = self._answers.popleft()
+            del self._by_id[oldest.request_id]
             self._bytes -= len(oldest.body)

@@ -1,6 +1,9 @@
 """Encodes and decodes metadata snapshots. The file layer adds checksum and atomic rename."""
 
-from dataclasses import dataclass, field
+from collections import deque
+from collections.abc import Iterator
+from dataclasses import dataclass, field, fields, replace
+from typing import Any
 from uuid import UUID
 
 import msgpack
@@ -13,9 +16,12 @@ from pegel_controller.metadata.image import (
     ScramCredential,
     TopicState,
 )
+from pegel_controller.metadata.pieces import array_parts, in_pieces
 from pegel_controller.metadata.records import NO_RENEWAL, SecretRenewal
-from pegel_controller.metadata.state_snapshot import decode_state, encode_state
+from pegel_controller.metadata.shared_state import SharedState
+from pegel_controller.metadata.state_snapshot import decode_state, state_parts
 from pegel_controller.metadata.wire import Wire
+from pegel_controller.raft.packing import bytes_header
 
 FORMAT = 1
 
@@ -45,6 +51,11 @@ class _Snapshot(Wire):
 
 def encode_snapshot(image: MetadataImage, history: History | None = None) -> bytes:
     """Equal images give equal bytes, as everything is sorted. Brokers get no history."""
+    return b"".join(snapshot_pieces(image, history))
+
+
+def snapshot_pieces(image: MetadataImage, history: History | None = None) -> Iterator[bytes]:
+    """`encode_snapshot`, a little at a time; `history` may change in the meantime."""
     snapshot = _Snapshot(
         FORMAT,
         image.cluster_id,
@@ -66,12 +77,37 @@ def encode_snapshot(image: MetadataImage, history: History | None = None) -> byt
         () if history is None else history.answers.all(),
         image.secret_renewal,
         tuple(image.removed_topics),
-        encode_state(image.state),
+        b"",
         () if history is None else history.state_answers.all(),
     )
-    packed = msgpack.packb(snapshot.to_wire())
-    assert isinstance(packed, bytes)
-    return packed
+    return _pieces(snapshot, image.state)
+
+
+def _pieces(snapshot: _Snapshot, state: SharedState) -> Iterator[bytes]:
+    encoded: deque[bytes] = deque()  # first, since its size comes before it
+    for piece in in_pieces(state_parts(state)):
+        if encoded:
+            yield b""
+        encoded.append(piece)
+    yield from in_pieces(_parts(snapshot, encoded))
+
+
+def _parts(snapshot: _Snapshot, state: deque[bytes]) -> Iterator[bytes]:
+    """What msgpack makes of `snapshot.to_wire()` with this state."""
+    packer = msgpack.Packer()
+    long: dict[str, Any] = dict.fromkeys(("topics", "events", "answers", "state_answers"), ())
+    values = replace(snapshot, **long).to_wire()
+    yield packer.pack_array_header(len(values))
+    for one, value in zip(fields(snapshot), values, strict=True):
+        if one.name in long:
+            items = getattr(snapshot, one.name)
+            yield from array_parts(packer, map(Wire.to_wire, items), len(items))
+        elif one.name == "state":
+            yield bytes_header(sum(map(len, state)))
+            while state:
+                yield state.popleft()
+        else:
+            yield packer.pack(value)
 
 
 def decode_snapshot(data: bytes) -> MetadataImage:

@@ -1,12 +1,13 @@
-"""Shared state in metadata snapshots: arrays that msgpack writes without a call for each entry."""
+"""Shared state in metadata snapshots: tuples that msgpack writes as they are."""
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from typing import Any
 
 import msgpack
 
+from pegel_controller.metadata.pieces import array_parts
 from pegel_controller.metadata.shared_state import (
     NO_STATE,
     SharedState,
@@ -22,24 +23,22 @@ _ENTRY = (str, bytes, int, int, int, int)
 _SESSION = (int, int, str, str, int)
 
 
-def encode_state(state: SharedState) -> bytes:
-    """Empty if there never was any."""
+def state_parts(state: SharedState) -> Iterator[bytes]:
+    """The encoded state, an entry at a time; nothing if there never was any."""
     if state == NO_STATE:
-        return b""
-    packed = msgpack.packb((
-        state.revision,
-        [*state.entries.values()],
-        [*state.sessions.values()],
-        list(state.history.items()),
-        state.history_from,
-        state.complete,
-    ))  # fmt: skip
-    assert isinstance(packed, bytes)
-    return packed
+        return
+    packer = msgpack.Packer()
+    yield packer.pack_array_header(6)
+    yield packer.pack(state.revision)
+    yield from array_parts(packer, state.entries.values(), len(state.entries))
+    yield from array_parts(packer, state.sessions.values(), len(state.sessions))
+    yield from array_parts(packer, state.history.items(), len(state.history))
+    yield packer.pack(state.history_from)
+    yield packer.pack(state.complete)
 
 
 def decode_state(data: bytes) -> SharedState:
-    """Inverse of `encode_state`. Raises `ValueError`."""
+    """Inverse of `state_parts`. Raises `ValueError`."""
     if not data:
         return NO_STATE
     try:

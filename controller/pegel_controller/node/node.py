@@ -11,7 +11,7 @@ import logging
 import uuid
 from base64 import urlsafe_b64encode
 from collections import deque
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from random import Random
 
 from pegel.metrics.listener import ListenerCounters
@@ -24,12 +24,12 @@ from pegel_controller.control.options import ControllerOptions
 from pegel_controller.metadata import (
     MetadataImage,
     decode_snapshot_and_history,
-    encode_snapshot,
 )
 from pegel_controller.metadata.features import level_of
 from pegel_controller.metadata.image import SHARED_STATE
 from pegel_controller.metadata.locks import concerns_locks
 from pegel_controller.metadata.records import BrokerFencedRecord
+from pegel_controller.metadata.snapshot import snapshot_pieces
 from pegel_controller.metadata.wire import Wire
 from pegel_controller.node.broker_probes import BrokerProbes
 from pegel_controller.node.controller_addresses import Address, ControllerAddresses, Controllers
@@ -280,8 +280,8 @@ class ControllerNode:
         self.feed.restart(index)
         self.raft.snapshot_soon(index)
 
-    def snapshot(self) -> bytes:
-        return encode_snapshot(self.image, self.controller.history)
+    def snapshot_pieces(self) -> Iterable[bytes]:
+        return snapshot_pieces(self.image, self.controller.history)
 
     def restore(self, index: int, term: int, data: bytes) -> None:
         if self.controller.active:

@@ -10,8 +10,8 @@ from pegel.protocol.errors import ErrorCode
 from pegel.runtime.clock import Clock
 from pegel_controller.control.controller import Controller
 from pegel_controller.control.options import ControllerResult
-from pegel_controller.metadata import encode_snapshot
 from pegel_controller.metadata.answers import Answer, Answers
+from pegel_controller.metadata.snapshot import snapshot_pieces
 from pegel_controller.metadata.wire import Wire
 from pegel_controller.node.answered import response_to
 from pegel_controller.node.leadership import Leadership
@@ -21,6 +21,7 @@ from pegel_controller.node.propagation import MetadataPropagation
 from pegel_controller.node.state_requests import StateRequest, StateRequests
 from pegel_controller.node.voter_changes import VoterChanges
 from pegel_controller.raft.packing import pack
+from pegel_controller.raft.snapshots import with_pauses
 from pegel_controller.rpc import messages as m
 from pegel_controller.rpc.change import Change
 from pegel_controller.rpc.credential_messages import AlterCredentialsRequest
@@ -243,10 +244,10 @@ class ControllerRequests:
         entries = feed.after(request.from_index, request.max_bytes)
         if entries is None:
             image = self._controller.committed
+            snapshot = b"".join(await with_pauses(snapshot_pieces(image)))
             return m.MetadataFetchResponse(
-                snapshot=encode_snapshot(image), snapshot_index=image.index,
-                commit_index=self._feed.index,
-            )  # fmt: skip
+                snapshot=snapshot, snapshot_index=image.index, commit_index=feed.index
+            )
         return m.MetadataFetchResponse(entries=entries, commit_index=self._feed.index)
 
     async def _events(self, request: m.EventsRequest) -> m.EventsResponse:

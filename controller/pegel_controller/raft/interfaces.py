@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import Protocol
 
@@ -23,8 +24,8 @@ class RaftStateMachine(Protocol):
         """Apply one committed entry; Raft's own entries (no-op, membership) are not passed."""
         ...
 
-    def snapshot(self) -> bytes:
-        """The whole state as of the last applied index."""
+    def snapshot_pieces(self) -> Iterable[bytes]:
+        """The whole state as it is now, although more is applied while the pieces are taken."""
         ...
 
     def restore(self, index: int, term: int, data: bytes) -> None:

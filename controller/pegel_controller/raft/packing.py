@@ -23,3 +23,9 @@ def pack(value: object) -> bytes:
     if len(packed) > KEPT_BYTES:
         _packer = msgpack.Packer()
     return packed
+
+
+def bytes_header(size: int) -> bytes:
+    """What msgpack writes before so many bytes; a packer only does that with a copy of them."""
+    code, width = (0xC4, 1) if size < 1 << 8 else (0xC5, 2) if size < 1 << 16 else (0xC6, 4)
+    return bytes([code]) + size.to_bytes(width, "big")

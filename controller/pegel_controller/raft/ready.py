@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import sys
 from dataclasses import dataclass, field
 
 import msgpack
@@ -10,6 +11,7 @@ from pegel.protocol.immutable import immutable
 from pegel_controller.raft.errors import RaftError
 from pegel_controller.raft.log_view import Entry
 from pegel_controller.raft.messages import Message
+from pegel_controller.raft.packing import bytes_header
 from pegel_controller.raft.voters import Membership
 
 
@@ -43,9 +45,15 @@ class Snapshot:
     membership: Membership
     data: bytes = field(repr=False)
 
-    def encode(self) -> bytes:
-        """The form that is sent in chunks; index and term are sent separately."""
-        return bytes(msgpack.packb([self.membership.encode(), self.data]))
+    def head(self) -> bytes:
+        """What comes before ``data`` in the encoded form: an array of membership and data."""
+        membership: bytes = msgpack.packb(self.membership.encode())
+        return b"\x92" + membership + bytes_header(len(self.data))
+
+    def encode(self, start: int = 0, size: int = sys.maxsize) -> bytes:
+        """The form that is sent in chunks, or a part of it; index and term are sent separately."""
+        head, end = self.head(), start + size
+        return head[start:end] + self.data[max(0, start - len(head)) : max(0, end - len(head))]
 
     @classmethod
     def decode(cls, index: int, term: int, payload: bytes) -> Snapshot:

@@ -159,10 +159,10 @@ class Replication:
         assert snapshot is not None
         if progress.snapshot_index != snapshot.index:  # a newer one replaced it
             progress.snapshot_index, progress.snapshot_offset = snapshot.index, 0
-        payload = server.snapshot_payload()
-        start = min(progress.snapshot_offset, len(payload))
-        data = payload[start : start + self._options.snapshot_chunk_bytes]
-        done = start + len(data) == len(payload)
+        size = len(snapshot.head()) + len(snapshot.data)
+        start = min(progress.snapshot_offset, size)
+        data = snapshot.encode(start, self._options.snapshot_chunk_bytes)
+        done = start + len(data) == size
         chunk = SnapshotChunk(server.term, snapshot.index, snapshot.term, start, data, done)
         server.send_now(peer, chunk)
         progress.waiting = True

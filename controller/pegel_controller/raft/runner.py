@@ -3,14 +3,12 @@
 from __future__ import annotations
 
 import asyncio
-import logging
 from collections.abc import Callable, Mapping, Sequence
 from functools import partial
 from random import Random
 
 from pegel.runtime import World
 from pegel.runtime.disk import Outcome
-from pegel.runtime.shortage import passes
 from pegel_controller.raft import views
 from pegel_controller.raft.errors import RaftClosedError, RaftError
 from pegel_controller.raft.interfaces import RaftStateMachine, RaftStatus, RaftTransport
@@ -18,16 +16,13 @@ from pegel_controller.raft.log_view import EntryKind
 from pegel_controller.raft.messages import decode, encode
 from pegel_controller.raft.node import RaftNode
 from pegel_controller.raft.options import RaftOptions
-from pegel_controller.raft.ready import Envelope, Ready, Snapshot
+from pegel_controller.raft.ready import Envelope, Ready
+from pegel_controller.raft.snapshots import Snapshots
 from pegel_controller.raft.stats import RaftStats
 from pegel_controller.raft.storage import RaftStorage
 from pegel_controller.raft.timer import DeadlineTimer
 from pegel_controller.raft.views import FollowerView
 from pegel_controller.raft.waiting import Waiting
-
-_log = logging.getLogger("pegel.controller")
-
-SNAPSHOT_RETRY = 10.0  # seconds, if it did not fit on the disk
 
 
 class RaftRunner:
@@ -63,7 +58,7 @@ class RaftRunner:
         self._options = options
         self._state_machine = state_machine
         self._storage = RaftStorage(world, node_id, directory, options.segment_bytes)
-        self._next_snapshot = 0.0
+        self._snapshots = Snapshots(state_machine, self._storage, options, self._die)
         self._node: RaftNode | None = None
         self._loop = asyncio.get_running_loop()
         self._timer = DeadlineTimer(world.clock.monotonic, self._on_timer)
@@ -77,10 +72,7 @@ class RaftRunner:
         self._waiting = Waiting()
         self._told: tuple[int | None, int, bool] = (None, 0, False)
         self._awake_since = float("-inf")  # when this process last continued after a standstill
-        self._applied_bytes = 0
         self._applied_index = 0  # what the state machine has applied
-        self._snapshotting = False
-        self._snapshot_from = 0  # the next snapshot must include this entry; do not wait for more
         self.stats = RaftStats()
 
     # -- state
@@ -175,11 +167,13 @@ class RaftRunner:
         if self._closed:
             return
         self._stop(RaftClosedError("this Raft node is closed"))
+        await self._snapshots.close()
         await self._storage.close(recovered=self._node is not None)
 
     def _stop(self, error: Exception) -> None:
         self._closed = True
         self._timer.cancel()
+        self._snapshots.stop()
         self._storage.stop()
         self._waiting.fail(error)
 
@@ -268,6 +262,10 @@ class RaftRunner:
                 await waiter
         except TimeoutError:
             raise RaftError(f"node {target} did not take over in time") from None
+
+    def snapshot_soon(self, index: int) -> None:
+        """Replace the log up to this entry by a snapshot, even if that saves little."""
+        self._snapshots.wanted_from = index
 
     def step_down(self) -> None:
         """Stop leading in this term. Does nothing if this node does not lead, or is closed."""
@@ -416,11 +414,11 @@ class RaftRunner:
         if ready.snapshot is not None:
             snapshot = ready.snapshot
             self._state_machine.restore(snapshot.index, snapshot.term, snapshot.data)
-            self._applied_bytes, self._applied_index = 0, snapshot.index
+            self._snapshots.applied_bytes, self._applied_index = 0, snapshot.index
         for entry in ready.committed:
             if entry.kind is EntryKind.COMMAND:
                 self._state_machine.apply(entry.index, entry.term, entry.data)
-            self._applied_bytes += len(entry.data)
+            self._snapshots.applied_bytes += len(entry.data)
             self._waiting.on_entry(entry, self.leader_id)
         if ready.committed:
             self._applied_index = ready.committed[-1].index
@@ -428,7 +426,7 @@ class RaftRunner:
             self._node.on_applied(ready.committed[-1].index)
         # Not the core's applied index, which jumps ahead when it installs a snapshot.
         self._waiting.on_reads(ready.reads, self._applied_index, self.leader_id)
-        self._maybe_snapshot()
+        self._snapshots.take_if_due(self._node)
 
     def _tell(self) -> None:
         """Report a change of leadership, and fail calls that only a leader could complete."""
@@ -445,50 +443,3 @@ class RaftRunner:
         if now[0] not in {None, self.node_id}:
             self._waiting.on_other_leader()
         self._state_machine.on_leader_change(*now)
-
-    # -- snapshots
-
-    def snapshot_soon(self, index: int) -> None:
-        """Replace the log up to this entry by a snapshot, even if that saves little."""
-        self._snapshot_from = index
-
-    def _maybe_snapshot(self) -> None:
-        node, options = self._node, self._options
-        assert node is not None
-        behind = node.applied_index - node.log.snapshot_index
-        if self._snapshotting or behind == 0 or self._loop.time() < self._next_snapshot:
-            return
-        if (
-            node.log.snapshot_index >= self._snapshot_from
-            and behind < options.snapshot_after_entries
-            and self._applied_bytes < options.snapshot_after_bytes
-        ):
-            return
-        if node.disk.term != node.term:
-            return  # the disk must not contain a later term than its hard state has
-        index = node.applied_index
-        term = node.log.term_at(index)
-        assert term is not None
-        snapshot = Snapshot(index, term, node.membership_at(index), self._state_machine.snapshot())
-        self._snapshotting, self._applied_bytes = True, 0
-        self._storage.save_snapshot(snapshot).add_done_callback(
-            lambda done: self._snapshot_saved(done, snapshot)
-        )
-
-    def _snapshot_saved(self, done: asyncio.Future[None], snapshot: Snapshot) -> None:
-        self._snapshotting = False
-        if done.cancelled() or self._closed:
-            return
-        error = done.exception()
-        if passes(error):
-            _log.warning("the snapshot of the metadata is postponed: %s", error)
-            self._next_snapshot = self._loop.time() + SNAPSHOT_RETRY
-            return
-        if error is not None:
-            self._die(error if isinstance(error, Exception) else RaftError(repr(error)))
-            return
-        assert self._node is not None
-        if self._node.log.snapshot_index < snapshot.index:  # one from a leader may be newer
-            self._node.compact(snapshot)
-            self._storage.compact(snapshot.index)
-        self._maybe_snapshot()

@@ -42,7 +42,6 @@ class ServerState:
         self.term = hard.term  # never decreases
         self.vote = hard.vote  # given in ``term``, and forgotten with it
         self.snapshot = snapshot
-        self._payload: bytes | None = None
         base = snapshot.index if snapshot else 0
         self.log = LogView(base, snapshot.term if snapshot else 0)
         first = snapshot.membership if snapshot else Membership(tuple(sorted(voters)))
@@ -175,15 +174,8 @@ class ServerState:
         self._take_snapshot(snapshot)
 
     def _take_snapshot(self, snapshot: Snapshot) -> None:
-        self.snapshot, self._payload = snapshot, None
+        self.snapshot = snapshot
         self.memberships.on_snapshot(snapshot)
-
-    def snapshot_payload(self) -> bytes:
-        """The snapshot as it is sent; encoded only once."""
-        assert self.snapshot is not None
-        if self._payload is None:
-            self._payload = self.snapshot.encode()
-        return self._payload
 
     # -- effects
 

@@ -12,7 +12,7 @@ from functools import partial
 from typing import TypeVar
 
 from pegel.runtime import World
-from pegel.runtime.disk import Outcome
+from pegel.runtime.disk import DiskQueue, Outcome
 from pegel.runtime.held_room import HeldRoom
 from pegel.runtime.shortage import PatientQueue, lacks_room
 from pegel_controller.raft.ready import HardState, Ready, Snapshot
@@ -40,6 +40,8 @@ class RaftStorage:
         self._random = world.random
         self._wal = WriteAheadLog(world.disk, directory, segment_bytes)
         self._queue = PatientQueue(world.new_disk_queue(f"raft-{node_id}"), self._on_shortage)
+        self._new_snapshot_queue = partial(world.new_disk_queue, f"raft-snapshot-{node_id}")
+        self._snapshot_queue: DiskQueue | None = None
         self._unsaved_commit: HardState | None = None
         self._held_room = HeldRoom(world.disk, directory)
         self._holds_room = False
@@ -98,6 +100,8 @@ class RaftStorage:
             with contextlib.suppress(OSError):
                 await self._queue.submit(finish)
         self._queue.close()
+        if self._snapshot_queue is not None:
+            self._snapshot_queue.close()
 
     # -- Readys
 
@@ -134,8 +138,19 @@ class RaftStorage:
 
     # -- snapshots of the applied state
 
-    def save_snapshot(self, snapshot: Snapshot) -> asyncio.Future[None]:
-        return self._queue.submit(lambda: self._wal.save_snapshot(snapshot))
+    def save_snapshot(
+        self, pieces: Sequence[bytes], snapshot_of: Callable[[bytes], Snapshot]
+    ) -> asyncio.Future[Snapshot]:
+        """Join and save them on a queue of its own: entries must not wait for megabytes."""
+
+        def save() -> Snapshot:
+            snapshot = snapshot_of(b"".join(pieces))
+            self._wal.save_snapshot(snapshot)
+            return snapshot
+
+        if self._snapshot_queue is None:
+            self._snapshot_queue = self._new_snapshot_queue()
+        return self._snapshot_queue.submit(save)
 
     def compact(self, index: int) -> None:
         """A saved snapshot contains everything up to ``index``."""

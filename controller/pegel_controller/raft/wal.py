@@ -7,13 +7,14 @@ starts with the hard state at that time, so that older segments can be deleted.
 A separate file contains the directory's id. It counts only if there is a log: if the log is lost,
 so is the id.
 
-All methods block; the runner calls them on its disk queue.
+All methods block; the runner calls them on its disk queues.
 """
 
 from __future__ import annotations
 
 import struct
 from collections.abc import Sequence
+from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from enum import IntEnum
 
@@ -153,17 +154,21 @@ class WriteAheadLog:
             self._file.sync()
 
     def save_snapshot(self, snapshot: Snapshot) -> None:
-        """Make ``snapshot`` durable, then drop older ones. The log is not touched."""
-        body = snapshot.encode()
-        numbers = struct.pack(">QQ", snapshot.index, snapshot.term)
-        header = _SNAPSHOT_HEADER.pack(
-            _SNAPSHOT_MAGIC, crc32c(body, crc32c(numbers)), snapshot.index, snapshot.term
-        )
+        """Make ``snapshot`` durable, then drop older ones.
+
+        The log is not touched, so another thread may write it, or a snapshot of another index.
+        """
+        crc = crc32c(struct.pack(">QQ", snapshot.index, snapshot.term))
+        head = snapshot.head()
+        crc = crc32c(snapshot.data, crc32c(head, crc))
+        header = _SNAPSHOT_HEADER.pack(_SNAPSHOT_MAGIC, crc, snapshot.index, snapshot.term)
         name = f"{snapshot.index:020d}{_SNAPSHOT_SUFFIX}"
-        self._disk.write_file(self._path(name), header + body)
+        # Unlike ``+``, ``join`` releases the GIL while it copies.
+        self._disk.write_file(self._path(name), b"".join((header, head, snapshot.data)))
         for other in self._disk.list_directory(self._directory):
             if other.endswith(_SNAPSHOT_SUFFIX) and other < name:
-                self._disk.remove(self._path(other))
+                with suppress(FileNotFoundError):
+                    self._disk.remove(self._path(other))
 
     def compact(self, index: int) -> None:
         """Remove segments of which a durable snapshot at ``index`` contains all entries."""

@@ -5,8 +5,9 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import errno
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Iterator
 from functools import partial
+from itertools import chain
 from pathlib import Path
 
 import pytest
@@ -16,6 +17,7 @@ from pegel_controller.raft.errors import NotLeaderError, RaftClosedError
 from pegel_controller.raft.messages import AppendRequest, decode
 from pegel_controller.raft.options import RaftOptions
 from pegel_controller.raft.runner import RaftRunner
+from tests.support.disk_queue import LoopDiskQueue, LoopDiskQueues
 from tests.support.world import real_world
 
 VOTERS = {1: ("localhost", 1), 2: ("localhost", 2), 3: ("localhost", 3)}
@@ -34,8 +36,8 @@ class Machine:
         self.commands.append(data)
         self.changed.set()
 
-    def snapshot(self) -> bytes:
-        return b",".join(self.commands)
+    def snapshot_pieces(self) -> list[bytes]:
+        return [b",".join(self.commands)]
 
     def restore(self, index: int, term: int, data: bytes) -> None:
         self.commands = data.split(b",") if data else []
@@ -214,7 +216,7 @@ def test_a_voter_uses_little_disk_space_however_much_is_written(
     after, segment, entry, at_a_time = 100_000, 50_000, 2_000, 20
     options = RaftOptions(snapshot_after_bytes=after, segment_bytes=segment)
     state_bytes = 10 * entry  # a state of constant size, like that of a cluster whose leaders move
-    monkeypatch.setattr(Machine, "snapshot", lambda self: b",".join(self.commands[-10:]))
+    monkeypatch.setattr(Machine, "snapshot_pieces", lambda self: [b",".join(self.commands[-10:])])
     # The log up to a snapshot, the entries that arrive until it is written, and segments that end
     # later.
     bound = after + 4 * at_a_time * entry + 2 * segment + 3 * state_bytes
@@ -374,3 +376,43 @@ def test_a_leader_whose_disk_fails_sends_nothing_more(tmp_path: Path) -> None:
         assert not any(late)
 
     run(tmp_path, test)
+
+
+@pytest.mark.parametrize("slow", ["encoding", "writing"])
+def test_entries_are_committed_while_a_snapshot_is_taken(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, slow: str
+) -> None:
+    may_end, held, new_queue = asyncio.Event(), [], LoopDiskQueues.__call__
+
+    def pieces(machine: Machine) -> Iterator[bytes]:
+        return chain([b",".join(machine.commands)], iter(lambda: may_end.is_set() or b"", True))
+
+    def slow_for_snapshots(queues: LoopDiskQueues, name: str) -> LoopDiskQueue:
+        queue = new_queue(queues, name)
+        if "snapshot" in name and not may_end.is_set():
+            queue.hold()
+            held.append(queue)
+        return queue
+
+    if slow == "encoding":
+        monkeypatch.setattr(Machine, "snapshot_pieces", pieces)
+    else:
+        monkeypatch.setattr(LoopDiskQueues, "__call__", slow_for_snapshots)
+
+    async def test(cluster: Cluster) -> None:
+        leader, commands = await cluster.leader(), [b"%d" % i for i in range(15)]
+        for command in commands:
+            await leader.propose(command)
+        assert leader.status().snapshot_index == 0
+        may_end.set()
+        for queue in held:
+            queue.release()
+        while not leader.status().snapshot_index:
+            await asyncio.sleep(0.002)
+        await cluster.stop(leader.node_id)
+        await cluster.start(leader.node_id)
+        machine = cluster.machines[leader.node_id]
+        await machine.until(lambda: len(machine.commands) >= len(commands))
+        assert (machine.restored, machine.commands) == (1, commands)
+
+    run(tmp_path, test, RaftOptions(snapshot_after_entries=10))

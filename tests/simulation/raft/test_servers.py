@@ -90,8 +90,8 @@ class Server:
         self.commands.append(data)
         self._check(index)
 
-    def snapshot(self) -> bytes:
-        return b",".join(self.commands)
+    def snapshot_pieces(self) -> list[bytes]:
+        return [b"", b"", b",".join(self.commands)]  # with pauses, in which anything may happen
 
     def restore(self, index: int, term: int, data: bytes) -> None:
         self.commands = data.split(b",") if data else []

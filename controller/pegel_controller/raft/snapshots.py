@@ -1,0 +1,107 @@
+"""Replaces the log by snapshots of the applied state, without holding up new entries."""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from collections.abc import Callable, Iterable
+from functools import partial
+
+from pegel.runtime.patience import end_tasks
+from pegel.runtime.shortage import passes
+from pegel_controller.raft.interfaces import RaftStateMachine
+from pegel_controller.raft.node import RaftNode
+from pegel_controller.raft.options import RaftOptions
+from pegel_controller.raft.ready import Snapshot
+from pegel_controller.raft.storage import RaftStorage
+
+_log = logging.getLogger("pegel.controller")
+
+SNAPSHOT_RETRY = 10.0  # seconds, if it did not fit on the disk
+# Seconds between two pieces. All controllers take a snapshot at the same entry, and an election
+# needs dozens of iterations of their event loops.
+PAUSE = 0.002
+
+
+async def with_pauses(pieces: Iterable[bytes]) -> list[bytes]:
+    """All pieces of a snapshot; one that has a single piece takes no pause."""
+    taken: list[bytes] = []
+    for piece in pieces:
+        taken.append(piece)
+        if len(taken) > 1:
+            await asyncio.sleep(PAUSE)
+    return taken
+
+
+class Snapshots:
+    """Takes one snapshot at a time. ``on_failed`` is called if one cannot be saved."""
+
+    def __init__(
+        self,
+        state_machine: RaftStateMachine,
+        storage: RaftStorage,
+        options: RaftOptions,
+        on_failed: Callable[[Exception], None],
+    ) -> None:
+        self.applied_bytes = 0  # of the entries since the last snapshot
+        self.wanted_from = 0  # the next snapshot must include this entry; do not wait for more
+        self._state_machine = state_machine
+        self._storage = storage
+        self._options = options
+        self._on_failed = on_failed
+        self._loop = asyncio.get_running_loop()
+        self._not_before = 0.0
+        self._task: asyncio.Task[None] | None = None
+
+    def stop(self) -> None:
+        """Give up the snapshot in progress."""
+        if self._task is not None:
+            self._task.cancel()
+
+    async def close(self) -> None:
+        await end_tasks([self._task] if self._task else [])
+
+    def take_if_due(self, node: RaftNode) -> None:
+        """The state machine must have applied exactly what ``node`` knows of."""
+        if self._task is not None or not self._is_due(node):
+            return
+        index = node.applied_index
+        term = node.log.term_at(index)
+        assert term is not None
+        self.applied_bytes = 0
+        snapshot_of = partial(Snapshot, index, term, node.membership_at(index))
+        pieces = self._state_machine.snapshot_pieces()
+        self._task = self._loop.create_task(self._take(node, pieces, snapshot_of), name="snapshot")
+
+    def _is_due(self, node: RaftNode) -> bool:
+        behind, options = node.applied_index - node.log.snapshot_index, self._options
+        is_worth_it = (
+            node.log.snapshot_index < self.wanted_from
+            or behind >= options.snapshot_after_entries
+            or self.applied_bytes >= options.snapshot_after_bytes
+        )
+        # The disk must not contain a later term than its hard state has.
+        return (
+            is_worth_it
+            and behind > 0
+            and node.disk.term == node.term
+            and self._loop.time() >= self._not_before
+        )
+
+    async def _take(
+        self, node: RaftNode, pieces: Iterable[bytes], snapshot_of: Callable[[bytes], Snapshot]
+    ) -> None:
+        try:
+            snapshot = await self._storage.save_snapshot(await with_pauses(pieces), snapshot_of)
+        except Exception as error:
+            if passes(error):
+                _log.warning("the snapshot of the metadata is postponed: %s", error)
+                self._task, self._not_before = None, self._loop.time() + SNAPSHOT_RETRY
+            else:
+                self._on_failed(error)
+            return
+        self._task = None
+        if node.log.snapshot_index < snapshot.index:  # one from a leader may be newer
+            node.compact(snapshot)
+            self._storage.compact(snapshot.index)
+        self.take_if_due(node)
