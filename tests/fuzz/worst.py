@@ -27,7 +27,7 @@ from pegel.protocol.errors import ProtocolError
 from pegel.protocol.messages import REQUESTS
 from pegel.protocol.schema import Field, Message, StructType
 from pegel_broker.handlers.registry import advertised
-from pegel_broker.node.run import GC_THRESHOLDS
+from pegel_broker.node.garbage import GC_THRESHOLDS
 from tests.fuzz.frames import GROUP, TOPIC, framed
 from tests.fuzz.targets import BrokerTarget
 from tests.support.node import NodeUnderTest

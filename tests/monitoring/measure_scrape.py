@@ -49,8 +49,9 @@ from pegel.testing import LocalCluster
 from pegel_bench.processes import total_cpu_seconds
 from pegel_broker.config.node_config import NodeConfig
 from pegel_broker.monitoring.http import server
+from pegel_broker.node.garbage import GC_THRESHOLDS
 from pegel_broker.node.node import Node
-from pegel_broker.node.run import GC_THRESHOLDS, real_world
+from pegel_broker.node.run import real_world
 from tests.support.node import free_port
 
 PARTITIONS = 1_000

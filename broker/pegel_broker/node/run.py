@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import gc
 import logging
 import os
 import random
@@ -21,6 +20,7 @@ from pegel.runtime.version import current_version
 from pegel_broker.config.node_config import NodeConfig
 from pegel_broker.log.open_files import OpenFiles, largest_file, raise_limit
 from pegel_broker.monitoring.http.views import why_not_ready
+from pegel_broker.node.garbage import Collector
 from pegel_broker.node.node import Node, NodeError
 from pegel_broker.node.service_manager import ServiceManager
 
@@ -101,9 +101,7 @@ async def _serve(
     )
     if ready.done() and not stop.done() and not node.failed.done():
         await ready  # raises what start raised
-        gc.collect()
-        gc.freeze()  # these objects stay, so the garbage collector need not check them again
-        gc.set_threshold(*GC_THRESHOLDS)
+        Collector(lambda: _revision(node)).start()
         if service is not None:
             service.ready(_state(node))
         on_ready(node)
@@ -126,10 +124,11 @@ async def _serve(
 # turn. Python's default is ten times as long.
 SWITCH_INTERVAL = 0.0005
 
-# Thresholds for garbage collection. A topic with a thousand partitions creates about 100,000
-# objects that stay. With Python's defaults, each such burst would trigger several full collections
-# on the event loop.
-GC_THRESHOLDS = (10_000, 4, 250)
+
+def _revision(node: Node) -> int:
+    """That of the shared state on this node."""
+    holder = node.controller or node.broker
+    return 0 if holder is None else holder.image.state.revision
 
 
 def _state(node: Node) -> str:

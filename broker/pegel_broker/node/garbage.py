@@ -1,0 +1,54 @@
+"""Keeps the pauses of Python's garbage collector short, and the long ones rare."""
+
+from __future__ import annotations
+
+import asyncio
+import gc
+from collections.abc import Callable
+
+from pegel.runtime.beat import BEAT, next_beat
+
+# A topic with a thousand partitions creates about 100,000 objects that stay. With Python's default
+# thresholds, each such burst would trigger several full collections on the event loop.
+GC_THRESHOLDS = (10_000, 4, 250)
+# Changes of shared state after which young objects are collected, in about a millisecond.
+CHANGES_MAX = 200
+# Every so many of these collections is a full one: after two million changes, at the earliest.
+FULL_AFTER = 10_000
+
+
+class Collector:
+    """Collects young objects while shared state changes; ``revision`` returns the newest one.
+
+    Python collects when the number of objects has grown. But each change creates about five that
+    stay for a while, and frees as many old ones. So young objects would pile up unnoticed, and the
+    next collection would block the event loop for up to 0.1 s, perhaps during an election.
+    """
+
+    def __init__(self, revision: Callable[[], int]) -> None:
+        self._revision = revision
+        self._collected_at = revision()
+        self._since_full = 0  # own collections
+
+    def start(self) -> None:
+        """Call this when the node has started; it ends with the event loop."""
+        gc.collect()
+        gc.freeze()  # these objects stay, so the garbage collector need not check them again
+        gc.set_threshold(*GC_THRESHOLDS)
+        self._on_beat()
+
+    def _on_beat(self) -> None:
+        self.collect_if_due()
+        loop = asyncio.get_running_loop()
+        loop.call_at(next_beat(loop.time(), BEAT), self._on_beat)
+
+    def collect_if_due(self) -> None:
+        revision = self._revision()
+        if abs(revision - self._collected_at) < CHANGES_MAX:
+            return
+        self._collected_at = revision
+        gc.collect(2 if self._since_full >= FULL_AFTER else 1)
+        # Python counts these towards its next full collection, and starts again after one.
+        self._since_full = min(self._since_full + 1, gc.get_count()[2])
+        young, middle, old = GC_THRESHOLDS
+        gc.set_threshold(young, middle, old + self._since_full)
