@@ -116,7 +116,9 @@ def test_etcd_replaces_its_leader() -> None:
 def test_an_election_is_measured_under_each_load(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(loads, "KEYS", 100)
     monkeypatch.setattr(elections, "_SAVED_FOR", 0.0)
+    monkeypatch.setattr(elections, "PROBED_FOR", 0.0)
     with PegelCluster(brokers=3) as cluster:
         lines = asyncio.run(elections.compare(cluster, 1)).splitlines()
     assert lines[3].startswith("| 64 writers |")
-    assert [line.count(" ms (") for line in lines[2:]] == [2] * 4
+    assert [line.count(" ms (") for line in lines[2:6]] == [2] * 4
+    assert [line.count(" ms |") for line in lines[-2:]] == [3, 3]

@@ -8,8 +8,8 @@ import sys
 import time
 from collections.abc import Sequence
 from contextlib import suppress
-from itertools import product
-from statistics import median
+from itertools import count, product
+from statistics import median, quantiles
 
 import pegel
 from pegel.cluster.cluster import Cluster
@@ -26,11 +26,14 @@ _PARTITIONS = 10
 _INTERVAL = 0.002
 _SAVED_FOR = 3.0
 _TIMEOUT = 60.0
+# Seconds in which the writers cause several snapshots of the metadata, and between two probes.
+PROBED_FOR = 90.0
+_PROBE_INTERVAL = 0.01
 _KILLED = {False: "a broker dies", True: "the active controller dies with it"}
 
 
 async def compare(cluster: LocalCluster, rounds: int) -> str:
-    """A table in Markdown. Raises PegelError."""
+    """Two tables in Markdown. Raises PegelError."""
     times: dict[tuple[bool, str], list[float]] = {}
     await loads.fill(cluster.bootstrap)
     for _, is_active, load in product(range(rounds), _KILLED, loads.LOADS):
@@ -41,7 +44,36 @@ async def compare(cluster: LocalCluster, rounds: int) -> str:
     for load, name in loads.LOADS.items():
         cells = [_shown(times[is_active, load]) for is_active in _KILLED]
         lines.append(f"| {name} | {' | '.join(cells)} |")
+    lines += [
+        "",
+        "| load | a change of metadata | 99th percentile | longest |",
+        "|---|---|---|---|",
+    ]
+    for load in "none", "writers":
+        print(f"changes of metadata for {PROBED_FOR:.0f} s, load {load}", file=sys.stderr)
+        found = await metadata_changes(cluster.bootstrap, load)
+        figures = median(found), quantiles(found, n=100, method="inclusive")[-1], max(found)
+        cells = [f"{figure * 1000:.0f} ms" for figure in figures]
+        lines.append(f"| {loads.LOADS[load]} | {' | '.join(cells)} |")
     return "\n".join(lines)
+
+
+async def metadata_changes(bootstrap: str, load: str) -> list[float]:
+    """The times until all brokers have a changed setting, which takes the way of an election.
+
+    Thousands of these find the rare pauses that a few elections would miss.
+    """
+    times: list[float] = []
+    async with pegel.AsyncClient(bootstrap) as client, loads.running(bootstrap, load):
+        await client.admin.create_topic("probed")
+        await asyncio.sleep(_SAVED_FOR)
+        ends, values = time.perf_counter() + PROBED_FOR, count(1_000_000)
+        while (began := time.perf_counter()) < ends or len(times) < 2:
+            await client.admin.alter_config("topic", "probed", {"retention.ms": next(values)})
+            times.append(time.perf_counter() - began)
+            await asyncio.sleep(_PROBE_INTERVAL)
+        await client.admin.delete_topic("probed")
+    return times
 
 
 def _shown(times: Sequence[float]) -> str:
