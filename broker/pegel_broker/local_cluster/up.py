@@ -67,7 +67,7 @@ from pegel_broker.node.server_command import (
     "--page-port",
     type=click.IntRange(0, 65_535),
     help="Port of the live page; 0 picks a free one. [default: as in the data directory; for a new "
-    "one, the port after the others]",
+    "one, the port after the others, or a free one if they are between 10000 and 32000]",
 )
 @click.option(
     "--racks",

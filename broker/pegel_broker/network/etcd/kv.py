@@ -164,7 +164,7 @@ def check_size(results: Sequence[StateResult]) -> None:
     size = sum(len(e.key) + len(e.value) for result in results for e in result.entries)
     if size > RESPONSE_MAX:
         text = f"the response would have {size:,} bytes of keys and values: set limit or keys_only"
-        raise EtcdError(Code.RESOURCE_EXHAUSTED, text)
+        raise EtcdError(Code.INVALID_ARGUMENT, text)  # not 429, which clients send again
 
 
 def _operation(asked: Fields) -> tuple[StateOperation, Tell]:

@@ -51,7 +51,7 @@ class State:
         check_key(key)
         get = StateOperation(kind=OperationKind.GET, key=key)
         request = StateTransactionRequest(success=[get])
-        response = await self._requests.transact(request, f"reading {key!r}", timeout)
+        response = await self._requests.transact(request, f"reading {key!r:.100}", timeout)
         return next(map(entry_of, response.results[0].entries), None)
 
     async def entries(self, prefix: str = "", *, timeout: float | None = None) -> StateSnapshot:
@@ -59,7 +59,7 @@ class State:
         key, range_end = range_of(prefix)
         get = StateOperation(kind=OperationKind.GET, key=key, range_end=range_end)
         request = StateTransactionRequest(success=[get])
-        response = await self._requests.transact(request, f"reading {prefix!r}…", timeout)
+        response = await self._requests.transact(request, f"reading {prefix!r:.100}…", timeout)
         found = {data.key: entry_of(data) for data in response.results[0].entries}
         return StateSnapshot(response.revision, found)
 
@@ -146,7 +146,7 @@ class State:
             lock.check()
             owner = lock.key, lock.token
         request = transaction(expect or {}, put or {}, delete, owner)
-        keys = ", ".join(repr(operation.key) for operation in request.success[:3])
+        keys = ", ".join(f"{operation.key!r:.100}" for operation in request.success[:3])
         response = await self._requests.transact(request, f"changing {keys}", timeout)
         if lock is not None and not response.succeeded and not response.results[0].entries:
             raise lock.on_gone()

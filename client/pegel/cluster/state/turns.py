@@ -47,7 +47,7 @@ class Contest:
         self.value = value
 
     def __str__(self) -> str:
-        return f"the {'lock' if self.kind is Kind.LOCK else 'election'} {self.name!r}"
+        return f"the {'lock' if self.kind is Kind.LOCK else 'election'} {self.name!r:.100}"
 
 
 class _Block(NamedTuple):

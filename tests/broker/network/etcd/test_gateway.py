@@ -422,3 +422,15 @@ def test_large_responses_are_the_same_and_give_others_a_turn() -> None:
 
     asyncio.run(main())
     assert turns > 10
+
+
+def test_a_response_that_is_too_large_is_not_worth_a_retry(monkeypatch: pytest.MonkeyPatch) -> None:
+    async def scene(etcd: Etcd) -> None:
+        await etcd.ask("kv/put", key=b64("a"), value=b64("x" * 100))
+        call = await etcd.begin("kv/range", key=b64("a"))
+        assert await call.head() == 400
+        assert "set limit or keys_only" in (await call.line())["message"]
+        call.hang_up()
+
+    monkeypatch.setattr("pegel_broker.network.etcd.kv.RESPONSE_MAX", 100)
+    play(scene)

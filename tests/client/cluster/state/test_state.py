@@ -32,8 +32,10 @@ def test_values_are_read_written_and_deleted() -> None:
             assert await state.get("feature/x") is None
             with pytest.raises(RecordTooLargeError, match="65,536 bytes"):
                 await state.put("feature/x", bytes(70_000))
-            with pytest.raises(BrokerError, match="1,024 bytes"):
+            with pytest.raises(BrokerError, match=r"^.{,150}1,024 bytes"):
                 await state.get("x" * 2000)
+            with pytest.raises(BrokerError, match=r"^.{,150}1,024 bytes"):
+                await state.put("x" * 2000, b"")
 
     run(main)
 
