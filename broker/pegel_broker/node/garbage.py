@@ -5,30 +5,32 @@ from __future__ import annotations
 import asyncio
 import gc
 from collections.abc import Callable
+from random import Random
 
 from pegel.runtime.beat import BEAT, next_beat
 
 # A topic with a thousand partitions creates about 100,000 objects that stay. With Python's default
 # thresholds, each such burst would trigger several full collections on the event loop.
 GC_THRESHOLDS = (10_000, 4, 250)
-# Changes of shared state after which young objects are collected, in about a millisecond.
-CHANGES_MAX = 200
-# Every so many of these collections is a full one: after two million changes, at the earliest.
+# Young objects are collected at the next beat after so many entries of the metadata log.
+YOUNG_AFTER = 200
+# After so many of these collections, or up to twice as many, comes a full one.
 FULL_AFTER = 10_000
 
 
 class Collector:
-    """Collects young objects while shared state changes; ``revision`` returns the newest one.
+    """Collects young objects while the metadata changes; ``index`` returns its newest entry.
 
-    Python collects when the number of objects has grown. But each change creates about five that
-    stay for a while, and frees as many old ones. So young objects would pile up unnoticed, and the
-    next collection would block the event loop for up to 0.1 s, perhaps during an election.
+    Python collects when the number of objects has grown. But each change of shared state creates
+    about five that stay for a while, and frees as many old ones. So young objects would pile up
+    unnoticed, and the next collection would block the event loop for up to 0.1 s.
     """
 
-    def __init__(self, revision: Callable[[], int]) -> None:
-        self._revision = revision
-        self._collected_at = revision()
+    def __init__(self, index: Callable[[], int], random: Random) -> None:
+        self._index = index
+        self._collected_at = index()
         self._since_full = 0  # own collections
+        self._full_after = random.randint(FULL_AFTER, 2 * FULL_AFTER)  # not on all nodes at once
 
     def start(self) -> None:
         """Call this when the node has started; it ends with the event loop."""
@@ -43,11 +45,11 @@ class Collector:
         loop.call_at(next_beat(loop.time(), BEAT), self._on_beat)
 
     def collect_if_due(self) -> None:
-        revision = self._revision()
-        if abs(revision - self._collected_at) < CHANGES_MAX:
+        index = self._index()
+        if abs(index - self._collected_at) < YOUNG_AFTER:
             return
-        self._collected_at = revision
-        gc.collect(2 if self._since_full >= FULL_AFTER else 1)
+        self._collected_at = index
+        gc.collect(2 if self._since_full >= self._full_after else 1)
         # Python counts these towards its next full collection, and starts again after one.
         self._since_full = min(self._since_full + 1, gc.get_count()[2])
         young, middle, old = GC_THRESHOLDS

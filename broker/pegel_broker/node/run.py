@@ -101,7 +101,7 @@ async def _serve(
     )
     if ready.done() and not stop.done() and not node.failed.done():
         await ready  # raises what start raised
-        Collector(lambda: _revision(node)).start()
+        Collector(lambda: _metadata_index(node), world.random).start()
         if service is not None:
             service.ready(_state(node))
         on_ready(node)
@@ -125,10 +125,9 @@ async def _serve(
 SWITCH_INTERVAL = 0.0005
 
 
-def _revision(node: Node) -> int:
-    """That of the shared state on this node."""
+def _metadata_index(node: Node) -> int:
     holder = node.controller or node.broker
-    return 0 if holder is None else holder.image.state.revision
+    return 0 if holder is None else holder.image.index
 
 
 def _state(node: Node) -> str:

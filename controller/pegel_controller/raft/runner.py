@@ -167,7 +167,7 @@ class RaftRunner:
         if self._closed:
             return
         self._stop(RaftClosedError("this Raft node is closed"))
-        await self._snapshots.close()
+        await self._snapshots.close(self._node)
         await self._storage.close(recovered=self._node is not None)
 
     def _stop(self, error: Exception) -> None:

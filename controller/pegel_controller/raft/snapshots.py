@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections.abc import Callable, Iterable
+from contextlib import suppress
 from functools import partial
 
 from pegel.runtime.patience import end_tasks
@@ -58,20 +59,26 @@ class Snapshots:
         if self._task is not None:
             self._task.cancel()
 
-    async def close(self) -> None:
+    async def close(self, node: RaftNode | None) -> None:
+        """A snapshot that is wanted is still taken: an older release may start next."""
         await end_tasks([self._task] if self._task else [])
+        if node is not None and node.log.snapshot_index < self.wanted_from and self._is_due(node):
+            pieces, snapshot_of = self._begin(node)
+            with suppress(OSError):
+                await self._storage.save_snapshot([*pieces], snapshot_of)
 
     def take_if_due(self, node: RaftNode) -> None:
         """The state machine must have applied exactly what ``node`` knows of."""
-        if self._task is not None or not self._is_due(node):
-            return
+        if self._task is None and self._is_due(node):
+            self._task = self._loop.create_task(self._take(node, *self._begin(node)))
+
+    def _begin(self, node: RaftNode) -> tuple[Iterable[bytes], Callable[[bytes], Snapshot]]:
         index = node.applied_index
         term = node.log.term_at(index)
         assert term is not None
         self.applied_bytes = 0
         snapshot_of = partial(Snapshot, index, term, node.membership_at(index))
-        pieces = self._state_machine.snapshot_pieces()
-        self._task = self._loop.create_task(self._take(node, pieces, snapshot_of), name="snapshot")
+        return self._state_machine.snapshot_pieces(), snapshot_of
 
     def _is_due(self, node: RaftNode) -> bool:
         behind, options = node.applied_index - node.log.snapshot_index, self._options

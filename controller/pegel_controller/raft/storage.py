@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import errno
 import logging
 from collections import deque
 from collections.abc import Callable, Sequence
@@ -26,6 +27,8 @@ T = TypeVar("T")
 
 # Seconds until space that was released is reserved again.
 ROOM_RETRY = 10.0
+# Bytes that a large snapshot leaves free for the entries that are written at the same time.
+SNAPSHOT_MARGIN = 1024 * 1024
 
 
 class RaftStorage:
@@ -38,6 +41,7 @@ class RaftStorage:
     def __init__(self, world: World, node_id: int, directory: str, segment_bytes: int) -> None:
         self._loop = asyncio.get_running_loop()
         self._random = world.random
+        self._usage = partial(world.disk.usage, directory)
         self._wal = WriteAheadLog(world.disk, directory, segment_bytes)
         self._queue = PatientQueue(world.new_disk_queue(f"raft-{node_id}"), self._on_shortage)
         self._new_snapshot_queue = partial(world.new_disk_queue, f"raft-snapshot-{node_id}")
@@ -101,6 +105,7 @@ class RaftStorage:
                 await self._queue.submit(finish)
         self._queue.close()
         if self._snapshot_queue is not None:
+            await self._snapshot_queue.submit(lambda: None)  # or ``close`` would block the loop
             self._snapshot_queue.close()
 
     # -- Readys
@@ -144,6 +149,10 @@ class RaftStorage:
         """Join and save them on a queue of its own: entries must not wait for megabytes."""
 
         def save() -> Snapshot:
+            size = sum(map(len, pieces))
+            if size > SNAPSHOT_MARGIN and self._usage()[1] < size + SNAPSHOT_MARGIN:
+                # An attempt would fill the disk, and the log would give up its reserved space.
+                raise OSError(errno.ENOSPC, f"the disk has no room for its {size:,} bytes")
             snapshot = snapshot_of(b"".join(pieces))
             self._wal.save_snapshot(snapshot)
             return snapshot

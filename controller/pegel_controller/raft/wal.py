@@ -109,6 +109,9 @@ class WriteAheadLog:
             # before the log had everything that was applied when this node took its own snapshot.
             index = found.snapshot.index
             self.append(index + 1, (), None, sync=True, compacted=index)
+        for name in names:
+            if name.endswith(f"{_SNAPSHOT_SUFFIX}.tmp"):  # a crash came while it was written
+                self._disk.remove(self._path(name))
         return found
 
     def append(

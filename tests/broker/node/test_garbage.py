@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+from random import Random
+
 import pytest
 
 from pegel_broker.node import garbage
-from pegel_broker.node.garbage import CHANGES_MAX, FULL_AFTER, GC_THRESHOLDS, Collector
+from pegel_broker.node.garbage import FULL_AFTER, GC_THRESHOLDS, YOUNG_AFTER, Collector
 
 
 class FakeGc:
@@ -34,8 +36,8 @@ def gc(monkeypatch: pytest.MonkeyPatch) -> FakeGc:
 
 
 def test_nothing_is_collected_until_enough_has_changed(gc: FakeGc) -> None:
-    revisions = iter([500, 500, 499 + CHANGES_MAX, 500 + CHANGES_MAX, 501 + CHANGES_MAX])
-    collector, counts = Collector(revisions.__next__), []
+    indexes = iter([500, 500, 499 + YOUNG_AFTER, 500 + YOUNG_AFTER, 501 + YOUNG_AFTER])
+    collector, counts = Collector(indexes.__next__, Random(0)), []
     for _ in range(4):
         collector.collect_if_due()
         counts.append(len(gc.collected))
@@ -43,8 +45,9 @@ def test_nothing_is_collected_until_enough_has_changed(gc: FakeGc) -> None:
 
 
 def test_full_collections_are_rare_but_come(gc: FakeGc) -> None:
-    collector = Collector(iter(range(0, 1 << 40, CHANGES_MAX)).__next__)
-    for _ in range(2 * FULL_AFTER + 2):
+    collector = Collector(iter(range(0, 1 << 40, YOUNG_AFTER)).__next__, Random(0))
+    for _ in range(2 * FULL_AFTER + 1):
         collector.collect_if_due()
         assert gc.thresholds[2] - gc.since_full == GC_THRESHOLDS[2]
-    assert gc.collected == 2 * [*[1] * FULL_AFTER, 2]
+    assert gc.collected.index(2) >= FULL_AFTER
+    assert gc.collected.count(2) == 1

@@ -21,7 +21,10 @@ CHANGE = PUT.under(b"id")
 
 async def idle(cluster: Cluster) -> ControllerNode:
     node, _ = await offered(cluster)
-    await until(lambda: node._leadership.is_idle, "everything is applied")
+    await until(
+        lambda: node._leadership.is_idle and not any(node.raft.follower_lag().values()),
+        "everything is applied, and on all followers",
+    )
     return node
 
 

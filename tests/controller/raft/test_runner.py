@@ -12,11 +12,14 @@ from pathlib import Path
 
 import pytest
 
+from pegel.runtime.disk import RealDisk
 from pegel.runtime.held_room import HELD_ROOM_FILE
 from pegel_controller.raft.errors import NotLeaderError, RaftClosedError
 from pegel_controller.raft.messages import AppendRequest, decode
 from pegel_controller.raft.options import RaftOptions
 from pegel_controller.raft.runner import RaftRunner
+from pegel_controller.raft.storage import SNAPSHOT_MARGIN
+from tests.controller.node.test_node import until
 from tests.support.disk_queue import LoopDiskQueue, LoopDiskQueues
 from tests.support.world import real_world
 
@@ -407,8 +410,7 @@ def test_entries_are_committed_while_a_snapshot_is_taken(
         may_end.set()
         for queue in held:
             queue.release()
-        while not leader.status().snapshot_index:
-            await asyncio.sleep(0.002)
+        await until(lambda: leader.status().snapshot_index > 0, "the snapshot is saved")
         await cluster.stop(leader.node_id)
         await cluster.start(leader.node_id)
         machine = cluster.machines[leader.node_id]
@@ -416,3 +418,61 @@ def test_entries_are_committed_while_a_snapshot_is_taken(
         assert (machine.restored, machine.commands) == (1, commands)
 
     run(tmp_path, test, RaftOptions(snapshot_after_entries=10))
+
+
+def test_a_snapshot_that_is_wanted_is_taken_before_a_node_stops(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("pegel_controller.raft.snapshots.PAUSE", 600)
+    monkeypatch.setattr(Machine, "snapshot_pieces", lambda self: [b"", b",".join(self.commands)])
+
+    async def test(cluster: Cluster) -> None:
+        leader = await cluster.leader()
+        leader.snapshot_soon(await leader.propose(b"unknown to older releases"))
+        index = await leader.propose(b"last")
+        await cluster.stop(leader.node_id)
+        assert (await cluster.start(leader.node_id)).status().snapshot_index == index
+
+    run(tmp_path, test)
+
+
+def test_an_older_snapshot_of_its_own_does_not_replace_that_of_the_leader(tmp_path: Path) -> None:
+    async def test(cluster: Cluster) -> None:
+        leader = await cluster.leader()
+        late, may_end = next(n for n in VOTERS if n != leader.node_id), asyncio.Event()
+        machine, runner = cluster.machines[late], cluster.runners[late]
+        waiting = iter(lambda: may_end.is_set() or b"", True)
+        machine.snapshot_pieces = lambda: chain([b",".join(machine.commands)], waiting)
+        for number in range(15):
+            await leader.propose(b"%d" % number)
+        await machine.until(lambda: len(machine.commands) == 15)
+        cluster.cut.add(late)
+        for number in range(15, 50):
+            await leader.propose(b"%d" % number)
+        await until(lambda: leader.status().snapshot_index > 30, "the leader has compacted")
+        cluster.cut.clear()
+        await machine.until(lambda: len(machine.commands) == 50)
+        may_end.set()
+        await until(lambda: runner._snapshots._task is None, "its own one is saved")
+        await cluster.stop(late)
+        assert (await cluster.start(late)).status().snapshot_index > 30
+        await cluster.machines[late].until(lambda: len(cluster.machines[late].commands) == 50)
+        assert cluster.machines[late].commands == machine.commands
+
+    run(tmp_path, test, RaftOptions(snapshot_after_entries=10))
+
+
+def test_a_large_snapshot_that_would_fill_the_disk_is_not_even_tried(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
+) -> None:
+    monkeypatch.setattr(Machine, "snapshot_pieces", lambda _: [bytes(2 * SNAPSHOT_MARGIN)])
+    monkeypatch.setattr(RealDisk, "usage", lambda _disk, _path: (1 << 40, 2 * SNAPSHOT_MARGIN))
+
+    async def test(cluster: Cluster) -> None:
+        leader = await cluster.leader()
+        await leader.propose(b"first")
+        await until(lambda: "is postponed" in caplog.text, "it has found no room")
+        await leader.propose(b"second")
+        assert not [*tmp_path.glob("*/*.snapshot*")]
+
+    run(tmp_path, test, RaftOptions(snapshot_after_entries=2))

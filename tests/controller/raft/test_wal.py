@@ -248,3 +248,11 @@ def test_the_initial_state_of_a_restarted_node_is_durable() -> None:
     assert [e.index for e in found.entries] == [1, 2]
     disk.crash()
     assert WriteAheadLog(disk, "/raft", 1 << 20).recover() == found
+
+
+def test_a_snapshot_that_a_crash_has_cut_short_is_removed(tmp_path: Path) -> None:
+    _open(tmp_path)[0].close()
+    (tmp_path / f"{7:020d}.snapshot.tmp").write_bytes(b"PGS1")
+    log, found = _open(tmp_path)
+    log.close()
+    assert (found.snapshot, [*tmp_path.glob("*.tmp")]) == (None, [])
