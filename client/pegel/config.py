@@ -210,7 +210,7 @@ class ProducerOptions:
     def _check_transactions(self) -> None:
         _check_texts(self, "transactional_id")
         if self.transactional_id == "":
-            raise ValueError("a transactional_id is not empty")
+            raise ValueError("a transactional_id cannot be empty")
         if self.transactional_id is not None and not self.is_idempotent:
             raise ValueError('transactions need acks="all", and idempotent=True or nothing')
         if not 0.001 <= self.transaction_timeout < 2**31 / 1000:
@@ -343,7 +343,7 @@ class ConsumerOptions:
         if self.commit not in {"batch", "manual", "none"}:
             raise ValueError(f"commit is batch, manual or none, not {self.commit!r}")
         if self.instance_id is not None and not (self.group and self.instance_id):
-            raise ValueError("an instance_id is not empty, and needs a group")
+            raise ValueError("an instance_id cannot be empty, and needs a group")
         if not 0 < self.heartbeat_interval < self.session_timeout:
             raise ValueError("heartbeat_interval is positive and below session_timeout")
         if self.max_poll_interval <= 0:

@@ -51,7 +51,7 @@ def locks() -> None:
 
     \b
     pegel locks list
-    pegel locks end 1f3a             end the session of a program that hangs
+    pegel locks end 25a02dab6f28d47d   end the session of a program that hangs
     pegel locks run nightly -- ./write-report
     """
 
@@ -103,9 +103,9 @@ async def end(session: int, execute: bool, bootstrap: str, timeout: float) -> No
     then, only topics with fencing.lock reject its writes.
 
     \b
-    pegel locks list                 the last column shows the sessions
-    pegel locks end 1f3a             shows the locks of the session
-    pegel locks end 1f3a --execute
+    pegel locks list                     the last column shows the sessions
+    pegel locks end 25a02dab6f28d47d     shows the locks of the session
+    pegel locks end 25a02dab6f28d47d --execute
     """
     from pegel.errors import PegelError
     from pegel.operations.lock_queues import end_session, lock_queues
@@ -120,7 +120,7 @@ async def end(session: int, execute: bool, bootstrap: str, timeout: float) -> No
         if not found:
             raise PegelError(
                 f"session {session:x} has no lock and waits for none: `pegel locks list` shows "
-                "those that do"
+                "those that do, and their whole ids"
             )
         if execute:
             await end_session(client, session, timeout)

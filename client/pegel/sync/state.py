@@ -28,6 +28,10 @@ class State:
         """The value of a key: ``client.state["feature/x"]``. Raises KeyError."""
         return self._portal.call(self._inner[key])
 
+    def __contains__(self, key: str) -> bool:
+        """Whether the key has a value: ``"feature/x" in client.state``."""
+        return self.get(key) is not None
+
     def get(self, key: str, *, timeout: float | None = None) -> StateEntry | None:
         """The entry of a key; ``None``: there is none."""
         return self._portal.call(self._inner.get(key, timeout=timeout))

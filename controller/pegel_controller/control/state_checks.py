@@ -6,7 +6,14 @@ from collections.abc import Sequence
 from math import floor
 
 from pegel.protocol.errors import ErrorCode
-from pegel.protocol.shared_state import CompareOperator, CompareTarget, OperationKind, Order
+from pegel.protocol.shared_state import (
+    ELECTIONS,
+    LOCKS,
+    CompareOperator,
+    CompareTarget,
+    OperationKind,
+    Order,
+)
 from pegel_controller.control.mutations import TokenBucket
 from pegel_controller.control.state_limits import StateLimits
 from pegel_controller.metadata.features import level_of
@@ -88,9 +95,10 @@ def _check_key(limits: StateLimits, key: str, *, is_range: bool = False) -> None
     if not key and not is_range:
         raise StateError(ErrorCode.INVALID_REQUEST, "A key cannot be empty.")
     if len(key.encode()) > limits.key_max:
-        raise StateError(
-            ErrorCode.INVALID_REQUEST, f"A key can have at most {limits.key_max:,} bytes."
-        )
+        whose = ", which leaves about 40 fewer for the name of a lock or an election"
+        more = whose if key.startswith((LOCKS, ELECTIONS)) else ""
+        text = f"A key can have at most {limits.key_max:,} bytes{more}."
+        raise StateError(ErrorCode.INVALID_REQUEST, text)
 
 
 def _too_large(what: str, limit: int) -> StateError:

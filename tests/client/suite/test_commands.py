@@ -75,7 +75,7 @@ def test_command(
     if re.search(r"pegel (locks|state) |fencing\.lock", command) and system.name != "pegel":
         pytest.skip("Apache Kafka has no locks")
     if "pegel locks end" in command:
-        command = command.replace("1f3a", request.getfixturevalue("owner"))
+        command = command.replace("25a02dab6f28d47d", request.getfixturevalue("owner"))
     if "moves --limit" in command:
         if system.name != "pegel":
             pytest.skip("Apache Kafka has no limit that ends with its moves")

@@ -310,6 +310,11 @@ BODIES = {
             """The value of a key: ``client.state["feature/x"]``. Raises KeyError."""
             return self._portal.call(self._inner[key])
     ''',
+    "State.__contains__": '''
+        def __contains__(self, key: str) -> bool:
+            """Whether the key has a value: ``"feature/x" in client.state``."""
+            return self.get(key) is not None
+    ''',
     "__aexit__": '''
         def __exit__(
             self,

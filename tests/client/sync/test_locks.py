@@ -138,6 +138,7 @@ def test_an_election(client: Client) -> None:
 def test_state(client: Client) -> None:
     client.state.put("feature/x", b"on")
     assert client.state["feature/x"] == b"on"
+    assert ("feature/x" in client.state, "feature/none" in client.state) == (True, False)
     settings = client.state.follow("feature/")
     assert next(settings) == {"feature/x": b"on"}
     client.state.put("feature/y", b"off")

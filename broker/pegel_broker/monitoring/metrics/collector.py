@@ -81,7 +81,7 @@ class NodeCollector:
         if node.replicas is not None:
             yield from self._partitions.readings(node.replicas)
         yield from self._disks(node)
-        if node.replicas is not None:
+        if node.coordinators is not None:  # this thread may run while the broker is assembled
             yield from _groups(node)
         if node.share_groups is not None:
             yield from _share_groups(node.share_groups)

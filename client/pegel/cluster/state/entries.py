@@ -137,7 +137,7 @@ def check_key(key: object) -> None:
     if not isinstance(key, str):
         raise TypeError(f"a key is text, not {type(key).__name__}: {key!r:.200}")
     if not key:
-        raise ValueError("a key is not empty")
+        raise ValueError("a key cannot be empty")
 
 
 def _check_value(value: object) -> None:

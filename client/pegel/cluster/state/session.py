@@ -152,7 +152,8 @@ class Session:
     def __str__(self) -> str:
         names = list(dict.fromkeys(list(self.kept.values())))
         more = f" and {len(names) - 3} more" if len(names) > 3 else ""
-        return f"session {self.session_id:x} of {', '.join(names[:3]) or 'no lock'}{more}"
+        kept = f" of {', '.join(names[:3])}{more}" if names else ""
+        return f"session {self.session_id:x}{kept}"
 
 
 class Sessions:

@@ -40,6 +40,10 @@ class State:
         """The value of a key: ``await client.state["feature/x"]``. Raises KeyError."""
         return self._value(key)
 
+    def __contains__(self, key: str) -> bool:
+        """Raises TypeError: ``in`` cannot be awaited."""
+        raise TypeError("`in` cannot be awaited: use `await client.state.get(key) is not None`")
+
     async def _value(self, key: str) -> bytes:
         entry = await self.get(key)
         if entry is None:

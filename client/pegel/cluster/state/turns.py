@@ -224,7 +224,9 @@ class Turns:
     # -- leaving
 
     async def _leave_soon(self, contest: Contest, session: Session, key: str) -> None:
-        await asyncio.wait([self._start(self._leave(contest, session, key))], timeout=_LEAVE_WAIT)
+        leaving = self._start(self._leave(contest, session, key))
+        if not session.is_over:  # otherwise, the code around the block must hear of it at once
+            await asyncio.wait([leaving], timeout=_LEAVE_WAIT)
 
     async def _leave(
         self,
@@ -234,8 +236,10 @@ class Turns:
         joining: asyncio.Task[Place | None] | None = None,
     ) -> None:
         """Delete the key. Also if the session counts as lost here: others may still wait for it."""
+        is_refused = False
         if joining is not None:  # a request to join must not arrive after this one
-            await asyncio.gather(joining, return_exceptions=True)
+            (joined,) = await asyncio.gather(joining, return_exceptions=True)
+            is_refused = isinstance(joined, PegelError) and not joined.retriable
         while not self._is_closed:  # closed sessions have no keys
             try:
                 await self.requests.transact(places.leave(key), str(contest))
@@ -243,6 +247,8 @@ class Turns:
             except ClosedError:
                 break
             except PegelError as error:
+                if is_refused and not error.retriable:  # for the same reason: it never had a place
+                    break
                 if session.is_over or not error.retriable:
                     _log.warning(
                         "%s is not released: %s. Others get it when session %x ends: that takes "

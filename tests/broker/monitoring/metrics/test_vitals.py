@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import random
 from bisect import bisect_left
+from dataclasses import replace
 
 import pytest
 
@@ -19,7 +20,7 @@ from pegel_broker.node.node import Node
 from pegel_broker.node.offline_replicas import on_metadata_log_failed
 from tests.support.disk_queue import LoopDiskQueues
 from tests.support.memory_disk import MemoryDisk
-from tests.support.node import free_port, running_node
+from tests.support.node import NodeUnderTest, free_port, run, running_node
 from tests.support.replicas import until
 
 
@@ -102,3 +103,12 @@ def test_a_controller_only_node_reports_its_disk(
             await node.stop()
 
     asyncio.run(main())
+
+
+def test_metrics_can_be_read_while_the_broker_is_assembled() -> None:
+    async def main(node: NodeUnderTest) -> None:
+        parts = replace(node.node.parts(), coordinators=None, listener=None, share_groups=None)
+        names = {metric.name for metric, _ in NodeCollector(lambda: parts, lambda: None).readings()}
+        assert "pegel_build_info" in names
+
+    run(main)

@@ -10,6 +10,7 @@ import pytest
 
 from pegel import (
     AsyncClient,
+    BrokerError,
     ClientOptions,
     ClosedError,
     LockError,
@@ -267,7 +268,16 @@ def test_a_lock_that_is_lost_before_the_block_begins_cancels_it_too() -> None:
     run(main)
 
 
-def test_without_the_cluster_the_lock_is_lost_in_time(caplog: pytest.LogCaptureFixture) -> None:
+def test_without_the_cluster_the_lock_is_lost_in_time(
+    caplog: pytest.LogCaptureFixture, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    async def never(*_: object) -> None:
+        await asyncio.Event().wait()
+
+    # The error must not wait for an attempt to release the lock.
+    monkeypatch.setattr("pegel.cluster.state.turns._LEAVE_WAIT", None)
+    monkeypatch.setattr("pegel.cluster.state.turns.Turns._leave", never)
+
     async def main(node: NodeUnderTest) -> None:
         async def work(client: AsyncClient) -> None:
             async with client.lock("x", ttl=2):
@@ -280,6 +290,19 @@ def test_without_the_cluster_the_lock_is_lost_in_time(caplog: pytest.LogCaptureF
 
     run(main)
     assert "not renewed, and lost in" in caplog.text
+
+
+def test_a_name_that_is_too_long_is_refused_without_more_ado(
+    caplog: pytest.LogCaptureFixture,
+) -> None:
+    async def main(node: NodeUnderTest) -> None:
+        async with connect(node) as client:
+            with pytest.raises(BrokerError, match="40 fewer for the name of a lock"):
+                await client.lock("x" * 1020).acquire()
+            await asyncio.gather(*client._turns._background)
+
+    run(main)
+    assert "is not released" not in caplog.text
 
 
 def test_a_closed_client_gives_up_its_locks() -> None:

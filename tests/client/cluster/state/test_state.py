@@ -20,6 +20,8 @@ def test_values_are_read_written_and_deleted() -> None:
             assert await state.get("feature/x") is None
             with pytest.raises(KeyError, match="feature/x"):
                 await state["feature/x"]
+            with pytest.raises(TypeError, match="cannot be awaited"):
+                _ = "feature/x" in state
             await state.put("feature/x", b"on")
             assert await other.state["feature/x"] == b"on"
             await other.state.put("feature/x", b"off")
@@ -139,7 +141,7 @@ def test_mistakes_are_explained() -> None:
                 await client.state.put("a", "text")  # type: ignore[arg-type]
             with pytest.raises(TypeError, match="a key is text"):
                 await client.state.get(b"a")  # type: ignore[arg-type]
-            with pytest.raises(ValueError, match="not empty"):
+            with pytest.raises(ValueError, match="cannot be empty"):
                 await client.state.put("", b"")
             with pytest.raises(ValueError, match="belongs to a lock"):
                 await client.state.delete("locks/x/1")
