@@ -13,6 +13,7 @@ from typing import NamedTuple
 
 from pegel.protocol.immutable import immutable
 from pegel_controller.metadata.sorted_map import SortedMap
+from pegel_controller.metadata.window import Window
 
 # What watchers can still get: this many revisions, and this many bytes of events.
 HISTORY_MAX = 10_000
@@ -69,7 +70,7 @@ class SharedState:
     sessions: SortedMap[int, StateSession] = SortedMap()
     owned: _Owned = SortedMap()
     size: int = 0
-    history: SortedMap[int, tuple[StateEvent, ...]] = SortedMap()
+    history: Window[tuple[StateEvent, ...]] = Window()
     history_size: int = 0
     history_from: int = 1
     complete: bool = True
@@ -162,13 +163,13 @@ class Draft:
         if not self._events:
             return base
         first = base.complete and not base.history and not base.revision
-        history = base.history.with_item(self.revision, tuple(self._events))
+        history = base.history.with_last(self.revision, tuple(self._events))
         history_size = base.history_size + size_of_events(self._events)
         history_from = self.revision if first else base.history_from
         complete = base.complete
         while len(history) > HISTORY_MAX or (history_size > HISTORY_BYTES_MAX and len(history) > 1):
             dropped, events = history.first()
-            history = history.without(dropped)
+            history = history.without_first()
             history_size -= size_of_events(events)
             history_from, complete = dropped + 1, False
         return SharedState(
@@ -183,7 +184,10 @@ def _size(entry: StateEntry | None) -> int:
 
 def size_of_events(events: Iterable[StateEvent]) -> int:
     """Bytes of keys and values, before and after, and what each event costs besides."""
-    return sum(KEY_COST + _size(event.entry) + _size(event.previous) for event in events)
+    size = 0
+    for _, entry, previous in events:
+        size += KEY_COST + _size(entry) + _size(previous)
+    return size
 
 
 def size_of(entries: Iterable[StateEntry]) -> int:

@@ -18,6 +18,7 @@ from pegel_controller.metadata.shared_state import (
     size_of_events,
 )
 from pegel_controller.metadata.sorted_map import SortedMap
+from pegel_controller.metadata.window import Window
 
 _ENTRY = (str, bytes, int, int, int, int)
 _SESSION = (int, int, str, str, int)
@@ -55,7 +56,7 @@ def decode_state(data: bytes) -> SharedState:
         SortedMap((session.session_id, session) for session in opened),
         SortedMap(((entry.session_id, entry.key), None) for entry in found if entry.session_id),
         size_of(found),
-        SortedMap(events),
+        Window(events),
         sum(size_of_events(made) for _, made in events),
         history_from,
         complete,

@@ -249,7 +249,6 @@ class ControllerNode:
         records = self._leadership.records_of(index, data)
         before = self.image
         only = self.controller.replay(records, index)
-        self._recent.append((index, term, self.image))
         if only is not None:  # no more than this depends on it
             if self.controller.active:
                 self.on_state_changed(self.image)
@@ -257,7 +256,9 @@ class ControllerNode:
             is_urgent = concerns_locks(only, self._demanded.among(self.image.configs))
             self.feed.append(m.MetadataEntry(index, term, data), is_urgent=is_urgent)
             self._leadership.on_applied(index)
+            self._recent.append((index, term, self.image))  # last: freeing the oldest takes time
             return
+        self._recent.append((index, term, self.image))
         if self.image.controllers is not before.controllers:
             self._take_controllers()
         if level_of(before, SHARED_STATE) > 0 >= level_of(self.image, SHARED_STATE):
