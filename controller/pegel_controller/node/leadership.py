@@ -209,7 +209,7 @@ class Leadership:
         continues while the entry is applied, and cannot get here again from there.
         """
         assert result.response is not None
-        waiter: PromptWaiter[Wire] = PromptWaiter()
+        waiter: PromptWaiter[Wire] = PromptWaiter(loop=asyncio.get_running_loop())
         if not result.records:
             waiter.set_result(result.response)
             return waiter if self._raft.lease_valid(self._clock.monotonic()) else None

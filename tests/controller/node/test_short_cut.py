@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 from dataclasses import replace
 from pathlib import Path
+from tempfile import TemporaryDirectory
 from unittest.mock import patch
 
 import pytest
@@ -47,7 +48,7 @@ def test_the_followers_get_it_at_once_and_its_response_waits_for_them(tmp_path: 
     run(tmp_path, test)
 
 
-def test_it_is_not_made_again_before_its_commit(tmp_path: Path) -> None:
+def test_it_is_not_made_again_before_its_commit() -> None:
     async def test(cluster: Cluster) -> None:
         node = await idle(cluster)
         node.requests.begin(CHANGE).cancel()
@@ -55,10 +56,11 @@ def test_it_is_not_made_again_before_its_commit(tmp_path: Path) -> None:
         assert (response.error, response.revision) == (0, node.image.state.revision)
         assert version(node) == 1
 
-    run(tmp_path, test)
+    with TemporaryDirectory() as path:
+        run(Path(path), test)
 
 
-def test_a_change_that_is_committed_does_not_take_it(tmp_path: Path) -> None:
+def test_a_change_that_is_committed_does_not_take_it() -> None:
     async def test(cluster: Cluster) -> None:
         node = await idle(cluster)
         await node.requests.dispatch(CHANGE)
@@ -66,7 +68,8 @@ def test_a_change_that_is_committed_does_not_take_it(tmp_path: Path) -> None:
         assert node.requests.begin(CHANGE) is None
         assert version(node) == 1
 
-    run(tmp_path, test)
+    with TemporaryDirectory() as path:
+        run(Path(path), test)
 
 
 def test_it_overtakes_neither_an_election_nor_the_same_change(tmp_path: Path) -> None:

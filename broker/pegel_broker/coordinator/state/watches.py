@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 from bisect import bisect_left, bisect_right
 from collections.abc import Sequence
 from operator import itemgetter
@@ -71,7 +72,7 @@ class StateWatches:
 
         Returns a revision up to which none has changed since this call.
         """
-        waiter: Waiter = PromptWaiter()
+        waiter: Waiter = PromptWaiter(loop=asyncio.get_running_loop())
         self.waiting += 1
         if wanted.is_wide:
             self._by_range[waiter] = wanted
