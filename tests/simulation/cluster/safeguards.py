@@ -842,8 +842,8 @@ QUICK = {
     "a reopened log keeps its start offset": 0,
     "a new coordinator loads what was committed": 15,
     "a consumer retries after an error": 0,
-    "a change of shared state that a client repeats is made once": 3,
-    "a new controller gives each session its full time to live": 83,
+    "a change of shared state that a client repeats is made once": 43,
+    "a new controller gives each session its full time to live": 123,
     "a session lasts for its time to live after each renewal": 3,
 }
 
