@@ -120,6 +120,7 @@ class BrokerSession:
         self.clock_ahead_ms = 0
         # For recent heartbeats: when the response arrived, and the metadata index at that time.
         self._known: deque[tuple[float, int]] = deque(maxlen=KNOWN_MAX)
+        self._answered_at = world.clock.monotonic()
         self._first_index = -1  # when startup was complete
         self.disk_timeout = disk_timeout
         self._applied_index = self.image.index
@@ -161,6 +162,10 @@ class BrokerSession:
         """
         since = self._world.clock.monotonic() - SETTLED_AFTER
         return max((index for at, index in self._known if at <= since), default=self._first_index)
+
+    def unanswered_for(self) -> float:
+        """Seconds since the active controller last answered a heartbeat, or since the start."""
+        return self._world.clock.monotonic() - self._answered_at
 
     def start(self) -> None:
         self._tasks = [
@@ -278,6 +283,7 @@ class BrokerSession:
         now = self._world.clock.monotonic()
         self._patience = min(max(HEARTBEAT_TIMEOUT, 2 * (now - sent_at)), HEARTBEAT_TIMEOUT_MAX)
         self._known.append((now, self.image.index))
+        self._answered_at = now
         if response.wall_ms >= 0:
             # Use the clock that shows more: a host that was suspended, or whose time was changed,
             # must not blame others.

@@ -19,7 +19,7 @@ from pegel.runtime.network import RealNetwork
 from pegel.runtime.version import current_version
 from pegel_broker.config.node_config import NodeConfig
 from pegel_broker.log.open_files import OpenFiles, largest_file, raise_limit
-from pegel_broker.monitoring.http.views import why_not_ready
+from pegel_broker.monitoring.http.views import why_not_in_sync, why_not_ready
 from pegel_broker.node.garbage import Collector
 from pegel_broker.node.node import Node, NodeError
 from pegel_broker.node.service_manager import ServiceManager
@@ -93,7 +93,7 @@ async def _serve(
 
         loop.add_reader(lifeline, on_lifeline)
     if service is not None:
-        telling = asyncio.ensure_future(service.follow(lambda: _state(node)))
+        telling = asyncio.ensure_future(service.follow(lambda: service_status(node)))
     starting = asyncio.ensure_future(node.start())
     ready = asyncio.ensure_future(_started(node, starting, prepare))
     await asyncio.wait(  # type: ignore[type-var]
@@ -103,7 +103,7 @@ async def _serve(
         await ready  # raises what start raised
         Collector(lambda: _metadata_index(node), world.random).start()
         if service is not None:
-            service.ready(_state(node))
+            service.ready(service_status(node))
         on_ready(node)
         await asyncio.wait({stop, node.failed}, return_when=asyncio.FIRST_COMPLETED)  # type: ignore[type-var]
     if service is not None:
@@ -130,12 +130,16 @@ def _metadata_index(node: Node) -> int:
     return 0 if holder is None else holder.image.index
 
 
-def _state(node: Node) -> str:
+def service_status(node: Node) -> str:
     """For `systemctl status`."""
-    missing = why_not_ready(node.parts())
-    if missing:
+    parts = node.parts()
+    if missing := why_not_ready(parts):
         return f"not ready: {missing}"
-    return "serving clients" if node.broker is not None else "voting"
+    missing = why_not_in_sync(parts)
+    if parts.is_out_of_touch:
+        return f"{'not voting' if node.broker is None else 'refusing writes'}: {missing}"
+    doing = "voting" if node.broker is None else "serving clients"
+    return f"{doing}, but {missing}" if missing else doing
 
 
 async def _started(node: Node, starting: asyncio.Future[None], prepare: Prepare | None) -> None:

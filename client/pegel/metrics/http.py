@@ -175,6 +175,7 @@ class HttpServer:
         shown = connection.shown(
             scrapes=request.path == "/metrics",
             calls=self.api is not None and self.api.serves(request),
+            browses=self.site is not None and self.site.serves(request),
         )
         try:
             user = await visitors.admit(shown)
@@ -471,7 +472,7 @@ class _Connection(asyncio.Protocol):
         peer = self._transport and self._transport.get_extra_info("peername")
         return f"{peer[0]}:{peer[1]}" if isinstance(peer, tuple) else "?"
 
-    def shown(self, *, scrapes: bool, calls: bool) -> Shown:
+    def shown(self, *, scrapes: bool, calls: bool, browses: bool) -> Shown:
         """What the request contains to authenticate the visitor."""
         assert self._transport is not None
         assert self._request is not None
@@ -482,6 +483,7 @@ class _Connection(asyncio.Protocol):
             self._peer,
             scrapes,
             calls,
+            browses,
         )
 
     def respond(self, page: Page, *, compressed: bool) -> None:

@@ -31,7 +31,7 @@ class Shown(NamedTuple):
 
     The certificate is in DER and has been verified by TLS. ``scrapes``: the request is for metrics,
     which Prometheus reads, not people. ``calls``: it is for the server's ``api``, which checks the
-    user's rights itself.
+    user's rights itself. ``browses``: it is for the server's ``site``, which may ask other nodes.
     """
 
     authorization: bytes
@@ -39,6 +39,7 @@ class Shown(NamedTuple):
     peer: str
     scrapes: bool = False
     calls: bool = False
+    browses: bool = False
 
 
 class PasswordTest(Protocol):
@@ -92,8 +93,8 @@ class Visitors:
 
         ``passwords(user, password)`` may raise NotKnownYetError. ``tokens(token)`` returns the user
         or None; ``certificates(der)`` returns the user or raises ValueError.
-        ``may_look(user, address)`` may raise NotKnownYetError. ``login``: describes to people what
-        to enter.
+        ``may_look(user, address)`` may raise NotKnownYetError while the server's own pages show
+        nothing that needs a right. ``login``: describes to people what to enter.
         """
         self.successful = 0
         self.failed = 0
@@ -135,12 +136,20 @@ class Visitors:
             else:
                 raise self._refused(way, shown, "", "no such way here")
             assert user is not None
-            if not shown.calls and not self._may_look(user, shown.peer.rpartition(":")[0]):
+            if not shown.calls and not self._is_allowed(user, shown):
                 raise self._refused(way, shown, user, "no right to describe the cluster", 403)
         except NotKnownYetError as error:
             raise TurnedAwayError(503, f"nobody can authenticate yet: {error}") from None
         self.successful += 1
         return user
+
+    def _is_allowed(self, user: str, shown: Shown) -> bool:
+        try:
+            return self._may_look(user, shown.peer.rpartition(":")[0])
+        except NotKnownYetError:
+            if shown.browses:
+                raise
+            return True  # metrics are needed most while the cluster does not come up
 
     def _by_certificate(self, certificate: bytes, shown: Shown) -> str:
         assert self._certificates is not None

@@ -274,3 +274,23 @@ def test_rejected_visitors_keep_nobody_out(monkeypatch: pytest.MonkeyPatch) -> N
                 writer.close()
 
     run(work())
+
+
+def test_until_rights_are_known_a_token_opens_only_the_own_pages_of_a_server() -> None:
+    async def tokens(token: bytes) -> str | None:
+        return "prometheus" if token == b"right" else None
+
+    def may_look(_user: str, _address: str) -> bool:
+        raise NotKnownYetError("it is starting")
+
+    async def status(token: bytes, *, browses: bool) -> int:
+        visitors = Visitors(lambda: 0.0, b"key", tokens=tokens, may_look=may_look)
+        try:
+            await visitors.admit(Shown(b"Bearer " + token, None, "host:1", browses=browses))
+        except TurnedAwayError as error:
+            return error.status
+        return 200
+
+    assert asyncio.run(status(b"right", browses=False)) == 200
+    assert asyncio.run(status(b"right", browses=True)) == 503
+    assert asyncio.run(status(b"wrong", browses=False)) == 401

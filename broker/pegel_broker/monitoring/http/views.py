@@ -62,11 +62,10 @@ def why_not_ready(node: Parts) -> str:
 def readiness(node: Parts, *, in_sync: bool = False) -> Page:
     """200 if the node is ready, otherwise 503 with the reason; see ``why_not_ready``.
 
-    With ``in_sync``, its replicas also have to be in sync, so that another node may be stopped.
+    A node that is out of touch stays ready, and says so: clients can still read from it. With
+    ``in_sync`` the question is whether another node may be stopped; see ``why_not_in_sync``.
     """
-    missing = why_not_ready(node)
-    if in_sync and not missing and (behind := _out_of_sync(node)):
-        missing = f"{counted(behind, 'replica')} not in sync"
+    missing = why_not_ready(node) or (why_not_in_sync(node) if in_sync else "")
     if missing:
         return json_page({"ready": False, "reason": missing}, 503)
     # A single damaged replica must not make the others on this node unavailable, and a partition
@@ -75,8 +74,19 @@ def readiness(node: Parts, *, in_sync: bool = False) -> Page:
         "offline_replicas": len(node.replicas.offline) if node.replicas is not None else 0,
         "refusing_acks_all": _refusing_acks_all(node),
         "full_directories": _full_directories(node),
+        "may_be_outdated": node.is_out_of_touch,
     }
     return json_page({"ready": True} | {name: count for name, count in found.items() if count})
+
+
+def why_not_in_sync(node: Parts) -> str:
+    """Why the cluster cannot rely on this ready node if another one stops; "" if it can."""
+    if node.is_out_of_touch:
+        return "no active controller answers it: it is cut off, or the controllers have no majority"
+    if node.controller is not None and not node.knows_raft_leader:
+        return "its controller is not in contact with the active one"
+    behind = _out_of_sync(node)
+    return f"{counted(behind, 'replica')} not in sync" if behind else ""
 
 
 def _refusing_acks_all(node: Parts) -> int:
@@ -130,6 +140,7 @@ def node_view(node: Parts) -> Page:
         "rack": config.rack,
         "data_dir": config.data_dir,
         "ready": node.ready,
+        "may_be_outdated": node.is_out_of_touch,
     }
     if node.controller is not None and node.controller.raft.running:
         head["controller"] = _controller(node.controller)
@@ -154,9 +165,11 @@ def partitions_view(node: Parts, request: HttpRequest) -> Page:
     topic = request.parameter("topic")
     if topic:
         local_replicas = [one for one in local_replicas if one.core.topic == topic]
-    return _with_list(
-        {"node_id": node.config.node_id}, "", {}, "partitions", _entries(local_replicas)
-    )
+    return _with_list(_head(node), "", {}, "partitions", _entries(local_replicas))
+
+
+def _head(node: Parts) -> Entry:
+    return {"node_id": node.config.node_id, "may_be_outdated": node.is_out_of_touch}
 
 
 def groups_view(node: Parts) -> Page:
@@ -168,10 +181,9 @@ def groups_view(node: Parts) -> Page:
         )
         return json_page({"error": error}, 403)
     lag = node.group_lag
-    head: Entry = {"node_id": node.config.node_id}
     now = node.clock.wall_ms() / 1000
     entries = iter(()) if lag is None else _group_entries(lag, now)
-    return _with_list(head, "", {}, "groups", entries)
+    return _with_list(_head(node), "", {}, "groups", entries)
 
 
 def _group_entries(lag: GroupLag, now: float) -> Iterator[Entry]:

@@ -80,8 +80,12 @@ def new_visitors(
 
 
 def _image(node: Parts) -> MetadataImage:
-    """The metadata, which includes the users. Raises NotKnownYetError."""
-    if node.session is not None and node.session.caught_up.is_set():
+    """The metadata, which includes users and ACLs.
+
+    Raises:
+        NotKnownYetError: the node has none yet, and so its own pages name no topic and no group.
+    """
+    if node.session is not None and node.session.image.cluster_id:
         return node.session.image
     if node.session is None and node.controller is not None and node.ready:
         return node.controller.image

@@ -71,6 +71,7 @@ class NodeCollector:
         if node.failure is not None:  # its other values are no longer valid
             yield from self._disks(node)
             return
+        yield one(d.out_of_touch, float(node.is_out_of_touch))
         if node.session is not None:
             yield one(d.clock_ahead, node.session.clock_ahead_ms / 1000)
         yield from _listeners(node)
@@ -290,7 +291,8 @@ def _groups(node: Parts) -> Iterator[Reading]:
     yield by_label(d.groups, [(state, states[state]) for state in d.GROUP_STATES])
     yield from read(d.group_counters, [(_EMPTY, counters)])
     yield one(d.group_rebalance_duration, counters.rebalance_duration)
-    lags = {} if node.group_lag is None else node.group_lag.lags
+    # Other brokers may coordinate these groups by now, and their consumers would look stalled.
+    lags = {} if node.group_lag is None or node.is_out_of_touch else node.group_lag.lags
     yield d.group_lag, [(key, lag.records) for key, lag in lags.items()]
     now = node.clock.wall_ms() / 1000
     for metric, values in (

@@ -73,6 +73,11 @@ clock_ahead = BROKER.gauge(
     "clock_ahead_seconds",
     "How far the clock is ahead of the active controller's, at least; negative if it is behind.",
 )
+out_of_touch = BROKER.gauge(
+    "metadata_outdated",
+    "1 while no active controller answers this node: it is cut off, or the controllers have no "
+    "majority. What it reports about leaders and in-sync replicas may be out of date then.",
+)
 loop_lag = BROKER.histogram(
     "event_loop_lag_seconds",
     "Delay of a timer that the event loop runs every 0.4 s, including runs that a stall skipped.",

@@ -43,3 +43,23 @@ class Parts:
     group_lag: GroupLag | None
     certificate: Certificate | None  # the node's certificate
     visitors: Visitors | None  # if its pages require authentication
+
+    @property
+    def is_out_of_touch(self) -> bool:
+        """Whether this node's metadata may be out of date, because no active controller answers.
+
+        After a session timeout, the controller may have fenced the broker and removed it from every
+        ISR, and the broker would be the last to know.
+        """
+        timeout = self.config.number_at_start("broker.session.timeout.ms") / 1000
+        if self.session is not None:
+            return self.session.unanswered_for() > timeout
+        return not self.knows_raft_leader
+
+    @property
+    def knows_raft_leader(self) -> bool:
+        """Whether this node has a controller that leads, or follows a leader."""
+        controller = self.controller
+        if controller is None or not controller.raft.running:
+            return False
+        return controller.status().leader_id is not None
