@@ -115,6 +115,7 @@ SETTINGS: dict[str, tuple[str, Callable[[NodeUnderTest], object]]] = {
     "group.initial.rebalance.delay.ms": ("7", _initial_rebalance_delay),
     "leader.replication.throttled.rate": ("7", lambda n: _replicas(n).leader_limit.rate),
     "log.cleaner.backoff.ms": ("7", lambda n: n.node._compaction_interval()),
+    "log.cleaner.dedupe.buffer.size": ("7000", lambda n: n.node._compaction_memory()),
     "log.cleaner.delete.retention.ms": ("7", lambda n: _log(n).config),
     "log.cleaner.io.max.bytes.per.second": ("7.5", lambda n: n.node._compaction_limit()),
     "log.cleaner.max.compaction.lag.ms": ("7", lambda n: _log(n).config),

@@ -53,7 +53,6 @@ Settings of missing parts:
   where:
     "settings/DescribeConfigs/all of a broker": ["DescribeConfigs: *(missing)", "DescribeConfigs: *.read_only"]
     "settings/Each setting of brokers/background.threads": ["*"]
-    "settings/Each setting of brokers/log.cleaner.dedupe.buffer.size": ["*(missing)"]
     "settings/Each setting of brokers/log.cleaner.io.buffer.*": ["*"]
     "settings/Each setting of brokers/log.cleaner.threads": ["*"]
     "settings/Each setting of brokers/log.preallocate": ["*(missing)"]

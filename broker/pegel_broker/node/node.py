@@ -493,13 +493,21 @@ class Node:
         self._tasks.append(asyncio.create_task(self._link_checks.run(), name="link-checks"))
         if config.value_at_start("log.cleaner.enable"):
             self._cleaner = Cleaner(
-                world, self.logs, self.replicas.are_all_in_sync,
-                bytes_per_second=self._compaction_limit, topic_stats=self.replicas.topic_stats,
-            )  # fmt: skip
-            compaction = self._cleaner.run(self._compaction_interval)
-            self._tasks.append(asyncio.create_task(compaction, name="compaction"))
+                world,
+                self.logs,
+                self.replicas.are_all_in_sync,
+                table_bytes=self._compaction_memory,
+                interval=self._compaction_interval,
+                bytes_per_second=self._compaction_limit,
+                topic_stats=self.replicas.topic_stats,
+            )
+            self._tasks.append(asyncio.create_task(self._cleaner.run(), name="compaction"))
         if self._http is not None:
             self._watch_groups()
+
+    def _compaction_memory(self) -> int:
+        assert self.broker is not None
+        return self.broker.number_now("log.cleaner.dedupe.buffer.size")
 
     def _compaction_interval(self) -> float:
         assert self.broker is not None

@@ -250,6 +250,9 @@ BROKER_CONFIGS = table([
               "ssl.*, sasl.enabled.mechanisms or connections.max.reauth.ms for one listener."),
     ConfigKey("log.cleaner.backoff.ms", _T.LONG, "15000",
               "How often the broker looks for logs to compact.", dynamic=True, minimum=1),
+    ConfigKey("log.cleaner.dedupe.buffer.size", _T.LONG, "134217728",
+              "Memory for the keys of the logs that are being compacted; used only during a pass. "
+              "A key takes its length and about 11 bytes.", dynamic=True),
     ConfigKey("log.cleaner.enable", _T.BOOLEAN, "true",
               "Compact logs whose cleanup.policy contains compact."),
     ConfigKey("log.cleaner.io.max.bytes.per.second", _T.DOUBLE, "1.7976931348623157E308",

@@ -169,7 +169,6 @@ FOREIGN_BROKER_CONFIGS = [
         _Row(
             "group.coordinator.cached.buffer.max.bytes", _T.INT, "1048588", low=524288, dynamic=True
         ),
-        _Row("log.cleaner.dedupe.buffer.size", _T.LONG, "134217728", dynamic=True),
         _Row("log.cleaner.io.buffer.load.factor", _T.DOUBLE, "0.9", dynamic=True),
         _Row("log.cleaner.io.buffer.size", _T.INT, "524288", low=0, dynamic=True),
         _Row("offsets.load.buffer.size", _T.INT, "5242880", low=1),

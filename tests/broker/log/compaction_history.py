@@ -122,9 +122,9 @@ class Reader:
 class Replica:
     """One log, and what its broker does with it."""
 
-    def __init__(self, clock: FixedClock, keys_max: int) -> None:
+    def __init__(self, clock: FixedClock, table_bytes: int) -> None:
         self.harness = Harness(clock=clock)
-        self.keys_max = keys_max
+        self.table_bytes = table_bytes
         self.all_in_sync = True
         self.reader = Reader(clock.now_ms)
         self.manager: LogManager
@@ -135,7 +135,10 @@ class Replica:
         self.manager = await self.harness.manager(SETTINGS, page_cache_lost=page_cache_lost)
         self.log = self.manager.create("t", 0, TOPIC_ID)
         self.cleaner = Cleaner(
-            self.harness.world, self.manager, lambda *_: self.all_in_sync, self.keys_max
+            self.harness.world,
+            self.manager,
+            lambda *_: self.all_in_sync,
+            table_bytes=lambda: self.table_bytes,
         )
         await settle(self.log)
         assert self.log.offline is None, self.log.offline
@@ -162,7 +165,9 @@ class History:
     def __init__(self, seed: int) -> None:
         self.random = random.Random(seed)
         self.clock = SteadyClock()
-        self.replicas = [Replica(self.clock, self.random.choice([3, 5, 100])) for _ in range(3)]
+        self.replicas = [
+            Replica(self.clock, self.random.choice([60, 120, 4_000])) for _ in range(3)
+        ]
         self.in_sync = {0, 1, 2}
         self.away: set[int] = set()
         self.leader = 0
@@ -387,7 +392,7 @@ class History:
         """Creates a replica anew, from the others' records."""
         number = self.random.choice([n for n in range(3) if n != self.leader])
         await self.replicas[number].manager.close()
-        self.replicas[number] = fresh = Replica(self.clock, self.replicas[number].keys_max)
+        self.replicas[number] = fresh = Replica(self.clock, self.replicas[number].table_bytes)
         self.in_sync.discard(number)
         self.advance()
         await fresh.start()

@@ -25,7 +25,6 @@ from pegel.protocol.record_batch.retain import empty_batch, retain_records
 from pegel_broker.log import LogConfig, PartitionLog
 from pegel_broker.log.compaction.cleaner import Cleaner
 from pegel_broker.log.compaction.decisions import (
-    KeyMap,
     SegmentSpan,
     cleanable,
     dirty_ratio,
@@ -279,7 +278,7 @@ def test_keys_that_exceed_the_memory_limit_wait_for_the_next_pass() -> None:
         log = manager.create("t", 0, TOPIC_ID)
         await _fill(log, _updates(5, 300, 60), Codec.NONE)
         before = await _content(log)
-        cleaner = Cleaner(h.world, manager, keys_max=20)
+        cleaner = Cleaner(h.world, manager, table_bytes=lambda: 600)
         passes = 0
         while await cleaner.clean_dirtiest():
             passes += 1
@@ -450,22 +449,18 @@ def test_which_logs_are_due() -> None:
     assert is_due(spans, 20, **{**due, "max_lag_ms": 39})
     assert not is_due(spans, 20, **{**due, "max_lag_ms": 40})
     assert not is_due(spans, 30, **{**due, "max_lag_ms": 0})
-    assert [[s.base for s in g] for g in group(spans, max_bytes=400, max_offsets=100)] == [
-        [0, 10],
-        [20],
-    ]
-    assert len(group(spans, max_bytes=10_000, max_offsets=20)) == 2
 
 
-def test_hashes_of_long_keys_never_equal_short_keys() -> None:
-    keys = KeyMap(0)
-    long = b"k" * 40
-    batch = _batch([(long, b"1"), (b"s", b"2"), (long, b"3")])
-    assert keys.add(batch, 0, read_header(batch))
-    assert keys.is_superseded(long, 0)
-    assert not keys.is_superseded(long, 2)
-    assert not keys.is_superseded(b"k" * 41, 0)
-    assert (len(keys), keys.end_offset) == (2, 3)
+def test_which_segments_are_merged() -> None:
+    def groups(*sizes: int, max_offsets: int = 100) -> list[list[int]]:
+        spans = [SegmentSpan(10 * n, 10 * n + 10, size, NOW, NOW) for n, size in enumerate(sizes)]
+        found = group(spans, max_bytes=400, max_offsets=max_offsets)
+        return [[span.size for span in each] for each in found]
+
+    assert groups(100, 200, 100, 50, 50) == [[100, 200, 100], [50, 50]]
+    assert groups(10, 10, 10, max_offsets=20) == [[10, 10], [10]]
+    assert groups(5, 5, 300, 20, 4, 4) == [[5, 5], [300], [20], [4, 4]]
+    assert groups(0, 0, 500) == [[0, 0], [500]]
 
 
 @pytest.mark.parametrize("codec", [Codec.NONE, Codec.GZIP])

@@ -169,7 +169,7 @@ def test_the_age_of_a_segment() -> None:
 
 
 def test_a_pass_that_starts_within_a_segment_makes_progress() -> None:
-    keys = KeyMap(2, limit=2)
+    keys = KeyMap(2, table_bytes=48)
     batches = [_batch(n, (b"key-%d" % n, b"v")) for n in range(5)]
     assert [keys.add(b, 0, read_header(b)) for b in batches] == [True, True, True, True, False]
     assert (len(keys), keys.end_offset) == (2, 4)

@@ -1,12 +1,19 @@
-"""The log cleaner: compacts one log at a time in the background, the dirtiest first."""
+"""The log cleaner: compacts logs in the background, in turns.
+
+In each round, every log that needs it gets one pass, the dirtiest first. A pass over a large log
+takes minutes or hours, so it pauses once per interval to let small logs have a pass, such as those
+of ``__consumer_offsets``. A part of the memory is reserved for them.
+"""
 
 from __future__ import annotations
 
 import asyncio
 import logging
 import math
+from collections import deque
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
+from functools import partial
 from itertools import pairwise
 from types import MappingProxyType
 from typing import TypeVar
@@ -15,7 +22,7 @@ from pegel.runtime import World
 from pegel.runtime.disk import DiskQueue
 from pegel.runtime.shortage import passes
 from pegel_broker.log.compaction import decisions
-from pegel_broker.log.compaction.compaction_pass import CompactionPass, GivenUpError
+from pegel_broker.log.compaction.compaction_pass import CompactionPass, GivenUpError, Step
 from pegel_broker.log.errors import CorruptLogError
 from pegel_broker.log.manager.log_manager import LogManager
 from pegel_broker.log.partition_log import PartitionLog
@@ -26,6 +33,13 @@ from pegel_broker.log.stats import TopicStats
 _log = logging.getLogger("pegel.broker")
 T = TypeVar("T")
 
+# One part in so many of the memory is reserved for small logs.
+RESERVED_SHARE = 8
+# A log is small up to this multiple of the memory, so it needs few passes even if all keys differ.
+SMALL_MULTIPLE = 2
+# Seconds until a log is tried again after an unexpected error.
+RETRY_AFTER = 600.0
+
 
 def _always(_topic: str, _partition: int) -> bool:
     return True
@@ -34,9 +48,10 @@ def _always(_topic: str, _partition: int) -> bool:
 class Cleaner:
     """Compacts logs with the policy ``compact``.
 
-    ``all_in_sync(topic, partition)``: whether every replica is in the ISR. ``keys_max``: how many
-    different keys one pass can handle. ``bytes_per_second`` returns the current limit of what is
-    read and written. ``topic_stats``: where to count, by topic; others are not counted.
+    ``all_in_sync(topic, partition)``: whether every replica is in the ISR. ``table_bytes`` returns
+    the current limit of the memory for keys, ``bytes_per_second`` that of what is read and written,
+    and ``interval`` the seconds between two looks for work. ``topic_stats``: where to count, by
+    topic; others are not counted.
     """
 
     def __init__(
@@ -44,7 +59,9 @@ class Cleaner:
         world: World,
         logs: LogManager,
         all_in_sync: Callable[[str, int], bool] = _always,
-        keys_max: int = decisions.KEYS_MAX,
+        *,
+        table_bytes: Callable[[], int] = lambda: decisions.TABLE_BYTES,
+        interval: Callable[[], float] = lambda: math.inf,
         bytes_per_second: Callable[[], float] = lambda: math.inf,
         topic_stats: Mapping[str, TopicStats] = MappingProxyType({}),
     ) -> None:
@@ -52,18 +69,23 @@ class Cleaner:
         self._logs = logs
         self._configs_changed = asyncio.Event()
         self._all_in_sync = all_in_sync
-        self._keys_max = keys_max
+        self._table_bytes = table_bytes
+        self._interval = interval
         self._bytes_per_second = bytes_per_second
         self._topic_stats = topic_stats
         self._queue: DiskQueue | None = None
         self._began_ms = world.clock.wall_ms()
-        # Logs whose compaction failed with an unexpected error.
-        self._uncleanable: set[PartitionLog] = set()
+        # Logs that have yet to get their pass in this round.
+        self._round: deque[PartitionLog] = deque()
+        # When small logs last had their turn, or a round began.
+        self._turn_at = 0.0
+        # Logs whose compaction failed with an unexpected error, and when it did.
+        self._failed_at: dict[PartitionLog, float] = {}
 
-    async def run(self, interval: Callable[[], float]) -> None:
-        """Runs until cancelled. ``interval`` returns the current pause in seconds."""
+    async def run(self) -> None:
+        """Runs until cancelled."""
         while True:
-            await self._pause(interval)
+            await self._pause(self._interval)
             self.roll_overdue()
             while await self.clean_dirtiest():
                 pass
@@ -78,7 +100,7 @@ class Cleaner:
                     await self._configs_changed.wait()
 
     def on_configs_changed(self) -> None:
-        """The interval and the limit may have changed."""
+        """The interval and the limits may have changed."""
         self._configs_changed.set()
 
     def close(self) -> None:
@@ -92,7 +114,7 @@ class Cleaner:
         by then would stay forever.
         """
         now_ms = self._world.clock.wall_ms()
-        for log in self._compacted():
+        for log in filter(_may_compact, self._logs.logs()):
             active = log.segments[-1]
             if (
                 active.size
@@ -113,42 +135,79 @@ class Cleaner:
         return max(stamp, made) if made > self._began_ms else stamp
 
     async def clean_dirtiest(self) -> bool:
-        """One pass over the log with the highest dirty ratio. False if no log needs compaction."""
-        now_ms = self._world.clock.wall_ms()
-        self._uncleanable = {log for log in self._uncleanable if not log.deleted}
-        due = [
-            (decisions.dirty_ratio(spans, log.cleaned_offset), log)
-            for log in self._compacted()
-            if log.segments[-1].base_offset > log.cleaned_offset and log not in self._uncleanable
-            for spans in [_cleanable(log, now_ms)]
-            if decisions.is_due(
-                spans, log.cleaned_offset, min_ratio=log.config.min_cleanable_dirty_ratio,
-                now_ms=now_ms, max_lag_ms=log.config.max_compaction_lag_ms,
-            )
-        ]  # fmt: skip
-        if not due:
-            return False
-        return await self.clean(max(due, key=lambda entry: entry[0])[1])
+        """One pass over the dirtiest log that has not had one in this round.
 
-    def _compacted(self) -> list[PartitionLog]:
-        """Logs that may be compacted now."""
-        return [
-            log
-            for log in self._logs.logs()
-            if log.config.compact_policy
-            and log.offline is None
-            and not log.deleted
-            and log.truncation is None
-        ]
+        False if no log needs compaction, or if the pass lacked disk space, memory or file
+        descriptors. The next interval then continues with the next log.
+        """
+        while self._round and self._dirty_ratio_if_due(self._round[0]) is None:
+            self._round.popleft()
+        if not self._round:
+            self._round.extend(self._due())
+            self._turn_at = self._world.clock.monotonic()
+        return bool(self._round) and await self.clean(self._round.popleft())
 
     async def clean(self, log: PartitionLog) -> bool:
-        """One pass: collect as many keys as fit, then rewrite every segment up to that point.
+        """One pass over this log, whether or not it is due. False if it lacked resources."""
+        table_bytes = self._table_bytes()
+        reserved = table_bytes // RESERVED_SHARE
+        return await self._run_pass(log, table_bytes - reserved, self._giving_way(log, table_bytes))
+
+    def _giving_way(self, log: PartitionLog, table_bytes: int) -> Step:
+        """Steps for a pass over ``log``, between which smaller logs get their turns."""
+        clock = self._world.clock
+
+        async def step(call: Callable[[], T], size: int = 0) -> T:
+            began = clock.monotonic()
+            if began - self._turn_at >= self._interval():
+                self.roll_overdue()
+                small_bytes = min(SMALL_MULTIPLE * table_bytes, _closed_bytes(log))
+                for other in self._due():
+                    if other is not log and _closed_bytes(other) < small_bytes:
+                        await self._run_pass(other, table_bytes // RESERVED_SHARE, self._step)
+                # However many there are, they get no more than half of the time.
+                self._turn_at = clock.monotonic() + (clock.monotonic() - began)
+            return await self._step(call, size)
+
+        return step
+
+    def _due(self) -> list[PartitionLog]:
+        """The logs that need compaction, the dirtiest first."""
+        now = self._world.clock.monotonic()
+        self._failed_at = {log: at for log, at in self._failed_at.items() if now < at + RETRY_AFTER}
+        ratios = {
+            log: ratio
+            for log in self._logs.logs()
+            if (ratio := self._dirty_ratio_if_due(log)) is not None
+        }
+        return sorted(ratios, key=lambda log: -ratios[log])
+
+    def _dirty_ratio_if_due(self, log: PartitionLog) -> float | None:
+        if (
+            not _may_compact(log)
+            or log.segments[-1].base_offset <= log.cleaned_offset
+            or log in self._failed_at
+        ):
+            return None
+        now_ms, config = self._world.clock.wall_ms(), log.config
+        spans = _cleanable(log, now_ms)
+        is_due = decisions.is_due(
+            spans,
+            log.cleaned_offset,
+            min_ratio=config.min_cleanable_dirty_ratio,
+            now_ms=now_ms,
+            max_lag_ms=config.max_compaction_lag_ms,
+        )
+        return decisions.dirty_ratio(spans, log.cleaned_offset) if is_due else None
+
+    async def _run_pass(self, log: PartitionLog, table_bytes: int, step: Step) -> bool:
+        """Collect as many keys as fit, then compact every segment up to that point.
 
         False if there is not enough disk space for the new segments, which are written next to the
-        old ones, or if the process has too many open files. The next interval tries again.
+        old ones, or if the process lacks memory or file descriptors.
         """
         spans = _cleanable(log, self._world.clock.wall_ms())
-        if not spans:
+        if not spans or not _may_compact(log):
             return True
         before = log.size_bytes
         start, state = max(log.cleaned_offset, log.log_start_offset), log.state
@@ -157,9 +216,9 @@ class Cleaner:
             entries_from(state.aborted, start),
             log.log_end_offset if known_from is None else known_from,
         )
-        keys = decisions.KeyMap(start, self._keys_max, transactions)
+        keys = decisions.KeyMap(start, table_bytes, transactions, spans[-1].next_base - start)
         stats = self._topic_stats.get(log.topic) or TopicStats(log.topic)
-        work = CompactionPass(log, spans, keys, self._step, lambda: self._rules(log), stats)
+        work = CompactionPass(log, spans, keys, step, partial(self._rules, log), stats)
         try:
             log.cleaned_offset = await work.run()
         except GivenUpError:
@@ -176,10 +235,12 @@ class Cleaner:
             elif isinstance(error, OSError):
                 log.checkpoints.directory.fail(f"{type(error).__name__}: {error}")
             else:
-                # The other logs must go on. This one is tried again after a restart.
-                self._uncleanable.add(log)
+                # The other logs must go on.
+                self._failed_at[log] = self._world.clock.monotonic()
                 _log.exception("compacting %s-%d failed", log.topic, log.partition)
             return True
+        finally:
+            keys.release()
         _log.info(
             "compacted %s-%d up to offset %d: %d bytes of %d are left",
             log.topic, log.partition, log.cleaned_offset, log.size_bytes, before,
@@ -190,12 +251,9 @@ class Cleaner:
         return decisions.Rules(
             now_ms=self._world.clock.wall_ms(),
             delete_retention_ms=log.config.delete_retention_ms,
-            # Uncommitted batches may yet be truncated; the one before them is then the producer's
-            # last.
-            producer_ends=log.producers.last_offsets(log.high_watermark),
+            producer_ends={},
             epoch_starts=frozenset(start for _, start in log.epochs.entries()),
             all_in_sync=self._all_in_sync(log.topic, log.partition),
-            marked_epochs=log.producers.marked_epochs(),
         )
 
     async def _step(self, call: Callable[[], T], size: int = 0) -> T:
@@ -212,6 +270,19 @@ class Cleaner:
         if size:
             await self._pause(lambda: size / max(self._bytes_per_second(), 1.0))
         return result
+
+
+def _may_compact(log: PartitionLog) -> bool:
+    return (
+        log.config.compact_policy
+        and log.offline is None
+        and not log.deleted
+        and log.truncation is None
+    )
+
+
+def _closed_bytes(log: PartitionLog) -> int:
+    return log.size_bytes - log.segments[-1].size
 
 
 def _cleanable(log: PartitionLog, now_ms: int) -> Sequence[decisions.SegmentSpan]:

@@ -1,13 +1,14 @@
-"""One compaction pass over a log: reads the keys, then rewrites the segments."""
+"""One compaction pass over a log: reads the keys, then rewrites the segments that change."""
 
 from __future__ import annotations
 
 import asyncio
 from collections.abc import Awaitable, Callable, Collection, Sequence
+from contextlib import closing
 from functools import partial
 from typing import Protocol, TypeVar
 
-from pegel.protocol.record_batch.batch import iter_batches
+from pegel.protocol.record_batch.batch import iter_batches, read_header
 from pegel.protocol.record_batch.compression import CorruptBatchError
 from pegel.runtime.shortage import passes
 from pegel_broker.log.compaction import decisions
@@ -42,7 +43,7 @@ class GivenUpError(Exception):
 class CompactionPass:
     """Compacts ``spans``, the oldest segments of ``log``.
 
-    ``keys`` must be empty; ``rules`` returns the current rules.
+    ``keys`` must be empty; ``rules`` returns the current rules, without those for producers.
     """
 
     def __init__(
@@ -65,6 +66,7 @@ class CompactionPass:
         # The segments that this pass started with. A truncation would replace the objects in the
         # log.
         self._segments = {span.base: by_base[span.base] for span in spans}
+        self._newest = by_base[spans[-1].base]
 
     async def run(self) -> int:
         """Returns the offset up to which the log is clean afterwards.
@@ -91,7 +93,7 @@ class CompactionPass:
             not log.deleted
             and log.offline is None
             and log.truncation is None
-            and set(self._segments.values()) <= set(log.segments)
+            and all(map(log.state.segments.has, self._segments.values()))
         )
 
     def _check(self) -> None:
@@ -100,7 +102,7 @@ class CompactionPass:
         if log.deleted or log.offline is not None or log.truncation is not None:
             raise GivenUpError
         # Retention removes segments from the start, which does not affect the others.
-        if self._segments[max(self._segments)] not in log.segments:
+        if not log.state.segments.has(self._newest):
             raise GivenUpError
 
     async def _read_keys(self) -> None:
@@ -109,45 +111,33 @@ class CompactionPass:
             if span.next_base <= keys.end_offset:
                 continue
             reader = SegmentReader(self._disk, self._segments[span.base], keys.end_offset)
-            try:
+            with closing(reader):
                 while (chunk := await self._step(reader.next_chunk)) is not None:
                     self._check()
                     if not await self._step(partial(_note, keys, chunk, reader), len(chunk)):
                         return
-            finally:
-                reader.close()
             keys.skip_to(span.next_base)
 
     async def _clean(self, group: Sequence[decisions.SegmentSpan]) -> None:
         """Rewrite the segments of ``group`` as one, unless nothing changes."""
         old = [self._segments[span.base] for span in group]
         writer = SegmentWriter(self._disk, old, self._log.config.index_interval_bytes)
-        rules = self._rules()
-        last = next((segment for segment in reversed(old) if segment.size), None)
-        changed = len(group) > 1
         removed = self._keys.transactions.removed = set()
         try:
-            await self._step(writer.open)
+            if len(old) > 1:
+                await self._step(writer.open)
+            last = next((segment for segment in reversed(old) if segment.size), None)
             for segment in old:
-                reader = SegmentReader(self._disk, segment)
-                try:
-                    while (chunk := await self._step(reader.next_chunk)) is not None:
-                        self._check()
-                        ends = segment is last and reader.is_at_end
-                        write = partial(_filter, chunk, self._keys, rules, ends, reader, writer)
-                        changed |= await self._step(write, 2 * len(chunk))
-                finally:
-                    reader.close()
+                await self._filter_into(writer, segment, is_last=segment is last)
             self._check()
-            if not changed:
-                await self._step(writer.discard)
+            if not writer.is_open:
                 return
-            aborted = self._aborted_of(group, removed)
+            aborted = await self._aborted_of(group, removed)
             await self._step(partial(writer.finish, aborted))
             self._check()
-            if any(segment not in self._log.segments for segment in old):
+            if not all(map(self._log.state.segments.has, old)):
                 raise GivenUpError  # retention removed some of them
-        except (GivenUpError, CorruptLogError):
+        except (GivenUpError, CorruptLogError, FileNotFoundError):
             await self._step(writer.discard)
             raise
         except BaseException as error:
@@ -156,17 +146,57 @@ class CompactionPass:
             else:
                 writer.close()
             raise
-        await self._replace(old, writer, aborted)
+        with closing(writer):
+            await self._replace(old, writer, aborted)
+            await self._step(writer.close)
 
-    def _aborted_of(
+    async def _filter_into(self, writer: SegmentWriter, segment: Segment, *, is_last: bool) -> None:
+        """Write what remains of the segment. The writer is opened when the first batch changes."""
+        rules = self._rules()
+        with closing(SegmentReader(self._disk, segment)) as reader:
+            while (read := await self._step(partial(_next_chunk, reader))) is not None:
+                self._check()
+                chunk, producer_ids = read
+                if not writer.is_open and read_header(chunk).base_offset >= self._keys.end_offset:
+                    return  # nothing can change from here on
+                of_chunk = self._with_producers(rules, producer_ids)
+                ends = is_last and reader.is_at_end
+                judge = partial(_filter, chunk, self._keys, of_chunk, ends, reader)
+                left = await self._step(judge, len(chunk))
+                if left.changed and not writer.is_open:
+                    await self._step(writer.open)
+                    await self._copy_into(writer, segment, reader.chunk_position)
+                if writer.is_open:
+                    await self._step(partial(writer.add, left.batches), sum(map(len, left.batches)))
+
+    async def _copy_into(self, writer: SegmentWriter, segment: Segment, end: int) -> None:
+        """Write the first ``end`` bytes of the segment as they are."""
+        with closing(SegmentReader(self._disk, segment, end=end)) as reader:
+            while (chunk := await self._step(reader.next_chunk)) is not None:
+                self._check()
+                await self._step(partial(writer.copy, chunk), 2 * len(chunk))
+
+    def _with_producers(
+        self, rules: decisions.Rules, producer_ids: Collection[int]
+    ) -> decisions.Rules:
+        """Add what is known of these producers; a log may have too many to look at all of them."""
+        producers = self._log.producers
+        return rules._replace(
+            # Uncommitted batches may yet be truncated; the one before them is then the producer's
+            # last.
+            producer_ends=producers.last_offsets(self._log.high_watermark, producer_ids),
+            marked_epochs=producers.marked_epochs(producer_ids),
+        )
+
+    async def _aborted_of(
         self, group: Sequence[decisions.SegmentSpan], removed: Collection[int]
     ) -> bytes | None:
         """The group's aborted transactions whose markers are still there; None if unchanged."""
+        if not removed and len(group) == 1:
+            return None
         entries = entries_from(self._log.state.aborted, group[0].base)
         entries = entries_below(entries, group[-1].next_base)
-        if not entries or (not removed and len(group) == 1):
-            return None
-        return without_markers(entries, removed)
+        return await self._step(partial(without_markers, entries, removed)) if entries else None
 
     async def _replace(
         self, old: Sequence[Segment], writer: SegmentWriter, aborted: bytes | None
@@ -175,6 +205,8 @@ class CompactionPass:
         for segment in old:
             del self._segments[segment.base_offset]
         self._segments[writer.segment.base_offset] = writer.segment
+        if self._newest is old[-1]:
+            self._newest = writer.segment
         # Delete horizons and compression can make a rewritten segment larger than it was.
         removed = sum(segment.size for segment in old) - writer.segment.size
         self._stats.compaction_removed_bytes += max(0, removed)
@@ -190,21 +222,25 @@ def _note(keys: decisions.KeyMap, chunk: bytes, reader: SegmentReader) -> bool:
         raise _damage(reader, error) from None
 
 
+def _next_chunk(reader: SegmentReader) -> tuple[bytes, set[int]] | None:
+    """The next chunk, and the ids of its producers."""
+    chunk = reader.next_chunk()
+    if chunk is None:
+        return None
+    return chunk, {header.producer_id for _, header in iter_batches(chunk)}
+
+
 def _filter(
     chunk: bytes,
     keys: decisions.KeyMap,
     rules: decisions.Rules,
     ends_segment: bool,
     reader: SegmentReader,
-    writer: SegmentWriter,
-) -> bool:
-    """Write what remains of the chunk. Returns whether anything has changed."""
+) -> decisions.Compacted:
     try:
-        left = decisions.compact(chunk, keys, rules, ends_segment=ends_segment)
+        return decisions.compact(chunk, keys, rules, ends_segment=ends_segment)
     except CorruptBatchError as error:
         raise _damage(reader, error) from None
-    writer.add(left.batches)
-    return left.changed
 
 
 def _damage(reader: SegmentReader, error: CorruptBatchError) -> CorruptLogError:

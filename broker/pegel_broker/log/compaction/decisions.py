@@ -15,7 +15,7 @@ truncate.
 
 from __future__ import annotations
 
-import hashlib
+import sys
 from bisect import bisect_right
 from collections.abc import Collection, Mapping, Sequence
 from types import MappingProxyType
@@ -25,23 +25,12 @@ from pegel.protocol.errors import ErrorCode
 from pegel.protocol.record_batch.batch import BatchHeader, compute_crc, iter_batches
 from pegel.protocol.record_batch.compression import Buffer, CorruptBatchError
 from pegel.protocol.record_batch.retain import keyed_records, retain_records
+from pegel_broker.log.compaction.key_table import KeyTable
 from pegel_broker.log.producers.aborted_transactions import decode_entries
 
-# Keys that one pass can handle, at about 180 bytes each; the rest is left for the next pass.
-KEYS_MAX = 200_000
-_SHORT_KEY = 16
-_HASHED = b"\x01"
+# The default of ``log.cleaner.dedupe.buffer.size``.
+TABLE_BYTES = 128 * 1024 * 1024
 _LATEST_MS = 2**63 - 1
-
-
-def _name(key: bytes) -> bytes:
-    """A short stand-in for ``key``.
-
-    With its 17 bytes, a hash cannot be mistaken for a key that is used directly.
-    """
-    if len(key) <= _SHORT_KEY:
-        return key
-    return _HASHED + hashlib.blake2b(key, digest_size=_SHORT_KEY).digest()
 
 
 class Transactions:
@@ -97,47 +86,68 @@ class KeyMap:
 
     That is from ``start_offset`` to before ``end_offset``. Later records may replace or delete
     anything, so nothing after it can be judged yet.
+
+    Args:
+        table_bytes: the memory that the keys may take. It is allocated with the first of them.
+        records_max: the dirty part has no more records than this.
     """
 
-    __slots__ = ("_last", "_limit", "end_offset", "start_offset", "transactions")
+    __slots__ = (
+        "_last",
+        "_records_max",
+        "_table_bytes",
+        "end_offset",
+        "start_offset",
+        "transactions",
+    )
 
     def __init__(
         self,
         start_offset: int,
-        limit: int = KEYS_MAX,
+        table_bytes: int = TABLE_BYTES,
         transactions: Transactions | None = None,
+        records_max: int = sys.maxsize,
     ) -> None:
-        self._last: dict[bytes, int] = {}
-        self._limit = limit
+        self._last: KeyTable | None = None
+        self._table_bytes = table_bytes
+        self._records_max = records_max
         self.transactions = transactions or Transactions()
         self.start_offset = start_offset
         self.end_offset = start_offset
 
     def __len__(self) -> int:
-        return len(self._last)
+        return 0 if self._last is None else len(self._last)
 
     def add(self, buffer: Buffer, position: int, header: BatchHeader) -> bool:
-        """Add a batch. False if there is not enough room; the first batch always fits.
+        """Add a batch. False if there is not enough room; the first batch with keys always fits.
 
         Raises:
             CorruptBatchError: the batch is damaged.
+            OSError: there is not enough memory.
         """
         if header.next_offset <= self.start_offset:
             return True  # already handled by an earlier pass
         _check_crc(buffer, position, header)
-        if self._last and len(self._last) + header.record_count > self._limit:
-            return False
         # Aborted records do not supersede others.
         if not header.is_control and self.transactions.counts(header):
-            last = self._last
             try:
-                found = list(keyed_records(buffer, position, header))
+                found = keyed_records(buffer, position, header)
             except CorruptBatchError:
-                found = []  # see `_compact_batch`
-            for offset, key in found:
-                if key is not None:
-                    last[_name(key)] = offset
+                found = {}  # see `_compact_batch`
+            if found and not self._put(found, header):
+                return False
         self.end_offset = header.next_offset
+        return True
+
+    def _put(self, found: Mapping[bytes, int], header: BatchHeader) -> bool:
+        count, key_bytes = len(found), sum(map(len, found))
+        if self._last is None:
+            size = max(self._table_bytes, KeyTable.size_for(count, key_bytes))
+            self._last = KeyTable(size, max(self._records_max, count), header.base_offset)
+        if not self._last.has_room(count, key_bytes, header.last_offset):
+            return False
+        for key, offset in found.items():
+            self._last.put(key, offset)
         return True
 
     def skip_to(self, offset: int) -> None:
@@ -146,14 +156,19 @@ class KeyMap:
 
     def is_superseded(self, key: bytes, offset: int) -> bool:
         """Whether the key was written again later."""
-        return offset < self._last.get(_name(key), -1)
+        return self._last is not None and offset < self._last.get(key)
+
+    def release(self) -> None:
+        """Forget the keys, and free their memory."""
+        self._last = None
 
 
 class Rules(NamedTuple):
     """What a pass needs to know besides the keys.
 
     Attributes:
-        producer_ends: the last offset of each producer's last batch, by producer id.
+        producer_ends: the last offset of each producer's last batch, by producer id. Like
+            ``marked_epochs``, it only has to cover the producers of the batches at hand.
         marked_epochs: the epoch by producer id, for producers of which only a marker is known.
         epoch_starts: start offsets of the leader epochs.
         all_in_sync: whether every replica is in the ISR. Others may have a value whose tombstone
@@ -386,7 +401,7 @@ def is_due(
 def group(
     spans: Sequence[SegmentSpan], *, max_bytes: int, max_offsets: int
 ) -> list[list[SegmentSpan]]:
-    """Group neighbouring segments that together fit into one."""
+    """Group neighbouring segments that together fit into one, and are worth merging."""
     groups: list[list[SegmentSpan]] = []
     size = 0
     for span in spans:
@@ -400,4 +415,19 @@ def group(
         else:
             groups.append([span])
             size = span.size
-    return groups
+    return [part for fitting in groups for part in _balanced(fitting)]
+
+
+def _balanced(spans: list[SegmentSpan]) -> list[list[SegmentSpan]]:
+    """Split a group so that no segment is merged with others that together are smaller.
+
+    Otherwise every pass would copy a large segment to add a small one to it. This way, a record is
+    copied for a merge only if its segment doubles in size, and few small segments are left over.
+    """
+    if len(spans) <= 1:
+        return [spans] if spans else []
+    sizes = [span.size for span in spans]
+    if 2 * max(sizes) <= sum(sizes):
+        return [spans]
+    at = sizes.index(max(sizes))
+    return [*_balanced(spans[:at]), [spans[at]], *_balanced(spans[at + 1 :])]

@@ -9,6 +9,7 @@ its epoch. The first batch of a transaction must have been verified by its coord
 from __future__ import annotations
 
 import struct
+from collections.abc import Iterable
 from typing import NamedTuple
 
 import crc32c
@@ -101,10 +102,12 @@ class ProducerTable:
         """A snapshot, sorted by producer id."""
         return sorted(self._producers.items())
 
-    def last_offsets(self, end_offset: int) -> dict[int, int]:
-        """Producer id to the last offset of its last known batch below ``end_offset``."""
+    def last_offsets(self, end_offset: int, producer_ids: Iterable[int]) -> dict[int, int]:
+        """For these producers: the last offset of the last known batch below ``end_offset``."""
         found = {}
-        for producer_id, producer in self._producers.items():
+        for producer_id in producer_ids:
+            if (producer := self._producers.get(producer_id)) is None:
+                continue
             for batch in reversed(producer.batches):
                 if batch.last_offset < end_offset:
                     found[producer_id] = batch.last_offset
@@ -125,12 +128,12 @@ class ProducerTable:
             None,
         )
 
-    def marked_epochs(self) -> dict[int, int]:
-        """Producer id to epoch, for producers with no batch since their last marker."""
+    def marked_epochs(self, producer_ids: Iterable[int]) -> dict[int, int]:
+        """For those of these producers with no batch since their last marker: the epoch."""
         return {
             producer_id: producer.epoch
-            for producer_id, producer in self._producers.items()
-            if not producer.batches
+            for producer_id in producer_ids
+            if (producer := self._producers.get(producer_id)) is not None and not producer.batches
         }
 
     # --- may it be appended? ---

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 
-from pegel.protocol.record_batch.batch import iter_batches, whole_batches_size
+from pegel.protocol.record_batch.batch import iter_batches, read_header, whole_batches_size
 from pegel.protocol.record_batch.compression import Buffer
 from pegel.runtime.disk import Disk, File
 from pegel_broker.log.checkpoint_files import (
@@ -33,23 +33,32 @@ from pegel_broker.log.segments.segment import (
 
 # Read, filtered and written at a time.
 CHUNK_BYTES = 256 * 1024
+# File systems make the syncs of other files wait while they write or free a file, which takes
+# seconds for a whole segment. So no more than this is written or freed where other logs notice it.
+BURST_BYTES = 16 * 1024 * 1024
 
 
 class SegmentReader:
-    """Reads a segment in chunks of whole batches, from the batch that contains an offset."""
+    """Reads a segment in chunks of whole batches, from the batch that contains an offset.
 
-    def __init__(self, disk: Disk, segment: Segment, from_offset: int = 0) -> None:
+    ``end``: the position of the first batch that is not wanted; by default, all are.
+    """
+
+    def __init__(
+        self, disk: Disk, segment: Segment, from_offset: int = 0, end: int | None = None
+    ) -> None:
         self.path = segment.path()
         self._disk = disk
         self._segment = segment
         self._from_offset = from_offset
+        self._end = segment.size if end is None else end
         self._position = 0
         self.chunk_position = 0  # of the last chunk
         self._file: File | None = None
 
     @property
     def is_at_end(self) -> bool:
-        return self._position >= self._segment.size
+        return self._position >= self._end
 
     def next_chunk(self) -> bytes | None:
         """The next chunk, or None at the end. Raises CorruptLogError."""
@@ -61,7 +70,7 @@ class SegmentReader:
             return None
         wanted = CHUNK_BYTES
         while True:
-            left = self._segment.size - self._position
+            left = self._end - self._position
             chunk = self._file.read(self._position, min(wanted, left))
             size = whole_batches_size(chunk)
             if size:
@@ -95,9 +104,15 @@ class SegmentWriter:
         self._replaced = replaced
         self._interval = index_interval_bytes
         self._index = SegmentIndex()
+        self._synced = 0
+        self._held: list[File] = []
         self._file: File | None = None
         # In the order of renaming: once the ``.log`` file is there, the others are too.
         self._suffixes = [OFFSET_INDEX_SUFFIX, TIME_INDEX_SUFFIX, LOG_SUFFIX]
+
+    @property
+    def is_open(self) -> bool:
+        return self._file is not None
 
     def open(self) -> None:
         self.discard()
@@ -110,14 +125,24 @@ class SegmentWriter:
         self._file.append(batches)
         segment = self.segment
         for batch in batches:
-            _, header = next(iter_batches(batch))
+            header = read_header(batch)
             relative = header.last_offset - segment.base_offset
             self._index.add(relative, segment.size, len(batch), header.newest_ms, self._interval)
             segment.size += len(batch)
         segment.written = segment.size
+        if segment.size - self._synced >= BURST_BYTES:
+            self._file.sync()
+            self._synced = segment.size
+
+    def copy(self, chunk: bytes) -> None:
+        """Add whole batches as they are."""
+        view = memoryview(chunk)
+        self.add([view[at : at + header.size] for at, header in iter_batches(chunk)])
 
     def finish(self, aborted: bytes | None = None) -> None:
-        """Put everything on stable storage.
+        """Put everything on stable storage, and keep large old files open until ``close``.
+
+        A file's space is freed by whoever closes it last. That should not be the read queue.
 
         Args:
             aborted: the aborted transactions whose markers are in the segment, if they differ from
@@ -137,11 +162,16 @@ class SegmentWriter:
             self._suffixes.insert(0, TRANSACTION_INDEX_SUFFIX)
         for suffix, data in files.items():
             write_tail(self._disk, self.segment.path(suffix + CLEANED_SUFFIX), 0, data, sync=True)
+        for replaced in self._replaced:
+            if replaced.size >= BURST_BYTES:
+                self._held.append(self._disk.open(replaced.path()))
 
     def close(self) -> None:
         if self._file is not None:
             self._file.close()
             self._file = None
+        while self._held:
+            self._held.pop().close()
 
     def discard(self) -> None:
         """Remove what was written."""

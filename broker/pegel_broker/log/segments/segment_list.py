@@ -47,6 +47,10 @@ class SegmentList:
         """Index of the segment that contains ``offset``."""
         return max(0, bisect_right(self.all, offset, key=_BASE_OFFSET) - 1)
 
+    def has(self, segment: Segment) -> bool:
+        """Whether it has been neither removed, replaced nor truncated."""
+        return self.all[self.number_of(segment.base_offset)] is segment
+
     def take_oldest(self, count: int) -> tuple[list[Segment], list[int]]:
         """Remove the ``count`` oldest segments.
 

@@ -9,7 +9,6 @@ from __future__ import annotations
 import struct
 from bisect import bisect_left, bisect_right
 from collections.abc import Callable, Iterator
-from typing import NamedTuple
 
 import crc32c
 
@@ -37,30 +36,25 @@ _CODEC_MASK, _LOG_APPEND_TIME, _DELETE_HORIZON = 0x07, 0x08, 0x40
 Keep = Callable[[int, bytes | None, bool], bool]
 
 
-class _Record(NamedTuple):
-    """Positions within the records section; ``rest`` is where the offset delta starts."""
-
-    start: int
-    body: int
-    rest: int
-    end: int
-    timestamp_delta: int
-    offset_delta: int
-    key: bytes | None
-    is_tombstone: bool
+# Offset delta, key, whether it is a tombstone, and where it starts and ends in the records section.
+# A plain tuple, because compaction creates one for every record in a log.
+_Record = tuple[int, bytes | None, bool, int, int]
 
 
 def keyed_records(
     buffer: Buffer, position: int, header: BatchHeader, max_bytes: int = DEFAULT_MAX_BYTES
-) -> Iterator[tuple[int, bytes | None]]:
-    """Offset and key of each record, in order.
+) -> dict[bytes, int]:
+    """The offset of the last record with each key.
 
     Raises:
         CorruptBatchError: the records cannot be read.
     """
-    section = _section(buffer, position, header, max_bytes)
-    for record in _records(section, header):
-        yield header.base_offset + record.offset_delta, record.key
+    section, base_offset = _section(buffer, position, header, max_bytes), header.base_offset
+    return {
+        key: base_offset + delta
+        for delta, key, _, _, _ in _records(section, header)
+        if key is not None
+    }
 
 
 def retain_records(
@@ -89,32 +83,32 @@ def retain_records(
         CorruptBatchError: the records cannot be read.
     """
     section = _section(buffer, position, header, max_bytes)
-    kept = [
-        record
-        for record in _records(section, header)
-        if keep(header.base_offset + record.offset_delta, record.key, record.is_tombstone)
-    ]
+    base_offset, has_tombstone = header.base_offset, False
+    kept = []
+    for delta, key, is_tombstone, start, end in _records(section, header):
+        if keep(base_offset + delta, key, is_tombstone):
+            kept.append((start, end))
+            has_tombstone |= is_tombstone
     sets_horizon = (
         delete_horizon_ms is not None
+        and (has_tombstone or header.is_control)
         and (renews_horizon or not header.has_delete_horizon)
-        and (header.is_control or any(record.is_tombstone for record in kept))
     )
     if len(kept) == header.record_count and not sets_horizon:
         return memoryview(buffer)[position : position + header.size]
     if not kept:
         return empty_batch(header) if keep_empty else None
+    pieces = [section[start:end] for start, end in kept]
     max_timestamp = header.max_timestamp
     if not header.attributes & _LOG_APPEND_TIME:
-        max_timestamp = header.base_timestamp + max(record.timestamp_delta for record in kept)
+        max_timestamp = header.base_timestamp + max(map(_timestamp_delta, pieces))
     attributes, base_timestamp = header.attributes, header.base_timestamp
     if sets_horizon:
         assert delete_horizon_ms is not None
         attributes |= _DELETE_HORIZON
         shift = base_timestamp - delete_horizon_ms
         base_timestamp = delete_horizon_ms
-        pieces = [_moved(section, record, shift) for record in kept]
-    else:
-        pieces = [section[record.start : record.end] for record in kept]
+        pieces = [_moved(record, shift) for record in pieces]
     payload: Buffer = b"".join(pieces)
     codec = header.codec
     if codec is not Codec.NONE:
@@ -148,8 +142,9 @@ class BatchParts:
             record = next(self._ahead, None)
             if record is None:
                 break
-            offsets.append(header.base_offset + record.offset_delta)
-            ends.append(record.end)
+            delta, _, _, _, record_end = record
+            offsets.append(header.base_offset + delta)
+            ends.append(record_end)
         begin, end = bisect_left(offsets, first), bisect_right(offsets, last)
         start = ends[begin - 1] if begin else 0
         payload = self._section[start : ends[end - 1]] if end > begin else b""
@@ -191,13 +186,16 @@ def _batch(
     return batch
 
 
-def _moved(section: bytes, record: _Record, shift: int) -> bytes:
+def _timestamp_delta(record: bytes) -> int:
+    _, attributes_at = read_varint(record, 0)
+    return read_varint(record, attributes_at + 1)[0]
+
+
+def _moved(record: bytes, shift: int) -> bytes:
     """The record with its timestamp delta for a base that is ``shift`` ms earlier."""
-    body = (
-        section[record.body : record.body + 1]
-        + varint(record.timestamp_delta + shift)
-        + section[record.rest : record.end]
-    )
+    _, attributes_at = read_varint(record, 0)
+    delta, rest = read_varint(record, attributes_at + 1)
+    body = record[attributes_at : attributes_at + 1] + varint(delta + shift) + record[rest:]
     return varint(len(body)) + body
 
 
@@ -217,7 +215,7 @@ def _records(section: bytes, header: BatchHeader) -> Iterator[_Record]:
             end = body + length
             if length < 0 or end > len(section):
                 raise invalid("a record ends beyond the end of its batch")
-            timestamp_delta, rest = read_varint(section, body + 1)
+            _, rest = read_varint(section, body + 1)
             offset_delta, at = read_varint(section, rest)
             if not 0 <= offset_delta <= header.last_offset_delta:
                 raise invalid(f"offset delta {offset_delta} is not in its batch")
@@ -229,7 +227,7 @@ def _records(section: bytes, header: BatchHeader) -> Iterator[_Record]:
             size, at = read_varint(section, at)
             if at + max(size, 0) > end:
                 raise invalid("a record's length and its fields differ")
-            yield _Record(start, body, rest, end, timestamp_delta, offset_delta, key, size < 0)
+            yield offset_delta, key, size < 0, start, end
             at = end
     except (IndexError, ValueError) as error:
         if isinstance(error, CorruptBatchError):
