@@ -100,6 +100,14 @@ Tiered storage:
   where:
     "*": ["*.remote.*", "*.local.retention.*"]
 
+A share group's topic is created again:
+  group: otherwise
+  text: >-
+    If a topic that a share group has worked on is deleted and created again, the group begins with its first record,
+    as in an added partition. Kafka follows `share.auto.offset.reset`, and by default skips what is written before
+    a member fetches.
+  where: {}
+
 Failures are detected sooner:
   group: otherwise
   text: >-

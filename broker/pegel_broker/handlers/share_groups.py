@@ -2,6 +2,10 @@
 
 from __future__ import annotations
 
+import asyncio
+from collections.abc import Sequence
+from uuid import UUID
+
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.share_group_describe import (
@@ -16,9 +20,12 @@ from pegel.protocol.messages.share_group_heartbeat import (
     ShareGroupHeartbeatRequest,
     ShareGroupHeartbeatResponse,
 )
+from pegel.protocol.schema import Message
 from pegel_broker.coordinator.abilities import share_groups_offered
 from pegel_broker.coordinator.group.share.group import ShareGroup, ShareMember
+from pegel_broker.coordinator.group.share.groups import JOINS
 from pegel_broker.coordinator.runtime.kinds import SHARE_STATES
+from pegel_broker.coordinator.share_state.records import SharePartitionKey
 from pegel_broker.handlers.context import Answer, Broker, Request
 from pegel_broker.handlers.find_coordinator import ensure_topic
 from pegel_broker.handlers.group_membership import ask_group, caller_of, modern_group
@@ -31,6 +38,9 @@ NOT_OFFERED = (
     "enables them."
 )
 ASSIGNOR = "simple"
+# Seconds that a heartbeat waits for the persister. After that, the member keeps its session and the
+# partitions that it has, and its next heartbeat tries again.
+_INITIALIZE_TIMEOUT = 2.0
 
 
 @handles(ApiKey.SHARE_GROUP_HEARTBEAT)
@@ -42,9 +52,45 @@ def heartbeat(request: Request) -> Answer:
             error_code=ErrorCode.UNSUPPORTED_VERSION, error_message=NOT_OFFERED
         )
     broker.member_connections.heard(message.group_id, message.member_id, request.peer)
+    added = _added_partitions(broker, message.group_id) if message.member_epoch >= JOINS else []
+    return _initialize_then_beat(request, message, added) if added else _beat(request, message)
+
+
+def _added_partitions(broker: Broker, group_id: str) -> list[tuple[UUID, int]]:
+    group = modern_group(broker, group_id, ShareGroup)
+    if not isinstance(group, ShareGroup):
+        return []
+    shard = broker.coordinators.groups.machine(broker.coordinators.group_partition(group_id))
+    return shard.shares.added_partitions(group)
+
+
+async def _initialize_then_beat(
+    request: Request, message: ShareGroupHeartbeatRequest, added: Sequence[tuple[UUID, int]]
+) -> Message:
+    await prepare_persister(request.broker)
+    persister = request.broker.share_groups.persister
+    tasks = {
+        place: persister.initialize_added(SharePartitionKey(message.group_id, *place))
+        for place in added
+    }
+    done, _ = await asyncio.wait(tasks.values(), timeout=_INITIALIZE_TIMEOUT)
+    initialized = [place for place, task in tasks.items() if task in done and not task.result()]
+    answer = _beat(request, message, initialized)
+    return answer if isinstance(answer, Message) else await answer
+
+
+def _beat(
+    request: Request,
+    message: ShareGroupHeartbeatRequest,
+    initialized: Sequence[tuple[UUID, int]] = (),
+) -> Message | asyncio.Future[Message]:
     caller = caller_of(request)
     found = ask_group(
-        broker, message.group_id, lambda s, now, h: s.shares.heartbeat(now, message, caller, h)
+        request.broker,
+        message.group_id,
+        lambda shard, now, handle: shard.shares.heartbeat(
+            now, message, caller, handle, initialized
+        ),
     )
     if isinstance(found, ErrorCode):
         return ShareGroupHeartbeatResponse(error_code=found, error_message=found.message)

@@ -83,6 +83,7 @@ class Persister:
         self._peers = peers
         self._writes: list[_Write] = []
         self._tasks: set[asyncio.Task[None]] = set()
+        self._initializing: dict[SharePartitionKey, asyncio.Task[ErrorCode]] = {}
 
     async def read(self, key: SharePartitionKey, leader_epoch: int) -> Persisted:
         asked = PartitionData(partition=key.partition, leader_epoch=leader_epoch)
@@ -126,10 +127,29 @@ class Persister:
     async def initialize(self, key: SharePartitionKey, start: int) -> ErrorCode:
         """Let the group begin at ``start``; leaders that know another state have to read again."""
         known = await self.summary(key)
-        if known.error:
+        return known.error or await self._initialize(key, known.state_epoch + 1, start)
+
+    def initialize_added(self, key: SharePartitionKey) -> asyncio.Task[ErrorCode]:
+        """Let the group begin at offset 0, unless it has begun.
+
+        Concurrent callers share one task: a second request could undo what members have done.
+        """
+        task = self._initializing.get(key)
+        if task is None:
+            task = asyncio.create_task(self._initialize_added(key), name="initialize share state")
+            self._initializing[key] = task
+            task.add_done_callback(lambda _: self._initializing.pop(key))
+        return task
+
+    async def _initialize_added(self, key: SharePartitionKey) -> ErrorCode:
+        known = await self.summary(key)
+        if known.error or known.start >= 0:
             return known.error
+        return await self._initialize(key, known.state_epoch + 1, 0)
+
+    async def _initialize(self, key: SharePartitionKey, state_epoch: int, start: int) -> ErrorCode:
         asked = i.PartitionData(
-            partition=key.partition, state_epoch=known.state_epoch + 1, start_offset=start
+            partition=key.partition, state_epoch=state_epoch, start_offset=start
         )
         request = i.InitializeShareGroupStateRequest(
             group_id=key.group_id,
@@ -226,4 +246,4 @@ class Persister:
                     write.done.set_result(error)
 
     async def close(self) -> None:
-        await end_tasks(self._tasks)
+        await end_tasks([*self._tasks, *self._initializing.values()])

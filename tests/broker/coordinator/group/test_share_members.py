@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 from collections import Counter
+from collections.abc import Sequence
 from random import Random
+from uuid import UUID
 
 import pytest
 
@@ -72,14 +74,19 @@ def test_everybody_has_work_and_every_partition_a_member(seed: int) -> None:
 
 
 def beat(
-    cluster: Cluster, member: str, epoch: int, topics: list[str] | None = None
+    cluster: Cluster,
+    member: str,
+    epoch: int,
+    topics: list[str] | None = None,
+    initialized: Sequence[tuple[UUID, int]] = (),
 ) -> ShareGroupHeartbeatResponse:
     call = Call()
     request = ShareGroupHeartbeatRequest(
         group_id=GROUP, member_id=member, member_epoch=epoch, subscribed_topic_names=topics
     )
     caller = Caller("client", "/127.0.0.1", 1)
-    cluster.perform(cluster.shard.shares.heartbeat(cluster.moment, request, caller, call))
+    shares = cluster.shard.shares
+    cluster.perform(shares.heartbeat(cluster.moment, request, caller, call, initialized))
     assert isinstance(call.answer, ShareGroupHeartbeatResponse)
     return call.answer
 
@@ -129,7 +136,12 @@ def test_new_partitions_find_their_members() -> None:
     cluster = Cluster()
     epoch = beat(cluster, "a", 0, ["topic", "later"]).member_epoch
     cluster.set_topics(topic=5, later=1)
-    assert len(given(beat(cluster, "a", epoch))) == 6
+    response = beat(cluster, "a", epoch)
+    assert len(given(response)) == 5  # without the one that was added
+    shares = cluster.shard.shares
+    added = shares.added_partitions(shares.get(GROUP))  # type: ignore[arg-type]
+    assert added == [(topic_id("topic"), 4)]
+    assert len(given(beat(cluster, "a", response.member_epoch, initialized=added))) == 6
 
 
 def test_a_group_is_of_one_kind() -> None:

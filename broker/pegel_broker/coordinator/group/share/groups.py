@@ -1,12 +1,13 @@
 """All share groups in one partition of ``__consumer_offsets``: heartbeats, and the assignment.
 
 Members need not give up a partition before others get it. So a new target applies at once: each
-member has it after its next heartbeat.
+member has it after its next heartbeat. The exception are partitions that are newer than the group
+(``added_partitions``): members get them once the persister knows that they begin at offset 0.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import replace
 from functools import partial
 from uuid import UUID
@@ -71,6 +72,21 @@ class ShareGroupMembers:
         group = self._groups.get(group_id)
         return group if isinstance(group, ShareGroup) and not group.is_deleted else None
 
+    def added_partitions(self, group: ShareGroup) -> list[tuple[UUID, int]]:
+        """Partitions without a state, of topics that the group has worked on.
+
+        They were added since then, or the topic was deleted and created again. If the group began
+        at their end, it would skip the jobs that were written before a member first fetched.
+        """
+        found: list[tuple[UUID, int]] = []
+        for topic in self._topics.sorted({name for name, _ in group.state_partitions.values()}):
+            _, known = group.state_partitions.get(topic.topic_id, ("", frozenset[int]()))
+            if len(known) < len(topic.partitions):
+                found += [
+                    (topic.topic_id, n) for n in range(len(topic.partitions)) if n not in known
+                ]
+        return found
+
     # -- the log
 
     def replay(self, record: Record) -> bool:
@@ -85,9 +101,17 @@ class ShareGroupMembers:
     # -- requests
 
     def heartbeat(
-        self, now: Moment, request: ShareGroupHeartbeatRequest, caller: Caller, handle: Handle
+        self,
+        now: Moment,
+        request: ShareGroupHeartbeatRequest,
+        caller: Caller,
+        handle: Handle,
+        initialized: Sequence[tuple[UUID, int]] = (),
     ) -> Effects:
-        """Responds with a ShareGroupHeartbeatResponse."""
+        """Responds with a ShareGroupHeartbeatResponse.
+
+        ``initialized``: those of ``added_partitions`` for which the persister has a state now.
+        """
         effects, changes = Effects(), Changes()
         try:
             _check(request)
@@ -95,7 +119,7 @@ class ShareGroupMembers:
                 if request.member_epoch == LEAVES:
                     answer = self._leave(now, changes, request)
                 else:
-                    answer = self._stay(now, changes, request, caller)
+                    answer = self._stay(now, changes, request, caller, initialized)
         except GroupRequestError as refusal:
             answer = ShareGroupHeartbeatResponse(
                 error_code=refusal.code, error_message=refusal.message
@@ -171,7 +195,12 @@ class ShareGroupMembers:
         return effects
 
     def _stay(
-        self, now: Moment, changes: Changes, request: ShareGroupHeartbeatRequest, caller: Caller
+        self,
+        now: Moment,
+        changes: Changes,
+        request: ShareGroupHeartbeatRequest,
+        caller: Caller,
+        initialized: Sequence[tuple[UUID, int]],
     ) -> ShareGroupHeartbeatResponse:
         """A member joins, or tells that it is still there."""
         group = self._joined(changes, request)
@@ -189,7 +218,9 @@ class ShareGroupMembers:
             changes.write(group, r.MEMBER, updated.metadata_value(), known.member_id)
         is_new = known.member_id not in group.target
         before = group.epoch, group.metadata_hash
-        self._follow_topics(changes, group, changed=updated.topics != known.topics or is_new)
+        has_grown = self._on_initialized(changes, group, initialized)
+        changed = is_new or has_grown or updated.topics != known.topics
+        self._follow_topics(changes, group, changed=changed)
         only_joins = is_new and before == (group.assignment_epoch, group.metadata_hash)
         self._assign(now, changes, group, updated if only_joins else None)
         member = self._advance(changes, group, group.members[known.member_id])
@@ -301,14 +332,13 @@ class ShareGroupMembers:
         target = self._one_more(group, newcomer) or next_target(
             group, self._topics, assign_shared, lambda member: member.topics
         )
-        changed = changed_parts(group, target)
-        for member_id, partitions in changed.items():
+        for member_id, partitions in changed_parts(group, target).items():
             changes.write(group, r.TARGET, target_value(partitions), member_id)
         value = r.TargetMetadataValue(
             assignment_epoch=group.epoch, assignment_timestamp=now.wall_ms
         )
         changes.write(group, r.TARGET_METADATA, value)
-        self._remember(changes, group, changed.values())
+        self._remember(changes, group)
 
     def _one_more(
         self, group: ShareGroup, newcomer: ShareMember | None
@@ -324,15 +354,25 @@ class ShareGroupMembers:
         place = place_for_one_more(group.target.values(), places)
         return None if place is None else {newcomer.member_id: {place[0]: frozenset({place[1]})}}
 
-    def _remember(
-        self, changes: Changes, group: ShareGroup, assigned: Iterable[Partitions]
-    ) -> None:
-        """Leaders create a state for what is assigned; it is deleted with the group."""
+    def _remember(self, changes: Changes, group: ShareGroup) -> None:
+        """In topics that are new to the group, leaders create its states, as its settings say."""
         states = dict(group.state_partitions)
-        for partitions in assigned:
-            for topic_id, numbers in partitions.items():
-                self._add_state(states, topic_id, numbers)
+        for topic in self._topics.sorted(group.topic_names - {name for name, _ in states.values()}):
+            self._add_state(states, topic.topic_id, frozenset(range(len(topic.partitions))))
         self._write_states(changes, group, states)
+
+    def _on_initialized(
+        self, changes: Changes, group: ShareGroup, places: Sequence[tuple[UUID, int]]
+    ) -> bool:
+        """Returns whether members can get more partitions now."""
+        if not places:
+            return False
+        before = group.state_partitions
+        states = dict(before)
+        for topic_id, partition in places:
+            self._add_state(states, topic_id, frozenset({partition}))
+        self._write_states(changes, group, states)
+        return states != before
 
     def _add_state(self, states: States, topic_id: UUID, numbers: frozenset[int]) -> None:
         topic = self._topics.with_id(topic_id)
@@ -341,18 +381,27 @@ class ShareGroupMembers:
             states[topic_id] = topic.name, had | numbers
 
     def _write_states(self, changes: Changes, group: ShareGroup, states: States) -> None:
+        """A deleted topic stays listed while members wait for one of its name."""
         if states != group.state_partitions:
+            awaited = {
+                name for name in group.topic_names if self._topics.ids([name]).isdisjoint(states)
+            }
             listed = [
                 r.StateTopic(topic_id=topic_id, topic_name=name, partitions=sorted(numbers))
                 for topic_id, (name, numbers) in sorted(states.items())
-                if self._topics.with_id(topic_id) is not None
+                if self._topics.with_id(topic_id) is not None or name in awaited
             ]
             value = r.StatePartitionsValue(initialized_topics=listed)
             changes.write(group, r.STATE_PARTITIONS, value)
 
     def _advance(self, changes: Changes, group: ShareGroup, member: ShareMember) -> ShareMember:
-        """The member gets its part of the target."""
-        target = group.target_of(member.member_id)
+        """The member gets its part of the target, without partitions that have no state yet."""
+        states = group.state_partitions
+        target = {
+            topic_id: ready
+            for topic_id, numbers in group.target_of(member.member_id).items()
+            if topic_id in states and (ready := numbers & states[topic_id][1])
+        }
         if member.epoch != group.assignment_epoch or member.assigned != target:
             member = replace(
                 member, epoch=group.assignment_epoch, previous_epoch=member.epoch, assigned=target
