@@ -75,6 +75,7 @@ async def share_fetch(request: Request) -> f.ShareFetchResponse:
                 max_bytes=min(message.max_bytes, broker.replicas.options.answer_max_bytes),
                 max_wait=message.max_wait_ms / 1000,
                 whole=message.share_acquire_mode == _WHOLE_BATCHES,
+                waiting_from=message.waiting_from,
             )  # fmt: skip
             errors |= failed
             deliveries = await waiting
@@ -172,7 +173,7 @@ def _said(topics: Iterable[Any]) -> dict[Place, list[Acknowledgement]]:
     """Only partitions with acknowledgements."""
     return {
         (topic.topic_id, p.partition_index): [
-            Acknowledgement(b.first_offset, b.last_offset, b.acknowledge_types)
+            Acknowledgement(b.first_offset, b.last_offset, b.acknowledge_types, b.is_waiting)
             for b in p.acknowledgement_batches
         ]
         for topic in topics

@@ -62,6 +62,7 @@ def _partition(broker: Broker, key: SharePartitionKey) -> SharePartition:
         failed_deliveries=failed_deliveries,
         max_deliveries=found.limits.max_deliveries,
         held_back=found.held_back,
+        skipped=found.failures.skipped,
         holders=[
             Holder(
                 member_id=member_id,

@@ -48,5 +48,6 @@ async def share_progress(
                     None if one.idle_ms < 0 else one.idle_ms / 1000,
                     {h.member_id: (h.longest_offset, h.longest_ms / 1000) for h in one.holders},
                     one.failing_offset, one.failed_deliveries, one.max_deliveries, one.held_back,
+                    None if one.skipped < 0 else one.skipped,
                 )  # fmt: skip
     return found

@@ -258,6 +258,8 @@ class ShareProgress:
         max_deliveries: the group's ``share.delivery.count.limit``; 0 if unknown.
         held_back: records that the group, which reads only committed ones, gets after the end of a
             transaction.
+        skipped: records that were there when the group began at the end of the partition, if that
+            was since the broker was started; ``None`` if the broker does not count them.
     """
 
     held: Mapping[str, int]
@@ -274,6 +276,7 @@ class ShareProgress:
     failed_deliveries: int = 0
     max_deliveries: int = 0
     held_back: int = 0
+    skipped: int | None = None
 
     @property
     def in_progress(self) -> int:

@@ -236,6 +236,8 @@ _VERSIONS = {
 }
 
 FIRST_OWN_KEY = 20_000
+# Of tagged fields that Pegel adds to Kafka's messages; Kafka's own tags count up from 0.
+FIRST_OWN_TAG = 20_000
 
 APIS: Mapping[int, ApiInfo] = {
     key: ApiInfo(key, key.name.title().replace("_", ""), *versions)

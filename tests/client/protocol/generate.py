@@ -6,6 +6,7 @@ import random
 import uuid
 from typing import Any
 
+from pegel.protocol.api_keys import FIRST_OWN_TAG
 from pegel.protocol.messages import REQUESTS, RESPONSES
 from pegel.protocol.schema import Field, Message, StructType
 
@@ -21,11 +22,14 @@ def versions_of(cls: type[Message]) -> range:
     return range(cls.versions[0], cls.versions[1] + 1)
 
 
+def fields_of(cls: StructType, version: int) -> list[Field]:
+    """Without the tagged fields that Pegel adds to Kafka's messages."""
+    return [f for f in cls.fields if f.in_version(version) and (f.tag or 0) < FIRST_OWN_TAG]
+
+
 def make(cls: StructType, version: int, rng: random.Random) -> Any:
     """An instance with random values in the fields of ``version``, and defaults in the others."""
-    values = {
-        field.name: _value(field, version, rng) for field in cls.fields if field.in_version(version)
-    }
+    values = {field.name: _value(field, version, rng) for field in fields_of(cls, version)}
     return cls(**values)
 
 

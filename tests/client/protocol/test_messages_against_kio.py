@@ -21,7 +21,7 @@ from pegel.protocol.codec import (
     read_request_header,
 )
 from pegel.protocol.schema import Message, Struct
-from tests.client.protocol.generate import all_messages, make, versions_of
+from tests.client.protocol.generate import all_messages, fields_of, make, versions_of
 
 SEEDS = 3
 
@@ -57,13 +57,12 @@ def decode_body(cls: type[Message], version: int, body: bytes) -> Message:
 def assert_same(ours: Any, theirs: Any, path: str, version: int) -> None:
     """kio decoded the same values in the same fields."""
     if isinstance(ours, Struct):
-        for field in type(ours).fields:
-            if field.in_version(version):
-                name = field.name
-                if not hasattr(theirs, name):
-                    name = name.removesuffix("_ms")
-                value = getattr(ours, field.name)
-                assert_same(value, getattr(theirs, name), f"{path}.{field.name}", version)
+        for field in fields_of(type(ours), version):
+            name = field.name
+            if not hasattr(theirs, name):
+                name = name.removesuffix("_ms")
+            value = getattr(ours, field.name)
+            assert_same(value, getattr(theirs, name), f"{path}.{field.name}", version)
     elif isinstance(ours, list):
         assert len(ours) == len(theirs), path
         for i, (left, right) in enumerate(zip(ours, theirs, strict=True)):

@@ -34,7 +34,7 @@ class ShareFetch(Delayed):
     """
 
     __slots__ = ("_found", "_purgatory", "_queues", "future", "is_waiting", "max_bytes",
-                 "max_records", "member", "whole")  # fmt: skip
+                 "max_records", "member", "waiting_from", "whole")  # fmt: skip
     kind = "share_fetch"
 
     def __init__(
@@ -46,6 +46,7 @@ class ShareFetch(Delayed):
         max_records: int,
         max_bytes: int,
         whole: bool,
+        waiting_from: int = 0,
     ) -> None:
         super().__init__(deadline)
         self.member = member
@@ -53,6 +54,8 @@ class ShareFetch(Delayed):
         self.max_records = max_records
         self.max_bytes = max_bytes
         self.whole = whole
+        # From this delivery on, the member says when it begins a record; 0: it never does.
+        self.waiting_from = waiting_from
         self.is_waiting = False
         self._purgatory = purgatory
         self._queues: list[Queue] = []

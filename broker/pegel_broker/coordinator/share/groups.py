@@ -157,11 +157,12 @@ class ShareGroups:
         max_bytes: int,
         max_wait: float,
         whole: bool,
+        waiting_from: int = 0,
     ) -> tuple[asyncio.Future[dict[SharePartitionKey, Delivery]], dict[Place, ErrorCode]]:
         """Records for a member, as soon as there are any, and why some partitions have none."""
         fetch = ShareFetch(
             self._replicas.purgatory, self._replicas.clock.monotonic() + max_wait, member,
-            max_records=max_records, max_bytes=max_bytes, whole=whole,
+            max_records=max_records, max_bytes=max_bytes, whole=whole, waiting_from=waiting_from,
         )  # fmt: skip
         errors = {}
         for place in places:

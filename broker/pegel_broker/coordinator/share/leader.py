@@ -19,6 +19,7 @@ from pegel_broker.coordinator.share.partition import (
     AcknowledgeError,
     Acknowledgement,
     Changes,
+    Failures,
     ShareCounters,
     SharePartition,
 )
@@ -160,6 +161,8 @@ class ShareLeader:
             self._options().limits, start, persisted.batches,
             is_new=self.is_first, counters=self._counters,
         )  # fmt: skip
+        if self.is_first and self._options().begin_ms == LATEST:
+            self.core.failures = Failures(skipped=start - self._replica.log.log_start_offset)
         self.serve()
 
     async def _start_again(self, start: int) -> None:
@@ -258,6 +261,8 @@ class ShareLeader:
             self._now(),
             whole=fetch.whole,
         )
+        if fetch.waiting_from:
+            core.let_wait(fetch.member, acquired, fetch.waiting_from)
         if acquired:
             del self._queue[fetch]
             first, last = acquired[0].first, acquired[-1].last

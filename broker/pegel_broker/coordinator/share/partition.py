@@ -2,7 +2,8 @@
 
 Its leader is the partition's leader. Records are acquired by a member, which then accepts, releases
 or rejects them, or has their lock renewed. A record that is released, or whose lock has run out, is
-available again, until it has been delivered as often as the limit says.
+available again, until it has been delivered as often as the limit says. A delivery does not count
+if the member has said that the record was only waiting: it cannot be why the member failed.
 
 The core is pure: the caller passes in the time and what the log contains. After each change, it
 writes ``take_changes`` to the group's persister, so that the next leader knows it. Acquisitions are
@@ -34,11 +35,15 @@ class Acknowledge(IntEnum):
 
 
 class Acknowledgement(NamedTuple):
-    """``kinds`` has one entry for all records, or one for each."""
+    """``kinds`` has one entry for all records, or one for each.
+
+    ``is_waiting``: the member does not work on the records that it renews or releases.
+    """
 
     first: int
     last: int
     kinds: Sequence[int]
+    is_waiting: bool = False
 
 
 class Acquired(NamedTuple):
@@ -77,6 +82,7 @@ class Failures(NamedTuple):
         redelivered: deliveries after the first one of a record.
         rejected: records that a member rejected.
         lock_timeouts: records whose locks have run out.
+        skipped: records that were there when the group began at the end of the partition.
     """
 
     given_up: int = 0
@@ -84,6 +90,7 @@ class Failures(NamedTuple):
     redelivered: int = 0
     rejected: int = 0
     lock_timeouts: int = 0
+    skipped: int = 0
 
     def plus(self, other: Failures) -> Failures:
         return Failures(
@@ -92,6 +99,7 @@ class Failures(NamedTuple):
             self.redelivered + other.redelivered,
             self.rejected + other.rejected,
             self.lock_timeouts + other.lock_timeouts,
+            self.skipped + other.skipped,
         )
 
 
@@ -322,6 +330,13 @@ class SharePartition:
 
     # -- what members say
 
+    def let_wait(self, member: str, acquired: Iterable[Acquired], from_delivery: int) -> None:
+        """Of what a member has just acquired, it will say when it begins these deliveries."""
+        for first, last, deliveries in acquired:
+            if deliveries >= from_delivery:
+                for run in self._held(member, first, last):
+                    self._put(run._replace(is_waiting=True))
+
     def acknowledge(
         self, member: str, acknowledgements: Sequence[Acknowledgement], now: float
     ) -> None:
@@ -339,7 +354,10 @@ class SharePartition:
             _validate(each, before)
             before = each.last
             for first, last, kind in _pieces(each):
-                held = self._held(member, first, last)
+                held = [
+                    run._replace(is_waiting=each.is_waiting)
+                    for run in self._held(member, first, last)
+                ]
                 steps.append((kind, held))
         for kind, held in steps:
             for run in held:
@@ -424,7 +442,7 @@ class SharePartition:
             for run in self._runs.within(max(first, self.start), last):
                 # To the next leader, a record that is being worked on is available.
                 state = State.AVAILABLE if run.state is State.ACQUIRED else run.state
-                batches.append(StateBatch(run.first, run.last, state, run.deliveries))
+                batches.append(StateBatch(run.first, run.last, state, run.counted))
         self._changed = []
         self._written_start = self.start
         return Changes(self.start, tuple(batches), self.completed)
@@ -441,6 +459,7 @@ class SharePartition:
         self._changed.append((first, last))
 
     def _release(self, run: Run) -> None:
+        run = run._replace(deliveries=run.counted, is_waiting=False)
         if run.deliveries >= self.limits.max_deliveries:
             self.counters.exhausted += run.size
             self.failures = self.failures.plus(Failures(run.size, run.last))

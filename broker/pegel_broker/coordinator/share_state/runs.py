@@ -29,6 +29,7 @@ class Run(NamedTuple):
     """Records from ``first`` to ``last`` (inclusive) in the same state.
 
     ``member`` holds the records if they are acquired, from ``since`` until ``deadline`` (seconds).
+    ``is_waiting``: it has said that it does not work on them now.
     Complete ones have no further attributes, so they merge with their neighbours.
     """
 
@@ -39,6 +40,12 @@ class Run(NamedTuple):
     member: str = ""
     deadline: float = 0.0
     since: float = 0.0
+    is_waiting: bool = False
+
+    @property
+    def counted(self) -> int:
+        """The deliveries that count if the member loses the records now."""
+        return self.deliveries - self.is_waiting
 
     @property
     def size(self) -> int:

@@ -38,6 +38,9 @@ class SharePartition(Struct):
     Of the records in flight, the one at ``failing_offset`` has failed most often: in
     ``failed_deliveries`` of at most ``max_deliveries``. ``held_back``: how many records members do
     not get before a transaction has ended, if they read only committed ones.
+
+    ``skipped``: records that were there when the group began at the end of the partition, if that
+    was at this broker since it was started; -1 from brokers that do not count them.
     """
 
     partition_index: int = int32("0+")
@@ -54,6 +57,7 @@ class SharePartition(Struct):
     max_deliveries: int = int32("2+")
     held_back: int = int64("2+")
     holders: list[Holder] = array(Holder, "0+")
+    skipped: int = int64("2+", -1, tag=0)
 
 
 class ShareTopic(Struct):

@@ -1,12 +1,16 @@
 """ShareFetch (API 78), versions 1 and 2 (KIP-932).
 
 Version 2 adds the renewal of acquired records (KIP-1222).
+
+Two tagged fields are Pegel's own, and other brokers skip them. With them a member says which of its
+records only wait for their turn: if it loses those or gives them back, the delivery does not count.
 """
 
 from __future__ import annotations
 
 import uuid
 
+from pegel.protocol.api_keys import FIRST_OWN_TAG
 from pegel.protocol.schema import (
     Message,
     Records,
@@ -25,9 +29,12 @@ from pegel.protocol.schema import (
 
 
 class AcknowledgementBatch(Struct):
+    """``is_waiting``: the member does not work on these records, which it renews or releases."""
+
     first_offset: int = int64("0+")
     last_offset: int = int64("0+")
     acknowledge_types: list[int] = array("int8", "0+", cheap=True)
+    is_waiting: bool = boolean("1+", tag=FIRST_OWN_TAG)
 
 
 class FetchPartition(Struct):
@@ -47,6 +54,8 @@ class ForgottenTopic(Struct):
 
 
 class ShareFetchRequest(Message):
+    """``waiting_from``: from this delivery on, records wait until they are renewed; 0: none do."""
+
     group_id: str | None = string("0+", None, nullable="0+", names="group")
     member_id: str | None = string("0+", nullable="0+")
     share_session_epoch: int = int32("0+")
@@ -59,6 +68,7 @@ class ShareFetchRequest(Message):
     is_renew_ack: bool = boolean("2+", False)
     topics: list[FetchTopic] = array(FetchTopic, "0+")
     forgotten_topics_data: list[ForgottenTopic] = array(ForgottenTopic, "0+")
+    waiting_from: int = int16("1+", tag=FIRST_OWN_TAG)
 
 
 class LeaderIdAndEpoch(Struct):

@@ -50,6 +50,31 @@ def test_what_takes_long_and_what_fails() -> None:
     assert partition.held() == {"a": (2, 0, 1), "b": (1, 1, 6)}
 
 
+def test_a_delivery_does_not_count_if_the_record_only_waited() -> None:
+    partition = SharePartition(LIMITS, 0)
+    take(partition, "a", 3)
+    waiting = [
+        Acknowledgement(1, 1, [Acknowledge.RELEASE], is_waiting=True),
+        Acknowledgement(2, 3, [Acknowledge.RENEW], is_waiting=True),
+    ]
+    partition.acknowledge("a", waiting, 1)
+    partition.acknowledge("a", said(3, 3, Acknowledge.RENEW), 2)  # it begins this one
+    partition.release_all("a")
+    assert take(partition, "b", 3) == [(0, 0, 2), (1, 2, 1), (3, 3, 2)]
+
+
+def test_a_record_that_no_member_begins_is_never_given_up() -> None:
+    partition = SharePartition(LIMITS, 0)
+    for life in range(2 * LIMITS.max_deliveries):
+        acquired = take(partition, "a", 0, now=100 * life)
+        assert acquired == [(0, 0, min(life + 1, 2))]
+        partition.let_wait("a", acquired, from_delivery=2)
+        if life == 1:  # what the next leader would know
+            assert partition.take_changes().batches == (StateBatch(0, 0, State.AVAILABLE, 1),)
+        partition.on_time(100 * life + LIMITS.lock_seconds)
+    assert partition.failures.given_up == 0
+
+
 def test_members_get_different_records() -> None:
     partition = SharePartition(LIMITS, 0)
     assert take(partition, "a", 9, 4) == [(0, 3, 1)]
