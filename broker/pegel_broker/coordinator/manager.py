@@ -146,20 +146,29 @@ class CoordinatorManager:
                     runtime.load(partition, ReplicaLog(self._replicas, replica))
         self.markers.on_metadata()
         if delta.topics_deleted:
+            deleted = {topic_id: topic.name for topic_id, topic in delta.topics_deleted.items()}
             for partition in self.groups.partitions():
-                self._forget_deleted_topics(partition)
+                self._forget_deleted_topics(partition, deleted)
             for partition in self.share_states.partitions():
-                self._forget_deleted_shares(partition)
+                self._forget_deleted_shares(partition, deleted)
 
-    def _forget_deleted_topics(self, partition: int) -> None:
-        """Topics may have been deleted while nobody coordinated the groups that read them."""
-        self.groups.call(partition, lambda shard, _now: shard.forget_offsets(self._topic_id))
-
-    def _forget_deleted_shares(self, partition: int) -> None:
-        self.share_states.call(
-            partition,
-            lambda shard, _now: shard.forget_topics(lambda t: t in self.image.topics_by_id),
+    def _forget_deleted_topics(
+        self, partition: int, deleted: Mapping[UUID, str] | None = None
+    ) -> None:
+        """A new coordinator checks all topics: some may have been deleted while there was none."""
+        self.groups.notify(
+            partition, lambda shard, _now: shard.forget_offsets(self._topic_id, deleted)
         )
+
+    def _forget_deleted_shares(
+        self, partition: int, deleted: Mapping[UUID, str] | None = None
+    ) -> None:
+        self.share_states.notify(
+            partition, lambda shard, _now: shard.forget_topics(self._topic_exists, deleted)
+        )
+
+    def _topic_exists(self, topic_id: UUID) -> bool:
+        return topic_id in self.image.topics_by_id
 
     def _topic_id(self, topic: str) -> UUID | None:
         state = self.image.topics_by_name.get(topic)

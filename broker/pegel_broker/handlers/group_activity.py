@@ -13,7 +13,7 @@ from pegel.protocol.messages.describe_group_activity import (
     PartitionActivity,
     TopicActivity,
 )
-from pegel_broker.coordinator.group.offsets import OffsetTable
+from pegel_broker.coordinator.group.offsets import CommittedOffset
 from pegel_broker.coordinator.group.sessions import MemberConnections, Session
 from pegel_broker.handlers.context import Request
 from pegel_broker.handlers.registry import handles
@@ -37,7 +37,7 @@ def describe(request: Request) -> DescribeGroupActivityResponse:
             _member(group_id, member_id, session, broker.member_connections)
             for member_id, session in shard.sessions(now, group).items()
         ],
-        topics=_topics(message.topics, group.offsets, broker.world.clock.wall_ms()),
+        topics=_topics(message.topics, shard.all_offsets(group_id), broker.world.clock.wall_ms()),
     )
 
 
@@ -56,7 +56,9 @@ def _member(
     )
 
 
-def _topics(names: Iterable[str], offsets: OffsetTable, now_ms: int) -> list[TopicActivity]:
+def _topics(
+    names: Iterable[str], offsets: Iterable[tuple[str, int, CommittedOffset]], now_ms: int
+) -> list[TopicActivity]:
     found = {name: TopicActivity(topic_name=name) for name in names}
     for topic, partition, offset in offsets:
         if topic in found:

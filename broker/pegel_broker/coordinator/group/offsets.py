@@ -2,11 +2,18 @@
 
 from __future__ import annotations
 
+import struct
 import uuid
-from collections.abc import Iterable, Iterator
+from array import array
+from bisect import bisect_left
+from collections.abc import Collection, Iterator
+from functools import lru_cache
 from typing import NamedTuple
 
 from pegel_broker.coordinator.group.records import NO_EXPIRY, OffsetCommitValue
+
+# The fields of a ``CommittedOffset`` in their order, without the metadata.
+_ROW = struct.Struct("=qiqq16sq")
 
 
 class CommittedOffset(NamedTuple):
@@ -32,6 +39,78 @@ class CommittedOffset(NamedTuple):
         )  # fmt: skip
 
 
+@lru_cache(maxsize=4_096)
+def _topic_id(packed: bytes) -> uuid.UUID:
+    return uuid.UUID(bytes=packed)
+
+
+class _TopicOffsets:
+    """The offsets of one topic, packed into rows that are sorted by partition.
+
+    Every replica of ``__consumer_offsets`` keeps its offsets in memory. As objects they would take
+    four times the space, and the garbage collector would stop the broker to visit each of them.
+    """
+
+    __slots__ = ("_metadata", "_rows", "partitions")
+
+    def __init__(self) -> None:
+        self.partitions = array("i")
+        self._rows = bytearray()
+        self._metadata: dict[int, str] = {}  # most clients have none
+
+    def __iter__(self) -> Iterator[tuple[int, CommittedOffset]]:
+        for row, partition in enumerate(self.partitions):
+            yield partition, self._read(row, partition)
+
+    def _find(self, partition: int) -> tuple[int, bool]:
+        """The row in which the partition belongs, and whether it is there."""
+        row = bisect_left(self.partitions, partition)
+        return row, row < len(self.partitions) and self.partitions[row] == partition
+
+    def _read(self, row: int, partition: int) -> CommittedOffset:
+        offset, epoch, committed, expires, topic_id, reached = _ROW.unpack_from(
+            self._rows, row * _ROW.size
+        )
+        metadata = self._metadata.get(partition, "")
+        return CommittedOffset(
+            offset, epoch, metadata, committed, expires, _topic_id(topic_id), reached
+        )
+
+    def get(self, partition: int) -> CommittedOffset | None:
+        row, is_there = self._find(partition)
+        return self._read(row, partition) if is_there else None
+
+    def put(self, partition: int, new: CommittedOffset) -> bool:
+        """Returns whether the partition had no offset."""
+        offset, epoch, metadata, committed, expires, topic_id, reached = new
+        row, is_there = self._find(partition)
+        start = end = row * _ROW.size
+        if is_there:
+            end += _ROW.size
+            before = _ROW.unpack_from(self._rows, start)
+            if before[0] == offset:
+                reached = before[-1]
+        else:
+            self.partitions.insert(row, partition)
+        self._rows[start:end] = _ROW.pack(
+            offset, epoch, committed, expires, topic_id.bytes, reached
+        )
+        if metadata:
+            self._metadata[partition] = metadata
+        else:
+            self._metadata.pop(partition, None)
+        return not is_there
+
+    def remove(self, partition: int) -> bool:
+        """Returns whether the partition had an offset."""
+        row, is_there = self._find(partition)
+        if is_there:
+            del self.partitions[row]
+            del self._rows[row * _ROW.size : (row + 1) * _ROW.size]
+            self._metadata.pop(partition, None)
+        return is_there
+
+
 class OffsetTable:
     """Offsets by topic and partition.
 
@@ -42,7 +121,7 @@ class OffsetTable:
     __slots__ = ("_by_topic", "_count", "_open", "_written_by")
 
     def __init__(self) -> None:
-        self._by_topic: dict[str, dict[int, CommittedOffset]] = {}
+        self._by_topic: dict[str, _TopicOffsets] = {}
         self._count = 0
         # For each partition, each producer's last offset in an open transaction, in log order. None
         # if a later offset already counts.
@@ -55,11 +134,21 @@ class OffsetTable:
 
     def __iter__(self) -> Iterator[tuple[str, int, CommittedOffset]]:
         for topic in sorted(self._by_topic):
-            for partition, offset in sorted(self._by_topic[topic].items()):
+            for partition, offset in self._by_topic[topic]:
                 yield topic, partition, offset
 
     def get(self, topic: str, partition: int) -> CommittedOffset | None:
-        return self._by_topic.get(topic, {}).get(partition)
+        of_topic = self._by_topic.get(topic)
+        return None if of_topic is None else of_topic.get(partition)
+
+    @property
+    def topics(self) -> Collection[str]:
+        """Those with an offset that counts."""
+        return self._by_topic.keys()
+
+    def of_topic(self, topic: str) -> list[tuple[int, CommittedOffset]]:
+        """Sorted by partition."""
+        return list(self._by_topic.get(topic, ()))
 
     def put(self, topic: str, partition: int, offset: CommittedOffset) -> None:
         """Add an offset that counts immediately."""
@@ -69,12 +158,10 @@ class OffsetTable:
         self._set(topic, partition, offset)
 
     def _set(self, topic: str, partition: int, offset: CommittedOffset) -> None:
-        of_topic = self._by_topic.setdefault(topic, {})
-        before = of_topic.get(partition)
-        self._count += before is None
-        if before is not None and before.offset == offset.offset:
-            offset = offset._replace(reached_timestamp=before.reached_timestamp)
-        of_topic[partition] = offset
+        of_topic = self._by_topic.get(topic)
+        if of_topic is None:
+            of_topic = self._by_topic[topic] = _TopicOffsets()
+        self._count += of_topic.put(partition, offset)
 
     def remove(self, topic: str, partition: int) -> bool:
         """Returns whether there was an offset that counted.
@@ -83,10 +170,10 @@ class OffsetTable:
         """
         self._open.pop((topic, partition), None)
         of_topic = self._by_topic.get(topic)
-        if of_topic is None or of_topic.pop(partition, None) is None:
+        if of_topic is None or not of_topic.remove(partition):
             return False
         self._count -= 1
-        if not of_topic:
+        if not of_topic.partitions:
             del self._by_topic[topic]
         return True
 
@@ -103,8 +190,20 @@ class OffsetTable:
 
     def known(self) -> list[tuple[str, int]]:
         """Partitions with an offset, even if it is only in an open transaction."""
-        keys = [(topic, partition) for topic, partition, _ in self]
-        return sorted({*keys, *self._open}) if self._open else keys
+        topics = sorted({*self._by_topic, *(topic for topic, _ in self._open)})
+        return [(topic, partition) for topic in topics for partition in self.partitions_of(topic)]
+
+    def partitions_of(self, topic: str) -> list[int]:
+        """Those that ``known`` has of this topic, sorted."""
+        of_topic = self._by_topic.get(topic)
+        found = [] if of_topic is None else of_topic.partitions.tolist()
+        if self._open:
+            return sorted({*found, *(number for name, number in self._open if name == topic)})
+        return found
+
+    def has_topic(self, topic: str) -> bool:
+        """Whether ``known`` includes a partition of this topic."""
+        return topic in self._by_topic or any(name == topic for name, _ in self._open)
 
     def is_known(self, topic: str, partition: int) -> bool:
         """Whether ``known`` includes this partition."""
@@ -124,8 +223,9 @@ class OffsetTable:
         written[producer_id] = offset
         self._written_by.setdefault(producer_id, {})[topic, partition] = None
 
-    def end(self, producer_id: int, *, committed: bool) -> None:
-        """The transaction of ``producer_id`` has ended."""
+    def end(self, producer_id: int, *, committed: bool) -> list[tuple[str, CommittedOffset]]:
+        """The transaction of ``producer_id`` has ended. Returns the offsets that are discarded."""
+        discarded = []
         for key in self._written_by.pop(producer_id, {}):
             written = self._open.get(key, {})
             if producer_id not in written:
@@ -137,9 +237,12 @@ class OffsetTable:
                         break
                     written[earlier] = None
                 self._set(*key, offset)
+            elif offset is not None:
+                discarded.append((key[0], offset))
             del written[producer_id]
             if not written:
                 del self._open[key]
+        return discarded
 
     # -- expiry
 
@@ -149,26 +252,24 @@ class OffsetTable:
         retention_ms: int,
         *,
         idle_since_ms: int | None,
-        subscribed: Iterable[str],
-    ) -> list[tuple[str, int]]:
+        subscribed: Collection[str],
+    ) -> Iterator[tuple[str, int]]:
         """Expired offsets (KIP-211).
 
         The retention time counts from the commit, or from ``idle_since_ms`` if the group lost its
         last member after that. Offsets of topics that members are ``subscribed`` to do not expire,
         nor do those that an open transaction may replace.
         """
-        kept = set(subscribed)
-        found = []
-        for topic, partition, offset in self:
-            if topic in kept or (topic, partition) in self._open:
+        for topic, of_topic in self._by_topic.items():
+            if topic in subscribed:
                 continue
-            if offset.expire_timestamp != NO_EXPIRY:
-                over = now_ms >= offset.expire_timestamp
-            else:
-                since = offset.commit_timestamp
-                if idle_since_ms is not None:
-                    since = max(since, idle_since_ms)
-                over = now_ms - since >= retention_ms
-            if over:
-                found.append((topic, partition))
-        return found
+            for partition, offset in of_topic:
+                if offset.expire_timestamp != NO_EXPIRY:
+                    over = now_ms >= offset.expire_timestamp
+                else:
+                    since = offset.commit_timestamp
+                    if idle_since_ms is not None:
+                        since = max(since, idle_since_ms)
+                    over = now_ms - since >= retention_ms
+                if over and (topic, partition) not in self._open:
+                    yield topic, partition

@@ -1,7 +1,11 @@
-"""The records of ``__consumer_offsets``, in exactly Kafka's format.
+"""The records of ``__consumer_offsets``, in Kafka's format.
 
 A key starts with an int16 type: 0 and 1 mean an offset commit, 2 the metadata of a classic group.
 Types from 3 on belong to newer kinds of groups (KIP-848).
+
+There is one addition. An offset with an expiration time of its own needs version 1 of the value,
+which has no topic id, so a new topic of the same name could inherit it. The id follows the last
+field instead, where Kafka and earlier releases do not look.
 """
 
 from __future__ import annotations
@@ -23,6 +27,8 @@ GROUP_METADATA_VERSION = 3
 NEWEST_READABLE_VERSION = 4
 FLEXIBLE_FROM = 4
 NO_EXPIRY = -1
+# A value of version 1 without its metadata, and a topic id.
+_WITH_EXPIRY_BYTES, _ID_BYTES = 28, 16
 
 
 class OffsetCommitKey(Struct):
@@ -91,6 +97,8 @@ def offset_record(
         expires = value.expire_timestamp != NO_EXPIRY
         version = OFFSET_COMMIT_WITH_EXPIRY_VERSION if expires else OFFSET_COMMIT_VERSION
         encoded = _value(value, version)
+        if expires and value.topic_id.int:
+            encoded += value.topic_id.bytes
     return Record(encode(key, OFFSET_COMMIT_KEY_VERSION, flexible=False), encoded)
 
 
@@ -111,11 +119,25 @@ def read_record(record: Record) -> OffsetRecord | GroupRecord | None:
     value = record.value
     if kind in OFFSET_COMMIT_KEYS:
         key = _key(OffsetCommitKey, record.key)
-        return OffsetRecord(key, None if value is None else _read(OffsetCommitValue, value))
+        return OffsetRecord(key, None if value is None else _read_offset(value))
     if kind == GROUP_METADATA_KEY:
         group_key = _key(GroupMetadataKey, record.key)
         return GroupRecord(group_key, None if value is None else _read(GroupMetadataValue, value))
     return None
+
+
+def is_offset(record: Record) -> bool:
+    """Whether it is an offset commit, or the tombstone of one. Raises RecordError."""
+    return version_of(record.key) in OFFSET_COMMIT_KEYS
+
+
+def _read_offset(data: bytes) -> OffsetCommitValue:
+    value: OffsetCommitValue = _read(OffsetCommitValue, data)
+    if value.expire_timestamp != NO_EXPIRY:
+        rest = data[_WITH_EXPIRY_BYTES + len(value.metadata.encode()) :]
+        if len(rest) == _ID_BYTES:
+            value.topic_id = uuid.UUID(bytes=rest)
+    return value
 
 
 def _value(value: Struct, version: int) -> bytes:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 from pegel_broker.coordinator.group.classic.group import ClassicGroup
+from pegel_broker.coordinator.group.classic.states import State
 from pegel_broker.coordinator.group.counters import GroupCounters
 from pegel_broker.coordinator.group.modern.changes import CommitOrder
 from pegel_broker.coordinator.group.modern.group import ModernGroup
@@ -26,6 +27,17 @@ def type_of(group: Group) -> str:
 def state_of(group: Group) -> str:
     """Named as in Kafka's tools."""
     return group.state.value if isinstance(group, ClassicGroup) else group.state
+
+
+def exists(group: Group | None) -> bool:
+    if isinstance(group, ModernGroup):
+        return not group.is_deleted
+    return group is not None and group.state is not State.DEAD
+
+
+def is_empty(group: Group) -> bool:
+    """Whether it has no members."""
+    return not group.members if isinstance(group, ModernGroup) else group.state is State.EMPTY
 
 
 class Groups(dict[str, Group]):

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass
 from random import Random
 from uuid import UUID
@@ -24,6 +24,7 @@ from pegel_broker.coordinator.group.classic.states import (
     StaticRejoin,
     join_refused,
 )
+from pegel_broker.coordinator.group.cleanup import Cleanup, CleanupStep
 from pegel_broker.coordinator.group.consumer.group import ConsumerGroup
 from pegel_broker.coordinator.group.consumer.groups import ConsumerGroups
 from pegel_broker.coordinator.group.consumer.offsets import may_commit, may_commit_in_transaction
@@ -44,10 +45,11 @@ from pegel_broker.coordinator.group.records import (
     OffsetCommitValue,
     OffsetRecord,
     group_record,
+    is_offset,
     offset_record,
     read_record,
 )
-from pegel_broker.coordinator.group.registry import Group, Groups
+from pegel_broker.coordinator.group.registry import Group, Groups, exists, is_empty
 from pegel_broker.coordinator.group.sessions import Session
 from pegel_broker.coordinator.group.share.group import ShareGroup
 from pegel_broker.coordinator.group.share.groups import ShareGroupMembers
@@ -66,7 +68,6 @@ from pegel_broker.coordinator.runtime.effects import (
 from pegel_broker.coordinator.runtime.record_codec import is_too_long
 from pegel_broker.coordinator.runtime.timers import Timers
 
-_RETENTION = TimerKey(TimerKind.RETENTION)
 # Per batch.
 MAX_TOMBSTONES = 1_000
 
@@ -122,6 +123,9 @@ class GroupShard:
             self.groups, self._order, topics, consumer_options, self._timers, random,
             counters, self._new_classic,
         )  # fmt: skip
+        self._cleanup = Cleanup(
+            self.groups, self._order, self._timers, options, counters, self._forget_if_vacant
+        )
         # Producers with an open transaction, and the groups that they have committed offsets for.
         self._open: dict[int, dict[str, None]] = {}
 
@@ -170,6 +174,8 @@ class GroupShard:
             if not self.consumers.replay(record):
                 self.shares.replay(record)
         elif isinstance(found, OffsetRecord):
+            if found.value is not None:
+                self._cleanup.on_commit_ended(record)
             self._replay_offset(found)
         else:
             self._replay_classic(found.key.group, found.value)
@@ -188,8 +194,12 @@ class GroupShard:
         if value is not None:
             offset = CommittedOffset.from_value(value)
             self._make(key.group).offsets.put(key.topic, key.partition, offset)
-        elif key.group in self.groups:
-            self.groups[key.group].offsets.remove(key.topic, key.partition)
+            self._cleanup.on_offset_added(key.group, key.topic, offset.topic_id)
+        elif (group := self.groups.get(key.group)) is not None:
+            removed = group.offsets.all_of(key.topic, key.partition)
+            group.offsets.remove(key.topic, key.partition)
+            for offset in removed:
+                self._cleanup.on_offset_removed(group, key.topic, offset.topic_id)
 
     # -- InTransactions
 
@@ -202,13 +212,17 @@ class GroupShard:
         key = found.key
         offset = CommittedOffset.from_value(found.value)
         self._make(key.group).offsets.put_open(producer_id, key.topic, key.partition, offset)
+        self._cleanup.on_commit_ended(record)
+        self._cleanup.on_offset_added(key.group, key.topic, offset.topic_id)
         self._open.setdefault(producer_id, {})[key.group] = None
 
     def replay_end(self, producer_id: int, *, committed: bool) -> None:
         for group_id in self._open.pop(producer_id, {}):
             group = self.groups.get(group_id)
-            if group is not None:
-                group.offsets.end(producer_id, committed=committed)
+            if group is None:
+                continue
+            for topic, offset in group.offsets.end(producer_id, committed=committed):
+                self._cleanup.on_offset_removed(group, topic, offset.topic_id)
 
     # -- StateMachine
 
@@ -223,7 +237,7 @@ class GroupShard:
             elif isinstance(group, ShareGroup):
                 self.shares.on_loaded(now, group)
             self._forget_if_vacant(now, group)
-        self._schedule_retention(now)
+        self._cleanup.schedule_retention(now)
         return effects
 
     def on_committed(self, now: Moment, write: Write) -> Effects:
@@ -233,6 +247,8 @@ class GroupShard:
             effects.reply(context.handle, context.errors)
         elif isinstance(context, GroupWrite):
             self._order.committed(effects, context)
+        elif isinstance(context, CleanupStep):
+            self._cleanup.on_written(now, context)
         elif isinstance(context, GroupAssignment | StaticRejoin):
             group = self._classic(context.group_id)
             if group is not None and isinstance(context, GroupAssignment):
@@ -240,7 +256,7 @@ class GroupShard:
             elif group is not None and isinstance(context, StaticRejoin):
                 requests.static_rejoin_committed(group, now, context, effects)
         self._forget_vacant_of(now, write)
-        self._schedule_retention(now)
+        self._cleanup.schedule_retention(now)
         return effects
 
     def _forget_vacant_of(self, now: Moment, write: Write) -> None:
@@ -252,8 +268,8 @@ class GroupShard:
             found.key.group
             for record in write.records
             if record.value is None
+            and not is_offset(record)
             and (found := read_record(record)) is not None
-            and not isinstance(found, OffsetRecord)
         )
         if isinstance(write.context, GroupWrite):
             names[write.context.group_id] = None
@@ -262,6 +278,12 @@ class GroupShard:
                 self._forget_if_vacant(now, self.groups[name])
 
     def on_failed(self, now: Moment, write: Write, error: ErrorCode) -> Effects:
+        for record in write.records:
+            if record.value is not None:
+                self._cleanup.on_commit_ended(record)
+        return self._fail(now, write, error)
+
+    def _fail(self, now: Moment, write: Write, error: ErrorCode) -> Effects:
         effects = Effects()
         context = write.context
         if error in TOO_LARGE and isinstance(context, _Answer):
@@ -274,6 +296,8 @@ class GroupShard:
             effects.reply(context.handle, tuple(e or error for e in context.errors))
         elif isinstance(context, GroupWrite):
             self._order.refused(effects, context, error)
+        elif isinstance(context, CleanupStep):
+            self._cleanup.on_not_written(now)
         elif isinstance(context, GroupAssignment | StaticRejoin):
             group = self._classic(context.group_id)
             if group is not None and isinstance(context, GroupAssignment):
@@ -285,7 +309,7 @@ class GroupShard:
 
     def on_late(self, now: Moment, write: Write, error: ErrorCode) -> Effects:
         if not isinstance(write.context, GroupWrite):
-            return self.on_failed(now, write, error)
+            return self._fail(now, write, error)
         effects = Effects()
         self._order.delayed(effects, write.context, error)
         return effects
@@ -298,8 +322,10 @@ class GroupShard:
         ahead: dict[str, list[tuple[TimerKind, str]]] = {}
         for kind, group_id, member_id in self._timers.due(now.seconds):
             if kind is TimerKind.RETENTION:
-                self._expire_offsets(now, effects)
-                self._schedule_retention(now)
+                self._cleanup.on_retention_timer(now)
+                continue
+            if kind is TimerKind.CLEANUP:
+                self._cleanup.on_step_timer(now, effects)
                 continue
             group = self._classic(group_id)
             if group is None:
@@ -512,14 +538,17 @@ class GroupShard:
             records.append(offset_record(group_id, wanted.topic, wanted.partition, wanted.value))
         if records:
             self._counters.offset_commits += len(records)
+            self._cleanup.on_commit_begun(records)
             effects.write(records, _Answer(handle, tuple(errors)), transaction)
         else:
             effects.reply(handle, tuple(errors))
         return effects
 
     def offset(self, group_id: str, topic: str, partition: int) -> CommittedOffset | None:
+        """None also for an offset of a deleted topic, even if its name is in use again."""
         group = self.groups.get(group_id)
-        return None if group is None else group.offsets.get(topic, partition)
+        found = None if group is None else group.offsets.get(topic, partition)
+        return None if found is None or self._cleanup.is_of_deleted_topic(topic, found) else found
 
     def is_open(self, group_id: str, topic: str, partition: int) -> bool:
         """Whether an open transaction has an offset for this partition."""
@@ -527,9 +556,13 @@ class GroupShard:
         return group is not None and group.offsets.is_open(topic, partition)
 
     def all_offsets(self, group_id: str) -> list[tuple[str, int, CommittedOffset]]:
-        """Sorted by topic and partition."""
+        """Sorted by topic and partition, without those of deleted topics."""
         group = self.groups.get(group_id)
-        return [] if group is None else list(group.offsets)
+        return [
+            (topic, partition, offset)
+            for topic, partition, offset in (() if group is None else group.offsets)
+            if not self._cleanup.is_of_deleted_topic(topic, offset)
+        ]
 
     def delete_offsets(
         self, group_id: str, wanted: Sequence[tuple[str, int]], handle: Handle
@@ -537,7 +570,7 @@ class GroupShard:
         """Responds with a tuple of one ErrorCode per partition, or with one for the group."""
         effects = Effects()
         group = self.groups.get(group_id)
-        if not _exists(group) or isinstance(group, ShareGroup):
+        if not exists(group) or isinstance(group, ShareGroup):
             effects.reply(handle, ErrorCode.GROUP_ID_NOT_FOUND)
             return effects
         assert group is not None
@@ -571,9 +604,9 @@ class GroupShard:
         effects = Effects()
         group = self.groups.get(group_id)
         error = ErrorCode.NONE
-        if not _exists(group):
+        if not exists(group):
             error = ErrorCode.GROUP_ID_NOT_FOUND
-        elif group is not None and not _is_empty(group):
+        elif group is not None and not is_empty(group):
             error = ErrorCode.NON_EMPTY_GROUP
         if error:
             effects.reply(handle, (error,))
@@ -595,96 +628,19 @@ class GroupShard:
             effects.write(records, _Answer(handle, (ErrorCode.NONE,)))
         return effects
 
-    def forget_offsets(self, live: Callable[[str], UUID | None]) -> Effects:
+    def forget_offsets(
+        self, live: Callable[[str], UUID | None], deleted: Mapping[UUID, str] | None = None
+    ) -> Effects:
         """Delete offsets of deleted topics, even if a topic with the same name was created again.
 
-        ``live`` returns the id of a topic by name, or None if it does not exist.
+        They stop counting at once, and their tombstones follow in steps.
+
+        Args:
+            live: returns the id of a topic by name, or None if it does not exist.
+            deleted: the topics that have just been deleted. None: any topic may have been.
         """
-        records: list[Record] = []
-        for group_id in sorted(self.groups):
-            offsets = self.groups[group_id].offsets
-            known = offsets.known()
-            ids = {topic: live(topic) for topic, _ in known}
-            records += [
-                offset_record(group_id, topic, partition, None)
-                for topic, partition in known
-                if not all(_is_of(o, ids[topic]) for o in offsets.all_of(topic, partition))
-            ]
-        effects = Effects()
-        self._write_tombstones(records, effects)
-        return effects
-
-    def _write_tombstones(self, records: list[Record], effects: Effects) -> None:
-        for at in range(0, len(records), MAX_TOMBSTONES):
-            effects.write(records[at : at + MAX_TOMBSTONES])
-
-    def _schedule_retention(self, now: Moment) -> None:
-        """Only if there is something that may expire."""
-        if self.groups and _RETENTION not in self._timers:
-            interval = self.options.offsets_retention_check_interval
-            self._timers.set(_RETENTION, now.seconds + interval)
-
-    def _expire_offsets(self, now: Moment, effects: Effects) -> None:
-        """Write tombstones for expired offsets, and for groups that have nothing else left."""
-        for group in list(self.groups.values()):
-            # Its deletion may have been committed after it was given up.
-            self._forget_if_vacant(now, group)
-        records: list[Record] = []
-        for group_id in sorted(self.groups):
-            group = self.groups[group_id]
-            expired = self._expired(now, group)
-            self._counters.expired_offsets += len(expired)
-            tombstones = [offset_record(group_id, topic, part, None) for topic, part in expired]
-            if (
-                not _exists(group) or not _is_empty(group) or isinstance(group, ShareGroup)
-                or (isinstance(group, ClassicGroup) and group.pending)
-                or len(expired) < len(group.offsets) or group.offsets.has_open
-            ):  # fmt: skip
-                records += tombstones
-            elif isinstance(group, ModernGroup):
-                self._order.finish(effects, group_id, deletion(group, tombstones))
-            else:
-                records += [*tombstones, group_record(group_id, None)]
-        self._write_tombstones(records, effects)
-
-    def _expired(self, now: Moment, group: Group) -> list[tuple[str, int]]:
-        idle_since, subscribed = None, set()
-        if isinstance(group, ModernGroup):
-            subscribed = set(group.topic_names)
-            if not group.members:
-                if group.empty_since_ms < 0:
-                    group.empty_since_ms = now.wall_ms
-                idle_since = group.empty_since_ms
-        elif group.state is State.EMPTY:
-            idle_since = group.state_since_ms if group.protocol_type is not None else None
-        else:
-            found = group.roster.subscription(group.protocol_name)
-            if group.state is not State.STABLE or found is None:
-                # The members may need these offsets, and their subscriptions are not known now.
-                return []
-            subscribed = found
-        return group.offsets.expired(
-            now.wall_ms, self.options.offsets_retention_ms,
-            idle_since_ms=idle_since, subscribed=subscribed,
-        )  # fmt: skip
-
-
-def _exists(group: Group | None) -> bool:
-    if isinstance(group, ModernGroup):
-        return not group.is_deleted
-    return group is not None and group.state is not State.DEAD
-
-
-def _is_empty(group: Group) -> bool:
-    return not group.members if isinstance(group, ModernGroup) else group.state is State.EMPTY
+        return self._cleanup.forget_topics(live, deleted)
 
 
 def _partitions(offsets: Sequence[OffsetToCommit]) -> list[tuple[UUID, int]]:
     return [(offset.value.topic_id, offset.partition) for offset in offsets]
-
-
-def _is_of(offset: CommittedOffset, topic_id: UUID | None) -> bool:
-    """Records from before Kafka 4.1 do not contain the topic id."""
-    if topic_id is None:
-        return False
-    return offset.topic_id == topic_id or not offset.topic_id.int

@@ -12,7 +12,9 @@ class TimerKind(Enum):
     MEMBER = "member"
     JOIN = "join"
     SYNC = "sync"
+    # A check for expired offsets begins, and the next step of removing offsets.
     RETENTION = "retention"
+    CLEANUP = "cleanup"
     # Of consumer groups with the protocol of KIP-848: the next target may be computed, ...
     ASSIGNMENT = "assignment"
     # ... a member has to have given up partitions, ...

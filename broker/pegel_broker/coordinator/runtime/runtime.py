@@ -54,6 +54,8 @@ LOAD_CHUNK_BYTES = 256 * 1024
 LOAD_SLICE = 128
 # Without a lease, a broker may not expire anybody. It checks again after this time.
 NO_LEASE_RETRY = 0.1
+# State machines whose timers run in one iteration of the event loop.
+TIMERS_AT_ONCE = 4
 # Partitions being loaded at the same time.
 MAX_LOADING = 4
 # Uncommitted writes of one partition; more are rejected.
@@ -289,6 +291,15 @@ class CoordinatorRuntime(Generic[S]):
             self._perform(shard, operation(shard.machine, self._now()))
         return error
 
+    def notify(self, partition: int, operation: Callable[[S, Moment], Effects]) -> None:
+        """Like ``call``, for news that the state machine must not miss for want of a lease.
+
+        Without a lease its writes are refused. Nothing happens unless the partition is loaded.
+        """
+        shard = self._shards.get(partition)
+        if shard is not None and shard.ready:
+            self._perform(shard, operation(shard.machine, self._now()))
+
     def is_settled(self, partition: int) -> bool:
         """Whether everything appended is committed, so that the state machine is up to date."""
         shard = self._shards.get(partition)
@@ -352,6 +363,7 @@ class CoordinatorRuntime(Generic[S]):
             if not pending.told:
                 effects = shard.machine.on_committed(self._now(), pending.write)
                 self._perform(shard, effects)
+        self._arm(shard)  # replaying a record may have set a timer
         if shard.cumulative is not None:
             needed = shard.cumulative.needed_from
             if needed - shard.log.start_offset >= DELETE_AT_ONCE:
@@ -373,19 +385,18 @@ class CoordinatorRuntime(Generic[S]):
 
     def _on_timer(self) -> None:
         self._timer, self._timer_at = None, float("inf")
-        for partition in self.partitions():
-            shard = self._shards.get(partition)
-            if shard is None or not shard.ready:
-                continue
+        ready = [shard for _, shard in sorted(self._shards.items()) if shard.ready]
+        ran = 0
+        for shard in sorted(ready, key=_next_deadline):
             now = self._now()
-            deadline = shard.machine.next_deadline()
-            due = deadline is not None and deadline <= now.seconds
-            if due and shard.log.may_act:
-                self._perform(shard, shard.machine.on_time(now))
-            elif due:
+            due = _next_deadline(shard) <= now.seconds
+            if due and not shard.log.may_act:
                 # Without a lease: either it is renewed or the partition moves. The deadline remains
                 # in the past.
                 self._arm_at(now.seconds + NO_LEASE_RETRY)
+            elif due and ran < TIMERS_AT_ONCE:
+                ran += 1
+                self._perform(shard, shard.machine.on_time(now))
             else:
                 self._arm(shard)
             self._give_up(shard, now)
@@ -408,6 +419,11 @@ class CoordinatorRuntime(Generic[S]):
             machine = shard.machine
             on_late = machine.on_late if isinstance(machine, AheadOfLog) else machine.on_failed
             self._perform(shard, on_late(now, pending.write, error))
+
+
+def _next_deadline(shard: LoadedShard[S]) -> float:
+    deadline = shard.machine.next_deadline()
+    return float("inf") if deadline is None else deadline
 
 
 def _encoded(write: Write, now: Moment, codec: Codec) -> bytearray:

@@ -13,13 +13,15 @@ written anew, so that idle share partitions do not hold back the log.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
 from typing import NamedTuple
 from uuid import UUID
 
 from pegel.protocol.errors import ErrorCode
+from pegel_broker.coordinator.runtime import steps
 from pegel_broker.coordinator.runtime.effects import Effects, Handle, Moment, Record, Write
+from pegel_broker.coordinator.runtime.topic_index import TopicIndex
 from pegel_broker.coordinator.share_state.records import (
     UNCHANGED,
     SharePartitionKey,
@@ -36,8 +38,8 @@ from pegel_broker.coordinator.share_state.runs import Runs, State, StateBatch
 
 # How many records may follow a snapshot before it is written again.
 STALE_AFTER = 20_000
-# Deletions in one write.
-MAX_TOMBSTONES = 1_000
+# Context of tombstones for the share partitions of deleted topics.
+_LEFTOVERS = object()
 
 
 class Stored(NamedTuple):
@@ -95,6 +97,9 @@ class ShareStateShard:
         self._epochs: dict[SharePartitionKey, tuple[int, int]] = {}
         # Writes that are not committed yet.
         self._pending: Counter[SharePartitionKey] = Counter()
+        self._by_topic: TopicIndex[UUID, SharePartitionKey] = TopicIndex()
+        # When to remove more of what deleted topics have left; None while a removal is written.
+        self._next_removal: float | None = steps.AT_ONCE
 
     def __len__(self) -> int:
         return len(self._known)
@@ -168,14 +173,26 @@ class ShareStateShard:
         """What is committed, without raising any epoch."""
         return Answer(ErrorCode.NONE, self._stored(key))
 
-    def forget_topics(self, is_live: Callable[[UUID], bool]) -> Effects:
-        """Delete the state of deleted topics."""
-        gone = [key for key in self._known if not is_live(key.topic_id)]
+    def forget_topics(
+        self, is_live: Callable[[UUID], bool], deleted: Iterable[UUID] | None = None
+    ) -> Effects:
+        """Delete the state of deleted topics, in steps.
+
+        ``deleted``: the topics that have just been deleted. None: any topic may have been.
+        """
+        if deleted is None:
+            deleted = [topic_id for topic_id in self._by_topic.topics if not is_live(topic_id)]
+        self._by_topic.mark_deleted(deleted)
+        return self._remove_leftovers()
+
+    def _remove_leftovers(self) -> Effects:
         effects = Effects()
-        for key in gone:
-            self._epochs.pop(key, None)
-        for at in range(0, len(gone), MAX_TOMBSTONES):
-            effects.write([snapshot_record(key, None) for key in gone[at : at + MAX_TOMBSTONES]])
+        if self.next_deadline() is not None:
+            keys = [key for _, key in self._by_topic.leftovers(steps.TOMBSTONES_PER_STEP)]
+            for key in keys:
+                self._epochs.pop(key, None)
+            self._next_removal = None
+            effects.write([snapshot_record(key, None) for key in keys], _LEFTOVERS)
         return effects
 
     # -- records
@@ -197,6 +214,8 @@ class ShareStateShard:
 
     def _append(self, records: Sequence[Record], asked: _Asked, effects: Effects) -> None:
         self._pending[asked.key] += 1
+        if records[-1].value is not None:  # its topic may be deleted before it is committed
+            self._by_topic.add(asked.key.topic_id, asked.key)
         effects.write(records, asked)
 
     def _snapshots_due(self, now: Moment, key: SharePartitionKey) -> list[Record]:
@@ -211,7 +230,11 @@ class ShareStateShard:
         oldest = next(iter(self._snapshots), key)
         if oldest != key and self._end_offset - self._snapshots[oldest] > STALE_AFTER:
             due.append(oldest)
-        return [self._snapshot(now, each) for each in due if not self._pending[each]]
+        return [
+            self._snapshot(now, each)
+            for each in due
+            if not self._pending[each] and not self._by_topic.is_deleted(each.topic_id)
+        ]
 
     def _snapshot(self, now: Moment, key: SharePartitionKey) -> Record:
         known = self._known[key]
@@ -253,7 +276,10 @@ class ShareStateShard:
         if isinstance(found, SnapshotRecord):
             self._snapshots.pop(key, None)
             self._known.pop(key, None)
-            if found.value is not None:
+            if found.value is None:
+                self._by_topic.discard(key.topic_id, key)
+            else:
+                self._by_topic.add(key.topic_id, key)
                 self._snapshots[key] = offset
                 self._known[key] = _from_snapshot(found.value)
         elif (known := self._known.get(key)) is not None:
@@ -280,6 +306,8 @@ class ShareStateShard:
             effects.reply(asked.handle, Answer(error, self._stored(key) if asked.reads else None))
             if records := self._snapshots_due(now, key):
                 effects.write(records)
+        elif write.context is _LEFTOVERS:
+            self._next_removal = now.seconds
         return effects
 
     def on_failed(self, now: Moment, write: Write, error: ErrorCode) -> Effects:
@@ -292,6 +320,8 @@ class ShareStateShard:
                 if (known := self._known.get(key)) is not None:
                     self._epochs[key] = known.leader_epoch, known.state_epoch
             effects.reply(asked.handle, Answer(error))
+        elif write.context is _LEFTOVERS:
+            self._next_removal = now.seconds + steps.STEP_RETRY
         return effects
 
     def _settle(self, key: SharePartitionKey) -> None:
@@ -300,10 +330,10 @@ class ShareStateShard:
             del self._pending[key]
 
     def next_deadline(self) -> float | None:
-        return None
+        return self._next_removal if self._by_topic.has_leftovers else None
 
     def on_time(self, now: Moment) -> Effects:
-        return Effects()
+        return self._remove_leftovers()
 
     def on_unload(self) -> Effects:
         return Effects()

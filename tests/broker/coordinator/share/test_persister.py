@@ -9,6 +9,7 @@ from uuid import UUID
 import pytest
 
 from pegel.protocol.errors import ErrorCode
+from pegel_broker.coordinator.runtime import steps
 from pegel_broker.coordinator.runtime.effects import Effects, Moment, Record, Write
 from pegel_broker.coordinator.share_state import shard as shards
 from pegel_broker.coordinator.share_state.records import (
@@ -18,6 +19,7 @@ from pegel_broker.coordinator.share_state.records import (
 )
 from pegel_broker.coordinator.share_state.runs import State, StateBatch
 from pegel_broker.coordinator.share_state.shard import Answer, ShareStateShard
+from tests.support.calls import counting_calls
 from tests.support.seeds import quick_first
 
 NOW = Moment(0.0, 1_000)
@@ -133,6 +135,37 @@ def test_what_is_deleted_is_forgotten() -> None:
     log.perform(log.shard.forget_topics(lambda _: False))
     log.commit_all()
     assert len(log.shard) == 0
+
+
+def test_the_state_of_a_deleted_topic_is_removed_in_steps_until_none_is_left() -> None:
+    log = Log()
+    for number in range(250):
+        log.read(1, KEY._replace(partition=number))
+    log.perform(log.shard.read(NOW, KEY._replace(partition=250), 1, "not committed yet"))
+    (refused,) = log.shard.forget_topics(lambda _: False, [TOPIC]).writes
+    log.perform(log.shard.on_failed(NOW, refused, ErrorCode.NOT_COORDINATOR))
+    assert log.shard.next_deadline() == NOW.seconds + steps.STEP_RETRY
+    sizes = []
+    while log.shard.next_deadline() is not None:
+        effects = log.shard.on_time(NOW)
+        sizes += [len(write.records) for write in effects.writes]
+        log.perform(effects)
+        log.commit_all()
+    assert (sizes, len(log.shard)) == ([100, 100, 51], 0)
+
+
+def test_deleting_a_topic_costs_the_same_however_much_state_other_topics_have() -> None:
+    def calls(others: int) -> int:
+        log = Log()
+        log.read(1)
+        for number in range(others):
+            log.read(1, SharePartitionKey("workers", UUID(int=8), number))
+        with counting_calls() as counted:
+            (write,) = log.shard.forget_topics(lambda _: True, [TOPIC]).writes
+        assert len(write.records) == 1
+        return counted.calls
+
+    assert calls(20) == calls(200)
 
 
 def test_a_rejected_write_leaves_everything_as_it_was() -> None:

@@ -1,0 +1,14 @@
+"""The size of the steps in which state machines do background work, such as expiration.
+
+A broker has dozens of state machines, and all of them may have such work at the same time. Each
+takes one step, waits until its tombstones are committed, and looks at its state again.
+"""
+
+# Tombstones that one step writes: about a millisecond to encode, and another to replay.
+TOMBSTONES_PER_STEP = 100
+# A step ends when it has looked at this many offsets, groups or transactional ids.
+CHECKS_PER_STEP = 1_000
+# Seconds until a step is repeated, if the log has refused it or something was in the way.
+STEP_RETRY = 0.5
+# A deadline that has always passed, for code that is not told the time.
+AT_ONCE = 0.0

@@ -1,0 +1,60 @@
+"""Finds what a state machine stores about a deleted topic, without a look at everything else."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Hashable, Iterable
+from itertools import islice
+from typing import Generic, TypeVar
+
+T = TypeVar("T", bound=Hashable)
+K = TypeVar("K", bound=Hashable)
+
+
+class TopicIndex(Generic[T, K]):
+    """The keys under which something is stored about each topic, and which topics are deleted.
+
+    A key stays until it is discarded, so a removal that the log refuses is simply found again.
+    """
+
+    __slots__ = ("_deleted", "_keys")
+
+    def __init__(self) -> None:
+        self._keys: dict[T, dict[K, None]] = {}
+        # Those of ``_keys`` that are deleted.
+        self._deleted: dict[T, None] = {}
+
+    @property
+    def topics(self) -> Collection[T]:
+        return self._keys.keys()
+
+    def add(self, topic: T, key: K) -> bool:
+        """Returns whether the topic had no key."""
+        keys = self._keys.get(topic)
+        if keys is None:
+            self._keys[topic] = {key: None}
+        else:
+            keys[key] = None
+        return keys is None
+
+    def discard(self, topic: T, key: K) -> None:
+        keys = self._keys.get(topic)
+        if keys is not None:
+            keys.pop(key, None)
+            if not keys:
+                del self._keys[topic]
+                self._deleted.pop(topic, None)
+
+    def mark_deleted(self, topics: Iterable[T]) -> None:
+        self._deleted.update({topic: None for topic in topics if topic in self._keys})
+
+    @property
+    def has_leftovers(self) -> bool:
+        return bool(self._deleted)
+
+    def is_deleted(self, topic: T) -> bool:
+        return topic in self._deleted
+
+    def leftovers(self, most: int) -> list[tuple[T, K]]:
+        """The first keys of deleted topics."""
+        found = ((topic, key) for topic in self._deleted for key in self._keys[topic])
+        return list(islice(found, most))
