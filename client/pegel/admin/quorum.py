@@ -97,9 +97,13 @@ class QuorumAdmin(AdminBase):
     async def _who_knows_better(
         self, request: DescribeQuorumRequest, told: DescribeQuorumResponse, timeout: float
     ) -> DescribeQuorumResponse:
-        """The response of a broker that is in contact with a leader, or else ``told``."""
+        """The response of a broker that is in contact with a leader, or else ``told``.
 
-        async def ask(broker: Endpoint) -> DescribeQuorumResponse:
+        All other brokers are asked last from then on: the metadata of some is out of date.
+        """
+        metadata = self._cluster.metadata
+
+        async def ask(broker: Endpoint) -> tuple[Endpoint, DescribeQuorumResponse]:
             answer = await self._cluster.pool.ask(
                 broker, request, DescribeQuorumResponse, timeout=timeout
             )
@@ -107,13 +111,19 @@ class QuorumAdmin(AdminBase):
                 raise broker_error(
                     answer.error_code, "quorum", answer.error_message, needs="describe"
                 )
-            return answer
+            return broker, answer
 
         try:
             async with asyncio.timeout(timeout):
-                return await self._cluster.metadata.ask_hedged(ask)
+                if not metadata.view.brokers:  # it may know only the one that is cut off
+                    await metadata.refresh(timeout=timeout)
+                informed, answer = await metadata.ask_hedged(ask)
         except (PegelError, TimeoutError):
             return told
+        for broker in metadata.endpoints():
+            if (broker.host, broker.port) != (informed.host, informed.port):
+                metadata.suspect(broker)
+        return answer
 
     async def add_controller(
         self, node_id: int, host: str, port: int, *, timeout: float | None = None

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import sys
+from collections.abc import Sequence
 from dataclasses import asdict
 from typing import TYPE_CHECKING
 
@@ -78,15 +79,17 @@ def health(bootstrap: str, timeout: float, as_json: bool) -> None:
     """Check the cluster's health; the exit code is for scripts.
 
     While the cluster is healthy, any one node may fail: the others continue, and no acknowledged
-    record is lost. The exception is a topic whose min.insync.replicas equals its number of
-    replicas: it cannot be written while one is missing. In every state, --json lists the nodes that
-    could fail now, one at a time, without stopping anything ("can_lose"). Events of the last five
-    seconds may be missing.
+    record is lost. There are two exceptions: the node of the only voter, which is named, and a
+    topic whose min.insync.replicas equals its number of replicas, which cannot be written while one
+    is missing. In every state, --json lists the nodes and the racks that could fail now, one at a
+    time, without stopping anything ("can_lose", "can_lose_racks"). Events of the last five seconds
+    may be missing.
 
     \b
     0  healthy
     1  degraded: everything works, but a replica, a broker or a controller is missing,
-       so the next failure may do more harm
+       replicas share a rack, or brokers differ in retention, so the next failure may do
+       more harm
     2  unavailable: a partition cannot be written, or no broker responds
     3  unknown: the cluster responds, but this user may not see its state
 
@@ -110,7 +113,10 @@ def health(bootstrap: str, timeout: float, as_json: bool) -> None:
                 refused = one_line(error)
                 return
             text = f"the cluster does not respond: {one_line(error)}"
-            found = Examination([Problem(Health.UNAVAILABLE, text, "pegel up")])
+            command = "check the address, the network, and on the hosts: systemctl status pegel"
+            if bootstrap.startswith(("localhost", "127.")):
+                command = "pegel up"
+            found = Examination([Problem(Health.UNAVAILABLE, text, command)])
 
     run(work())
     if refused:
@@ -126,6 +132,7 @@ def health(bootstrap: str, timeout: float, as_json: bool) -> None:
                 for p in problems
             ],
             "can_lose": found.can_lose,
+            "can_lose_racks": found.can_lose_racks,
             "writes": None if found.verdict is None else {
                 "text": found.verdict.headline.text, **asdict(found.verdict.writes),
             },
@@ -136,11 +143,18 @@ def health(bootstrap: str, timeout: float, as_json: bool) -> None:
         if state is not Health.HEALTHY and found.verdict is not None:
             echo(f"  {found.verdict.headline.text}")
         for p in problems:
-            echo(f"  {highlight(p.text, colour[p.health])}: {p.command}")
+            # A problem of a healthy cluster is no good news.
+            echo(f"  {highlight(p.text, colour[max(p.health, Health.DEGRADED)])}: {p.command}")
         if state is Health.DEGRADED and found.can_lose is not None:
-            safe = ", ".join(map(str, found.can_lose))
-            echo(f"  {f'can lose any one of the nodes {safe}' if safe else 'can lose no node now'}")
+            echo(f"  {_can_lose('node', found.can_lose)}")
+            if found.can_lose_racks is not None:
+                echo(f"  {_can_lose('rack', found.can_lose_racks)}")
     sys.exit(int(state))
+
+
+def _can_lose(what: str, safe: Sequence[object]) -> str:
+    listed = ", ".join(map(str, safe))
+    return f"can lose any one of the {what}s {listed}" if safe else f"can lose no {what} now"
 
 
 def _print_unknown(refused: str, as_json: bool) -> None:

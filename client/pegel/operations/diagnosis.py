@@ -31,6 +31,7 @@ from pegel.errors import (
     PegelError,
     UnsupportedFeatureError,
 )
+from pegel.operations.agreement import Settings
 from pegel.operations.explain import (
     Explanation,
     Obstacle,
@@ -41,12 +42,18 @@ from pegel.operations.explain import (
 )
 from pegel.operations.explain_group import Finding, explain_group
 from pegel.operations.explain_share_group import NOT_OFFERED, explain_share_group
-from pegel.operations.health import GroupState, is_full, loss_problems, without_moves
+from pegel.operations.health import (
+    GroupState,
+    is_full,
+    loss_problems,
+    rack_loss_problems,
+)
 from pegel.operations.local_nodes import local_nodes
-from pegel.operations.losses import Loss, foresee
+from pegel.operations.losses import Loss
 from pegel.operations.lost_members import NOT_TOLD
 from pegel.operations.optional_apis import where_told
 from pegel.operations.problem import Health, Problem
+from pegel.operations.standstill import find_waiting, read_levels
 from pegel.operations.verdict import Facts, Verdict, judge
 from pegel.protocol.partitioning import partition_for
 from pegel.runtime.plurals import no_partition
@@ -241,7 +248,10 @@ async def nobody_decides(client: AsyncClient, timeout: float) -> Problem | None:
         commands = await _starts(client, error.silent, timeout)
         command = " and, in another terminal, ".join(commands) or command
         if not error.silent:  # an election takes less time than the brokers have waited for it
-            command = "pegel cluster quorum recover --help"
+            command = (
+                "read the controllers' logs, and check the network between them. Only if most of "
+                "them have lost their disks: pegel cluster quorum recover --help"
+            )
     except PegelError:  # for example, an older release: the history also tells
         try:
             await client.admin.events(limit=1, timeout=timeout)
@@ -266,11 +276,15 @@ async def _starts(client: AsyncClient, nodes: Iterable[int], timeout: float) -> 
 
 @dataclass(frozen=True, slots=True)
 class Examination:
-    """``losses``: what the loss of each live node would stop; None if unknown."""
+    """``losses``: what the loss of each live node would stop; None if unknown.
+
+    ``rack_losses``: the same for each rack, if there are several.
+    """
 
     problems: list[Problem]
     losses: list[Loss] | None = None
     verdict: Verdict | None = None
+    rack_losses: Sequence[Loss] = ()
 
     @property
     def can_lose(self) -> list[int] | None:
@@ -278,6 +292,13 @@ class Examination:
         if self.losses is None:
             return None
         return [loss.node_id for loss in self.losses if not loss.stops_something]
+
+    @property
+    def can_lose_racks(self) -> list[str] | None:
+        """Like ``can_lose``, for whole racks; None also if there are not several."""
+        if not self.rack_losses:
+            return None
+        return [loss.rack for loss in self.rack_losses if not loss.stops_something]
 
 
 async def find_all_problems(client: AsyncClient, timeout: float) -> list[Problem]:
@@ -295,58 +316,69 @@ async def examine(client: AsyncClient, timeout: float) -> Examination:
     Raises:
         PegelError: the cluster does not respond.
     """
-    cluster, undecided = await asyncio.gather(
-        client.admin.describe_cluster(timeout=timeout), nobody_decides(client, timeout / 3)
-    )
+    cluster = await client.admin.describe_cluster(timeout=timeout)
+    undecided = await nobody_decides(client, timeout / 3)
+    if undecided is None:  # the first answer may have come from a broker that is cut off
+        cluster = await client.admin.describe_cluster(timeout=timeout)
     facts = Facts(cluster, undecided=undecided, here=local_nodes(cluster.cluster_id))
     try:
         topics, moves = await asyncio.gather(
             client.admin.list_topics(
                 internal=True, timeout=timeout if undecided is None else timeout / 3
             ),
-            moves_if_told(client, timeout / 3),
+            moves_if_told(client, timeout / 3) if undecided is None else _nothing(),
         )
     except PegelError:
         if undecided is None:
             raise
         # Brokers without a controller may not describe topics; the cause is known anyway.
-        return _examined(judge(facts), None)
-    others = []
-    try:
-        log_dirs = await where_told(client.admin.describe_log_dirs(timeout=timeout / 3), [])
-    except PegelError as error:
-        log_dirs = []
-        if undecided is None:  # otherwise dead brokers still count as live, and that is reported
-            text = f"some brokers do not respond: {error}"
-            command = "pegel cluster events --last 20"
-            others.append(Problem(Health.DEGRADED, text, command, "some silent"))
+        return _examined(judge(facts))
     minimum = await read_minimum(client, topics, timeout / 3)
+    facts = replace(facts, topics=topics, moves=moves or [], min_insync_replicas=minimum or {})
+    if undecided is not None:
+        return _examined(judge(await _ask_brokers(client, facts, timeout / 3)))
     damage, fenced_for = await _read_past(client, cluster, topics, timeout / 3)
+    quorum, nodes = await read_controllers(client, timeout / 3)
     facts = replace(
-        facts, topics=topics, moves=moves, log_dirs=log_dirs, others=others,
-        min_insync_replicas=minimum or {}, damage=damage, fenced_for=fenced_for,
+        facts, damage=damage, fenced_for=fenced_for, quorum=quorum, nodes=nodes,
         held=await held_back(client, topics, timeout / 3),
         groups=await read_groups(client, timeout / 3),
-        reserved=await read_reserved(client, {d.node_id for d in log_dirs}, timeout / 3),
     )  # fmt: skip
-    if undecided is not None:
-        return _examined(judge(facts), None)
-    quorum, nodes = await read_controllers(client, timeout / 3)
-    facts = replace(facts, quorum=quorum, nodes=nodes)
-    losses = None
-    if minimum is not None:
-        topics = without_moves(topics, moves)
-        losses = foresee(
-            cluster, quorum, topics, minimum, facts.live_nodes, {d.node_id for d in facts.full_dirs}
+    facts = await _ask_brokers(client, facts, timeout / 3)
+    if minimum is None:
+        return _examined(judge(facts))
+    return _examined(judge(facts), facts.losses(), facts.losses(by_rack=True))
+
+
+async def _ask_brokers(client: AsyncClient, facts: Facts, timeout: float) -> Facts:
+    """Add what only each broker itself knows: its progress, its settings and its disks."""
+    live = {broker.node_id for broker in facts.cluster.brokers if not broker.fenced}
+    levels, silent = await read_levels(client, live, timeout)
+    if facts.undecided is None:
+        waiting = await find_waiting(
+            client, levels, facts.topics, facts.min_insync_replicas, timeout
         )
-    return _examined(judge(facts), losses)
+        facts = replace(facts, waiting=waiting)
+    settings = await read_settings(client, live - silent, timeout)
+    facts = replace(facts, silent=silent, settings=settings, reserved=_reserved(settings))
+    try:  # last: other requests would have to wait behind one for a disk that hangs
+        asking = client.admin.describe_log_dirs(brokers=sorted(live - silent), timeout=timeout)
+        return replace(facts, log_dirs=await where_told(asking, []))
+    except PegelError as error:
+        if facts.undecided is not None:  # dead brokers still count as live, and that is reported
+            return facts
+        text = f"some brokers do not respond: {error}"
+        problem = Problem(Health.DEGRADED, text, "pegel cluster events --last 20", "some silent")
+        return replace(facts, others=[problem])
 
 
-def _examined(verdict: Verdict, losses: list[Loss] | None) -> Examination:
+def _examined(
+    verdict: Verdict, losses: list[Loss] | None = None, rack_losses: Sequence[Loss] = ()
+) -> Examination:
     problems = list(verdict.problems)
     if verdict.health is Health.HEALTHY:
-        problems = [*loss_problems(losses or ()), *problems]
-    return Examination(problems, losses, verdict)
+        problems = [*(loss_problems(losses or ()) or rack_loss_problems(rack_losses)), *problems]
+    return Examination(problems, losses, verdict, rack_losses)
 
 
 async def read_controllers(
@@ -442,18 +474,29 @@ async def moves_if_told(client: AsyncClient, timeout: float) -> list[Reassignmen
         return []
 
 
-async def read_reserved(client: AsyncClient, brokers: set[int], timeout: float) -> dict[int, int]:
-    """log.dir.reserved.bytes of the brokers that respond and have it; only Pegel's do."""
+async def read_settings(
+    client: AsyncClient, brokers: Collection[int], timeout: float
+) -> dict[int, Settings]:
+    """The settings of those brokers that respond, and let this user see them."""
 
-    async def read(broker: int) -> tuple[int, int | None]:
+    async def read(broker: int) -> tuple[int, Settings]:
         try:
             entries = await client.admin.describe_config(
                 ConfigResourceType.BROKER, str(broker), timeout=timeout
             )
         except PegelError:
-            return broker, None
-        value = next((e.value for e in entries if e.name == "log.dir.reserved.bytes"), None)
-        return broker, None if value is None else int(value)
+            return broker, {}
+        return broker, {entry.name: entry.value for entry in entries}
 
     found = await asyncio.gather(*map(read, sorted(brokers)))
-    return {broker: value for broker, value in found if value is not None}
+    return {broker: settings for broker, settings in found if settings}
+
+
+async def read_reserved(client: AsyncClient, brokers: set[int], timeout: float) -> dict[int, int]:
+    """log.dir.reserved.bytes of the brokers that respond and have it; only Pegel's do."""
+    return _reserved(await read_settings(client, brokers, timeout))
+
+
+def _reserved(settings: Mapping[int, Settings]) -> dict[int, int]:
+    found = {broker: own.get("log.dir.reserved.bytes") for broker, own in settings.items()}
+    return {broker: int(value) for broker, value in found.items() if value is not None}

@@ -44,12 +44,14 @@ CLOCK_OFF_MS = 1_000
 
 __all__ = ["Health", "Problem", "worst"]
 
+# Never "replace it": a disk that is only slow may have the last copy of some records.
+_CHECK_DISK = "check its disk, and the kernel's log on its host (journalctl -k)"
 # Why a broker is fenced, by the controller's keywords, and what helps.
 _GONE = {
     "killed": ("is down: its process is not running", "start it again"),
     "shutdown": ("is down: it was shut down", "start it again"),
     "hung": ("is fenced: it hangs or is cut off", "check its host and network, or restart it"),
-    "disk stalled": ("is fenced: its disk does not respond", "check its disk, or replace it"),
+    "disk stalled": ("is fenced: its disk does not respond", _CHECK_DISK),
 }
 _FENCED = "is fenced: it is down, hung or cut off", "pegel cluster events --last 20"
 
@@ -117,7 +119,7 @@ def _broker_problems(
             )
             kind = "broker silent"
         elif b.node_id in brokers.stuck:
-            text, command = "has a disk that does not respond", "check its disk, or replace it"
+            text, command = "has a disk that does not respond", _CHECK_DISK
             kind = "disk stuck"
         elif b.node_id in brokers.slow:
             text, command = "has a slow disk", "check its disk: it is failing, or has other work"
@@ -322,6 +324,32 @@ def loss_problems(losses: Sequence[Loss]) -> list[Problem]:
     return found
 
 
+def rack_loss_problems(losses: Sequence[Loss]) -> list[Problem]:
+    """Racks that a healthy cluster cannot lose: that follows from where its nodes are."""
+    found = []
+    for loss in losses:
+        if loss.is_avoidable:
+            what = "the whole cluster" if loss.quorum else f"writes to {_first(loss.topics)}"
+            text = f"the loss of rack {loss.rack} would stop {what}"
+            about = {"rack": loss.rack, "topics": [] if loss.quorum else loss.topics}
+            command = "spread voters and brokers over at least three racks"
+            found.append(Problem(Health.HEALTHY, text, command, "rack loss", about))
+    return found
+
+
+def only_voter_problems(cluster: ClusterDescription, quorum: QuorumDescription) -> list[Problem]:
+    """Several brokers suggest that any of them may fail, which one voter does not allow.
+
+    That is how the cluster was set up, so it is still healthy.
+    """
+    if len(quorum.voters) != 1 or len(cluster.brokers) < 2:
+        return []
+    voter = quorum.voters[0].node_id
+    text = f"node {voter} is the only voter: its loss would stop the whole cluster"
+    command = "add two voters on other hosts (pegel cluster quorum add)"
+    return [Problem(Health.HEALTHY, text, command, "one voter", {"node": voter})]
+
+
 def _first(topics: Sequence[str]) -> str:
     return topics[0] if len(topics) == 1 else f"{topics[0]} and {len(topics) - 1} more"
 
@@ -402,7 +430,7 @@ def _short_of_room(
         reserve = reserve_of(d.total_bytes, reserved.get(d.node_id, AUTOMATIC))
         where = f"the disk with {d.path} on broker {d.node_id}"
         left = f"{d.usable_bytes >> 20} MiB of {d.total_bytes >> 20} are free"
-        advice = "pegel topics alter TOPIC --set retention.bytes=BYTES"
+        advice = _how_to_make_room(d)
         about: dict[str, object] = {
             "broker": d.node_id, "path": d.path, "free": d.usable_bytes, "total": d.total_bytes
         }  # fmt: skip
@@ -418,6 +446,18 @@ def _short_of_room(
             text = f"{where} is nearly full ({left})"
             found.append(Problem(Health.DEGRADED, text, advice, "disk nearly full", about))
     return found
+
+
+def _how_to_make_room(d: LogDir) -> str:
+    """Records are given up only if it is they that fill the disk."""
+    records = sum(replica.size_bytes for replica in d.replicas)
+    if 2 * records >= d.total_bytes - d.usable_bytes:
+        shorten = "pegel topics alter TOPIC --set retention.bytes=BYTES"
+        return f"add space, or delete old records: {shorten}"
+    return (
+        f"add space, or find out what else fills it: records take only {records >> 20} MiB, so a "
+        "shorter retention would free little"
+    )
 
 
 def without_moves(

@@ -28,7 +28,9 @@ Links = Collection[tuple[int, int]]
 
 @dataclass(slots=True)
 class Loss:
-    """The effect of losing one live node, with its broker and controller.
+    """The effect of losing one live node, with its broker and controller, or a whole ``rack``.
+
+    For a rack, ``node_id`` is the first of its nodes.
 
     ``quorum``: the controllers would lose their majority. ``topics``: topics in which a partition
     could no longer be written. ``by_design``: topics with too few replicas to survive any loss,
@@ -41,6 +43,7 @@ class Loss:
     quorum_by_design: bool = False
     topics: list[str] = field(default_factory=list)
     by_design: list[str] = field(default_factory=list)
+    rack: str = ""
 
     @property
     def stops_something(self) -> bool:
@@ -122,6 +125,8 @@ def foresee(
     min_insync_replicas: Mapping[str, int],
     nodes: Sequence[NodeDescription] = (),
     full: Collection[int] = (),
+    *,
+    by_rack: bool = False,
 ) -> list[Loss]:
     """What the loss of each live node would stop, one node at a time.
 
@@ -133,22 +138,26 @@ def foresee(
         min_insync_replicas: by topic; 1 if missing.
         nodes: reports about broken links.
         full: brokers whose disks are so full that they reject records as leaders.
+        by_rack: one rack at a time instead. Controllers that are not brokers report no rack, so
+            they are taken to be elsewhere.
     """
     live = {b.node_id for b in cluster.brokers if not b.fenced}
     cut = cut_links(nodes)
-    losses = {node_id: Loss(node_id) for node_id in sorted(live)}
+    voters: set[int] = set()
+    able: set[int] = set()
+    if quorum is not None:
+        voters = {v.node_id for v in quorum.voters}
+        able = voters - {v.node_id for v in silent_voters(quorum)} - lagging_voters(quorum).keys()
+    failures = _racks(cluster) if by_rack else [(Loss(n), {n}) for n in sorted(live | able)]
+    failure_of = {node_id: place for place, (_, gone) in enumerate(failures) for node_id in gone}
     # After the loss of the active controller, any of these may be the next one.
     successors: dict[int, list[int]] = {}
-    if quorum is not None:
-        unable = {v.node_id for v in silent_voters(quorum)} | lagging_voters(quorum).keys()
-        voters = {v.node_id for v in quorum.voters}
-        for node_id in sorted(voters - unable):
-            loss = losses.setdefault(node_id, Loss(node_id))
-            if not _electable(voters - unable - {node_id}, len(voters), cut):
-                loss.quorum, loss.quorum_by_design = len(voters) > 2, len(voters) <= 2
-        if cut and quorum.leader_id in losses:
-            left = voters - unable - {quorum.leader_id}
-            successors[quorum.leader_id] = _electable(left, len(voters), cut)
+    for place, (loss, gone) in enumerate(failures):
+        electable = _electable(able - gone, len(voters), cut)
+        if gone & able and not electable:
+            loss.quorum, loss.quorum_by_design = len(voters) > 2, len(voters) <= 2
+        if cut and quorum is not None and quorum.leader_id in gone:
+            successors[place] = electable
     for topic in topics:
         wanted = min_insync_replicas.get(topic.name, 1)
         for p in topic.partitions:
@@ -156,19 +165,35 @@ def foresee(
             in_sync = [replica for replica in p.isr if replica in live]
             if p.leader not in live or len(in_sync) < needed or set(in_sync) <= set(full):
                 continue
-            for node_id in sorted({*in_sync, *successors}):
-                remaining = [replica for replica in in_sync if replica != node_id]
+            for place in sorted(
+                {failure_of[r] for r in in_sync if r in failure_of} | {*successors}
+            ):
+                loss, gone = failures[place]
+                remaining = [replica for replica in in_sync if replica not in gone]
                 # A broker that cannot reach the next active controller is fenced.
                 outcomes = [
                     [replica for replica in remaining if _reached(controller, [replica], cut)]
-                    for controller in successors.get(node_id, ())
+                    for controller in successors.get(place, ())
                 ]
                 if not all(_is_written(p, o, needed, cut, full) for o in outcomes or [remaining]):
-                    loss, by_design = losses[node_id], len(p.replicas) <= needed
-                    stopped = loss.by_design if by_design else loss.topics
+                    stopped = loss.by_design if len(p.replicas) <= needed else loss.topics
                     if topic.name not in stopped[-1:]:
                         stopped.append(topic.name)
-    return list(losses.values())
+    return [loss for loss, _ in failures]
+
+
+def _racks(cluster: ClusterDescription) -> list[tuple[Loss, set[int]]]:
+    """Each rack that has a live broker, with its nodes; none if the cluster has only one rack."""
+    racks: dict[str, set[int]] = {}
+    for broker in cluster.brokers:
+        if broker.rack:
+            racks.setdefault(broker.rack, set()).add(broker.node_id)
+    live = {b.node_id for b in cluster.brokers if not b.fenced}
+    return [
+        (Loss(min(nodes), rack=rack), nodes)
+        for rack, nodes in sorted(racks.items())
+        if len(racks) > 1 and nodes & live
+    ]
 
 
 def _electable(able: Collection[int], voters: int, cut: Links) -> list[int]:

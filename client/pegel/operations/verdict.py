@@ -6,17 +6,19 @@ The live page's headline, ``pegel cluster health`` and ``pegel explain`` all sho
 from __future__ import annotations
 
 from collections.abc import Collection, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 
 from pegel.admin.types import (
     ClusterDescription,
     HeldBack,
     LogDir,
     NodeDescription,
+    PartitionDescription,
     QuorumDescription,
     Reassignment,
     TopicDescription,
 )
+from pegel.operations.agreement import Settings, settings_problems
 from pegel.operations.health import (
     GroupState,
     clock_problems,
@@ -26,13 +28,15 @@ from pegel.operations.health import (
     is_full,
     led_from,
     link_problems,
+    only_voter_problems,
     quorum_problems,
     without_moves,
 )
 from pegel.operations.local_nodes import NOWHERE, LocalNodes
-from pegel.operations.losses import among_live
+from pegel.operations.losses import Loss, among_live, foresee
 from pegel.operations.problem import Health, Problem, document, worst
-from pegel.operations.writes import Brokers, Writes, count
+from pegel.operations.racks import shared_rack_problems
+from pegel.operations.writes import Brokers, Writes, count, name_brokers
 from pegel.runtime.plurals import counted
 
 
@@ -50,6 +54,7 @@ class Facts:
         stalled: leaders, and followers that have stopped copying from them.
         damage: by partition and broker, the problem with each damaged replica.
         reserved: log.dir.reserved.bytes by broker, for those that have it.
+        settings: the settings of the brokers that have told them.
         fenced_for: by fenced broker, the controller's keyword for the reason.
         groups: consumer groups with the ages of unread records.
         others: problems found in other ways.
@@ -76,6 +81,7 @@ class Facts:
     groups: Sequence[GroupState] = ()
     others: Sequence[Problem] = ()
     here: LocalNodes = NOWHERE
+    settings: Mapping[int, Settings] = field(default_factory=dict)
 
     @property
     def full_dirs(self) -> list[LogDir]:
@@ -87,6 +93,23 @@ class Facts:
         """The reports about links, without those to dead nodes."""
         fenced = {b.node_id for b in self.cluster.brokers if b.fenced}
         return among_live(self.nodes, self.quorum, fenced)
+
+    def losses(self, *, by_rack: bool = False) -> list[Loss]:
+        """What the loss of each node or rack would stop; see ``foresee``."""
+        topics = [
+            replace(t, partitions=tuple(self._with_working_isr(t.name, p) for p in t.partitions))
+            for t in without_moves(self.topics, self.moves)
+        ]
+        minimum, full = self.min_insync_replicas, {d.node_id for d in self.full_dirs}
+        return foresee(
+            self.cluster, self.quorum, topics, minimum, self.live_nodes, full, by_rack=by_rack
+        )
+
+    def _with_working_isr(self, topic: str, p: PartitionDescription) -> PartitionDescription:
+        """Without the replicas that are about to leave its ISR."""
+        failing = {*self.silent, self.waiting.get((topic, p.partition))}
+        working = tuple(replica for replica in p.isr if replica not in failing)
+        return p if working == p.isr else replace(p, isr=working)
 
 
 @dataclass(frozen=True, slots=True)
@@ -115,15 +138,19 @@ def judge(facts: Facts) -> Verdict:
     if undecided is None:
         if facts.quorum is not None:
             found += quorum_problems(facts.quorum, facts.here)
+            found += only_voter_problems(cluster, facts.quorum)
         known = {broker.node_id for broker in cluster.brokers}  # others do not report clocks
         # Otherwise, the disk explains it.
         suspected = [pair for pair in facts.stalled if brokers.why_missing(pair[1]) == "stalled"]
         found += link_problems(facts.live_nodes, suspected)
         found += clock_problems([node for node in facts.nodes if node.node_id in known])
-    found += [*hanging_problems(facts.held), *group_problems(facts.groups), *facts.others]
+        found += [*shared_rack_problems(cluster, topics), *settings_problems(facts.settings)]
+        # Without a controller nothing is committed, which is no reason to abort a transaction.
+        found += [*hanging_problems(facts.held), *group_problems(facts.groups)]
+    found += facts.others
     writes = count(topics, facts.min_insync_replicas, brokers)
     return Verdict(
-        _headline(writes, undecided is not None),
+        _headline(writes) if undecided is None else _headline_without_controller(brokers),
         writes,
         tuple(sorted(found, key=lambda problem: -problem.health)),
     )
@@ -151,13 +178,23 @@ def _brokers(facts: Facts, topics: Sequence[TopicDescription]) -> Brokers:
     )
 
 
-def _headline(writes: Writes, undecided: bool) -> Problem:
+def _headline_without_controller(brokers: Brokers) -> Problem:
+    """From one side of a broken network, the other side looks dead, although it may work."""
+    answering = sorted(set(brokers.live) - set(brokers.silent))
+    if not brokers.silent or not answering:
+        return _say(Health.UNAVAILABLE, "nothing can be written: no controller leads", "undecided")
+    text = (
+        f"nothing can be written: no controller leads, as far as {name_brokers(answering)} can "
+        "tell. If the others are running, they may be working on their own: ask one of them"
+    )
+    return _say(Health.UNAVAILABLE, text, "one side", {"brokers": answering})
+
+
+def _headline(writes: Writes) -> Problem:
     about = {
         "partitions": writes.partitions, "nothing": writes.nothing,
         "without_all": writes.without_all, "internal": writes.internal,
     }  # fmt: skip
-    if undecided:
-        return _say(Health.UNAVAILABLE, "nothing can be written: no controller leads", "undecided")
     told = []
     if writes.nothing:
         told.append(f"{_of(writes.nothing, writes.partitions)} cannot be written at all")

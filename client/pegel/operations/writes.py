@@ -36,6 +36,13 @@ def accepted(in_sync: int, min_insync_replicas: int, replicas: int) -> Accepted:
     return Accepted.EVERYTHING
 
 
+def awaited_replica(leader: int, isr: Sequence[int], ends: Mapping[int, int]) -> int:
+    """The replica that holds a high watermark back, given the log end offsets by broker."""
+    slowest = min(isr, key=lambda replica: ends.get(replica, -1), default=leader)
+    # If all others have everything, the leader's own disk is missing.
+    return slowest if ends.get(slowest, -1) < ends.get(leader, -1) else leader
+
+
 @dataclass(frozen=True, slots=True)
 class Brokers:
     """What is known about the brokers that host replicas.
@@ -221,7 +228,7 @@ def _problem(
     }
     if kind == "no leader":  # a replica that is behind is no cause
         causes.pop("behind", None)
-    named = _named(having)
+    named = name_partitions(having)
     because = ", ".join(
         f"{name_brokers(ids)} {_MISSING[why][len(ids) > 1]}" for why, ids in causes.items()
     )
@@ -258,7 +265,7 @@ def _names(having: Sequence[tuple[str, PartitionDescription]]) -> list[str]:
     return [f"{_short(topic)}-{p.partition}" for topic, p in having[:_NAMED_MAX]]
 
 
-def _named(having: Sequence[tuple[str, PartitionDescription]]) -> str:
+def name_partitions(having: Sequence[tuple[str, PartitionDescription]]) -> str:
     """``orders-0, orders-3``, or ``12 partitions of orders, payments and 3 more topics``."""
     names = _names(having)
     topics = len({topic for topic, _ in having})

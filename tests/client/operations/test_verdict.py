@@ -8,13 +8,15 @@ import pytest
 
 from pegel.admin.types import (
     ClusterDescription,
+    LogDir,
+    LogDirReplica,
     NodeDescription,
     PartitionLag,
     QuorumDescription,
     TopicDescription,
 )
 from pegel.operations.health import GroupState
-from pegel.operations.problem import Health
+from pegel.operations.problem import Health, Problem
 from pegel.operations.verdict import Facts, judge
 from tests.client.operations.test_losses import NOW, cluster, quorum, topic, voter
 
@@ -99,3 +101,78 @@ def test_a_group_that_makes_no_progress_is_named_but_the_cluster_is_healthy() ->
         "is running)"
     )
     assert stuck.endswith("is 10 min old (2 members, stuck or too slow)")
+
+
+def _in_racks(*racks: str, fenced: tuple[int, ...] = ()) -> ClusterDescription:
+    found = cluster(*fenced, brokers=len(racks))
+    brokers = (replace(b, rack=rack) for b, rack in zip(found.brokers, racks, strict=True))
+    return replace(found, brokers=tuple(brokers))
+
+
+@pytest.mark.parametrize(
+    ("racks", "replicas", "is_reported"),
+    [
+        ("abcabc", (1, 2, 3), False),
+        ("abcabc", (1, 2, 4), True),
+        ("abcabc", (1, 4), True),
+        ("abcabc", (1, 2, 3, 4), False),
+        ("abab", (1, 2, 3), False),
+        ("aaa", (1, 2, 3), False),
+    ],
+)
+def test_replicas_that_share_a_rack_needlessly_degrade_the_cluster(
+    racks: str, replicas: tuple[int, ...], is_reported: bool
+) -> None:
+    verdict = _judge(topic(1, replicas, replicas), of=_in_racks(*racks))
+    told = "t-0 has several replicas in one rack (a) and none in another"
+    assert [problem.text for problem in verdict.problems] == [told] * is_reported
+    assert (verdict.health is Health.DEGRADED) is is_reported
+
+
+def test_a_rack_can_be_lost_only_if_enough_replicas_and_voters_are_elsewhere() -> None:
+    def safe(of: ClusterDescription, *topics: TopicDescription) -> list[str]:
+        losses = Facts(of, topics, {"t": 2}, quorum=quorum()).losses(by_rack=True)
+        return [loss.rack for loss in losses if not loss.stops_something]
+
+    assert safe(_in_racks(*"abcabc"), topic(1, (1, 2, 3))) == ["a", "b", "c"]
+    assert safe(_in_racks(*"abcabc"), topic(1, (1, 2, 4), (1, 2, 4))) == ["b", "c"]
+    assert safe(_in_racks(*"abcabc", fenced=(6,)), topic(1, (1, 2), (1, 2, 6))) == ["c"]
+    assert safe(_in_racks(*"aabc")) == ["b", "c"], "two of three voters are in a"
+
+
+def test_the_only_voter_of_several_brokers_is_named() -> None:
+    verdict = _judge(quorum=quorum(voter(1)))
+    assert [problem.kind for problem in verdict.problems] == ["one voter"]
+    assert verdict.health is Health.HEALTHY
+    assert not _judge(of=cluster(brokers=1), quorum=quorum(voter(1))).problems
+
+
+def test_brokers_are_compared_by_the_settings_in_effect() -> None:
+    week = {"log.retention.ms": None, "log.retention.hours": "168", "min.insync.replicas": "2"}
+    assert not _judge(settings={1: week, 2: week | {"log.retention.ms": "604800000"}}).problems
+    forever = week | {"log.retention.hours": "-1"}
+    assert not _judge(settings={1: forever, 2: week | {"log.retention.ms": "-1"}}).problems
+    assert not _judge(settings={1: week, 2: {}}).problems, "not told is not different"
+    verdict = _judge(settings={1: forever, 2: forever, 3: week})
+    assert verdict.health is Health.DEGRADED
+    assert verdict.problems[0].text.endswith(
+        "(log.retention.hours=-1 on brokers 1 and 2; log.retention.hours=168 on broker 3)"
+    )
+    verdict = _judge(settings={1: week, 2: week | {"min.insync.replicas": "1"}})
+    assert [problem.kind for problem in verdict.problems] == ["durability differs"]
+    assert verdict.health is Health.HEALTHY, "a rolling restart may go on"
+
+
+def test_one_side_of_a_broken_network_does_not_speak_for_the_other() -> None:
+    undecided = Problem(Health.UNAVAILABLE, "no controller leads", "", "undecided")
+    headline = _judge(undecided=undecided, silent={1, 2}).headline
+    assert "as far as broker 3 can tell" in headline.text
+
+
+@pytest.mark.parametrize(("records", "deletes"), [(900, True), (10, False)])
+def test_deleting_records_is_advised_only_if_they_fill_the_disk(
+    records: int, deletes: bool
+) -> None:
+    disk = LogDir(1, "/d", None, 1000 << 20, 0, (LogDirReplica("t", 0, records << 20, 0),))
+    (problem,) = _judge(log_dirs=[disk]).problems
+    assert ("retention.bytes" in problem.command) is deletes

@@ -149,3 +149,30 @@ def _write(told: Story, *, stands_still: bool) -> None:
         return
     told.write(b"after")
     assert told.cluster.now - began < GOES_ON_WITHIN
+
+
+def test_a_broker_that_is_cut_off_does_not_pass_off_its_old_metadata() -> None:
+    """It does not vote, so the quorum is complete, and only the metadata shows what is wrong."""
+    with story(shape=Shape(nodes=4)) as told:
+        for voter in (1, 2, 3):
+            _cut(told, voter, 4)
+        told.pass_time(KNOWN_AFTER + 1)
+        for number in range(8):  # each begins with a broker of its own choice
+            loop, client, _ = told.cluster.client(f"operator-{number}")
+            found = told.cluster.complete(loop, examine(client, 10.0), 30.0)
+            assert [p.about["broker"] for p in found.problems if p.kind == "broker down"] == [4]
+
+
+def test_a_follower_that_confirms_nothing_is_noticed_before_it_leaves_the_isr() -> None:
+    with story(shape=Shape(lag_ms=30_000)) as told:
+        told.write(b"before")
+        follower = next(n for n in _others(told) if n != told.leader)
+        told.cluster.nodes[follower].disk.slow = 100.0
+        told.loop.create_task(told.client.send("t", b"waits", partition=0))
+        told.pass_time(0.1)
+        loop, client, _ = told.cluster.client("operator")
+        found = told.cluster.complete(loop, examine(client, 3.0), 30.0)
+        assert found.verdict.writes.without_all == 1
+        (problem,) = (p for p in found.problems if p.kind == "acks=all waits")
+        assert [*problem.about["causes"].values()] == [[follower]]
+        assert found.can_lose == [follower]

@@ -3,9 +3,12 @@
 from __future__ import annotations
 
 import json
+from random import Random
 
 import pytest
 
+import pegel
+from pegel.operations.live_page.live import Live
 from pegel_broker.monitoring.http.views import node_view, readiness
 from pegel_broker.node.run import service_status
 from tests.simulation.cluster.test_scripted import Story, story
@@ -80,3 +83,51 @@ def test_a_restarted_node_is_in_sync_only_once_the_cluster_agrees() -> None:
         while not _is_in_sync(told, 2):
             told.pass_time(0.005)
         assert _is_in_isr(told, 2)
+
+
+def _page_problems(told: Story, page: Live, seconds: float) -> set[tuple[str, object]]:
+    """The kinds of problems, with their brokers, that a browser is shown during this time."""
+
+    async def poll() -> bytes:
+        return page.poll(-1)
+
+    seen = set()
+    for _ in range(round(seconds / 0.2)):
+        for update in json.loads(told.cluster.complete(told.loop, poll(), 1.0))["updates"]:
+            problems = (update.get("verdict") or {}).get("problems", ())
+            seen |= {(problem["kind"], problem["about"].get("broker")) for problem in problems}
+        told.pass_time(0.2)
+    return seen
+
+
+def _page(told: Story) -> Live:
+    cluster = told.cluster
+    clock = cluster.clients["client"].clock
+
+    def open_client() -> pegel.AsyncClient:
+        network = cluster.network.for_process(told.loop, "client")
+        return pegel.AsyncClient(cluster.bootstrap, network=network, clock=clock, rng=Random(1))
+
+    return Live(open_client, clock)
+
+
+@pytest.mark.parametrize("survivor", [1, 2, 3])
+def test_the_page_does_not_blame_the_disk_of_the_last_broker(survivor: int) -> None:
+    with story() as told:
+        page = _page(told)
+        assert not _page_problems(told, page, 1.0 + 0.2 * survivor)
+        for node_id in told.cluster.nodes.keys() - {survivor}:
+            told.cluster.nodes[node_id].down = 1
+            told.cluster.nodes[node_id].kill()
+        kinds = {kind for kind, _ in _page_problems(told, page, 5.0)}
+        assert "undecided" in kinds
+        assert not kinds & {"disk stuck", "disk slow"}
+
+
+def test_the_page_names_a_disk_that_hangs() -> None:
+    with story() as told:
+        page = _page(told)
+        assert not _page_problems(told, page, 1.0)
+        node_id = next(n for n in told.cluster.nodes if n != told.cluster.active_controller())
+        told.cluster.nodes[node_id].disk.slow = 100.0
+        assert ("disk stuck", node_id) in _page_problems(told, page, 2.4)

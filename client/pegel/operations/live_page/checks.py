@@ -30,6 +30,7 @@ from pegel.operations.diagnosis import (
     read_minimum,
     read_nodes,
     read_reserved,
+    read_settings,
 )
 from pegel.operations.explain import failed_replicas, fence_reasons
 from pegel.operations.live_page.look import Look
@@ -45,6 +46,8 @@ INTERVAL, INTERVAL_PER_PARTITION = 0.6, 0.0003
 _TIMEOUT = 1.5
 # A healthy disk says within milliseconds how much room it has.
 _DISK_TIMEOUT, _DISK_SLOW = 0.9, 0.15
+# After a time-out, it gets a second chance of this many seconds.
+_DISK_TIMEOUT_AGAIN = 0.3
 # A disk is to blame if it takes this many times as long as a response without it.
 _BUSY = 4
 # A slow disk is fast now and then: it counts as slow for some seconds.
@@ -100,7 +103,7 @@ class Checks:
         for event in events:
             if event.kind in {BROKER_FENCED, BROKER_REGISTERED, REPLICA_FAILED}:
                 self._past.append(event)
-            elif event.kind in {"config changed", "topic created"}:
+            elif event.kind in {"config changed", "topic created", "broker unfenced"}:
                 self._settings_changed.set()
 
     def judge(self) -> None:
@@ -124,12 +127,17 @@ class Checks:
             self._told = told
             self._tell(told, "" if self._undecided is None else self._undecided.text)
 
-    async def watch(self, deciding: AsyncClient, checking: AsyncClient) -> None:
-        """``deciding`` is for requests to the active controller, which must not wait for others."""
+    async def watch(
+        self, deciding: AsyncClient, checking: AsyncClient, probing: AsyncClient
+    ) -> None:
+        """Responses on a connection come in order, so requests that are timed have their own.
+
+        ``deciding`` is for those to the active controller, ``probing`` for those to disks.
+        """
         looks = [
             self._watch_controllers(deciding),
             self._watch_settings(checking),
-            self._again(partial(self._disks, checking), INTERVAL),
+            self._again(partial(self._disks, probing), INTERVAL, needs_controller=False),
             self._again(partial(self._nodes, checking), INTERVAL),
             self._again(partial(self._transactions, checking), _TRANSACTIONS_INTERVAL),
         ]
@@ -177,7 +185,7 @@ class Checks:
             self.judge()
 
     async def _watch_settings(self, client: AsyncClient) -> None:
-        """``min.insync.replicas`` of all topics."""
+        """``min.insync.replicas`` of all topics, and the settings of all brokers."""
         while True:
             self._settings_changed.clear()
             topics, wait = self._look.topics, INTERVAL
@@ -190,6 +198,10 @@ class Checks:
                     wait = _MINIMUM_SECONDS
                     self._facts = replace(self._facts, min_insync_replicas=found)
                     self.judge()
+                    live = [b.id for b in self._look.view.brokers if not b.fenced and b.answers]
+                    settings = await read_settings(client, live, _TIMEOUT)
+                    self._facts = replace(self._facts, settings=settings)
+                    self.judge()
             try:
                 async with asyncio.timeout(wait):
                     await self._settings_changed.wait()
@@ -197,12 +209,17 @@ class Checks:
                 continue
 
     async def _again(
-        self, look: Callable[[], Awaitable[dict[str, Any]]], interval: float, share: float = 1.0
+        self,
+        look: Callable[[], Awaitable[dict[str, Any]]],
+        interval: float,
+        share: float = 1.0,
+        *,
+        needs_controller: bool = True,
     ) -> None:
         """Keep some of the facts up to date; ``look`` may take up at most ``share`` of the time."""
         now = self._clock.monotonic
         while True:
-            if self._facts is None or self._facts.undecided is not None:
+            if self._facts is None or (needs_controller and self._facts.undecided is not None):
                 await asyncio.sleep(_PULSE_INTERVAL)
                 continue
             began = now()
@@ -245,23 +262,25 @@ class Checks:
     async def _disks_of(self, client: AsyncClient, broker: int) -> tuple[list[LogDir] | None, bool]:
         """Its log directories, None if the disk does not respond; and whether it is slow.
 
-        One late response is no proof, and neither are many of a broker that is busy.
+        One late response is no proof, and neither are many of a broker that is busy. A disk counts
+        as stuck only if its broker answers another request between two that the disk does not.
         """
         now = self._clock.monotonic
+        timed_out = False
         for _ in range(2):
             began = now()
             try:
                 self._log_dirs[broker] = await client.admin.describe_log_dirs(
-                    brokers=[broker], timeout=_DISK_TIMEOUT
+                    brokers=[broker], timeout=_DISK_TIMEOUT_AGAIN if timed_out else _DISK_TIMEOUT
                 )
-                responds = True
             except RequestTimeoutError:
-                responds = False
+                if not await self._look.responds(broker):
+                    return self._log_dirs.get(broker, []), False
+                if timed_out and _BUSY * self._look.took(broker) < _DISK_TIMEOUT_AGAIN:
+                    return None, False
+                timed_out = True
             except PegelError:
                 return [], False
-            usual = self._look.took(broker)
-            if now() - began < max(_DISK_SLOW, _BUSY * usual):
+            if now() - began < max(_DISK_SLOW, _BUSY * self._look.took(broker)):
                 return self._log_dirs.get(broker, []), False
-            if not responds:
-                return None, False
-        return self._log_dirs[broker], True
+        return self._log_dirs.get(broker, []), True

@@ -186,19 +186,19 @@ class Live:
         self._news.clear()
         # A connection's responses come in order, so one waiting for events would delay the others.
         try:
-            clients = [self._open_client() for _ in range(4)]
+            clients = [self._open_client() for _ in range(5)]
         except PegelError as error:
             self._tell_trouble(str(error))
             await asyncio.sleep(_RETRY)
             return
-        client, listening, deciding, checking = clients
+        client, listening, deciding, checking, probing = clients
         look = Look(client)
         checks = Checks(look, self._clock, self._on_verdict, shows_groups=self._shows_groups)
         loop = asyncio.get_running_loop()
         beside = [
             loop.create_task(self._follow(listening, checks), name="history"),
             loop.create_task(self._tick(), name="ticks"),
-            loop.create_task(checks.watch(deciding, checking), name="checks"),
+            loop.create_task(checks.watch(deciding, checking, probing), name="checks"),
         ]
         now = self._clock.monotonic
         self._unsettled_until, self._told = 0.0, True

@@ -42,6 +42,10 @@ class Look:
         """
         return self._took.get(broker, max(self._took.values(), default=0.0))
 
+    async def responds(self, broker: int) -> bool:
+        """Whether it answers a request that needs no disk, now."""
+        return await self._levels_of(broker) is not None
+
     async def at_cluster(self) -> None:
         """Refresh brokers, topics, leaders and log positions. Raises PegelError: no response."""
         admin = self._client.admin

@@ -9,6 +9,7 @@ from typing import NamedTuple
 from pegel.admin.types import QuorumDescription
 from pegel.operations.health import GroupState
 from pegel.operations.live_page.view import Row, View
+from pegel.operations.writes import awaited_replica
 from pegel.types import CommittedOffset
 
 # Healthy replicas confirm records within milliseconds. Two looks at the cluster are enough.
@@ -75,10 +76,7 @@ class Replication:
                 if row.high_watermark < 0 or end <= row.high_watermark:
                     continue
                 if stands((topic, number, -1), row.high_watermark):
-                    slowest = min(row.isr, key=lambda r: ends.get(r, -1), default=row.leader)
-                    # If all others have everything, the leader's own disk is missing.
-                    found = slowest if ends.get(slowest, -1) < end else row.leader
-                    waiting[topic, number] = found
+                    waiting[topic, number] = awaited_replica(row.leader, row.isr, ends)
         # If others are copied, the replica itself is the problem, not the link.
         nothing = [
             pair for pair, since in stalled.items() if self._copied.get(pair, since) <= since

@@ -22,6 +22,7 @@ export function Problems({ problems }) {
 export function Verdict({ cluster }) {
   const { verdict, connection } = cluster;
   if (connection === "lost") return html`<p class="headline quiet">${t("verdict.unknown", { time: clockTime(cluster.lostAt) })}</p>`;
+  if (cluster.trouble) return html`<p class="headline quiet">${t("verdict.unread")}</p>`;
   if (!verdict) return html`<p class="headline quiet">${t("connection.connecting")}</p>`;
   const shown = verdict.problems.slice(0, LINES_AT_ONCE);
   const more = verdict.problems.length - shown.length;

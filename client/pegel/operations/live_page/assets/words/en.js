@@ -17,6 +17,7 @@ export const en = {
 
   "sum.empty": "No topics yet. Create one and write to it:",
   "verdict.unknown": ({ time }) => `Unknown since ${time}: this page has lost its connection. Below is the last known state.`,
+  "verdict.unread": "Unknown: the cluster cannot be read. Below is the last known state.",
   "verdict.more": ({ n }) => s(n, "more problem"),
   "sum.records": "records/s",
   "sum.partitions": "partitions",
