@@ -7,14 +7,16 @@ import random
 import re
 import uuid
 import warnings
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from contextlib import AsyncExitStack
 from dataclasses import replace
+from functools import partial
 from types import TracebackType
 from typing import Any
 from weakref import WeakSet
 
 from pegel.admin.admin import Admin
+from pegel.admin.queue_start import warn_of_skipped_jobs
 from pegel.cluster.client_info import ClientInfo
 from pegel.cluster.cluster import Cluster
 from pegel.cluster.keep_alive import Heart, Hearts, HeartThread
@@ -44,7 +46,10 @@ from pegel.consumer.consumer import Consumer
 from pegel.consumer.deserialized import Deserializers
 from pegel.consumer.group import Hook, Hooks
 from pegel.consumer.interceptors import ConsumerInterceptor, InterceptedConsumer
+from pegel.consumer.queue.configs import attempts_within_limit
+from pegel.consumer.queue.dead_letters import DeadLetters
 from pegel.consumer.queue.queue import Queue
+from pegel.consumer.queue.supply import Supply
 from pegel.consumer.topics import parse_topics
 from pegel.errors import ClosedError, PegelError
 from pegel.producer.intercepted import InterceptedProducer
@@ -122,7 +127,8 @@ class AsyncClient:
         self._producer: Producer | None = None
         # Those that may still be open.
         self._producers: WeakSet[Producer[Any, Any]] = WeakSet()
-        self._readers: WeakSet[Consumer[Any, Any] | Queue] = WeakSet()
+        self._readers: WeakSet[Consumer[Any, Any]] = WeakSet()
+        self._queues: WeakSet[Queue] = WeakSet()
         self._closed = False
 
     def __del__(self) -> None:
@@ -168,6 +174,7 @@ class AsyncClient:
                 last_first.push_async_callback(self._hearts.close)
             last_first.push_async_callback(self._turns.close)
             closing = [reader.close() for reader in list(self._readers)]
+            closing += [queue.close_with_client() for queue in list(self._queues)]
             closing += [producer.close_with_client() for producer in list(self._producers)]
             for outcome in await asyncio.gather(*closing, return_exceptions=True):
                 if outcome is not None:
@@ -389,7 +396,7 @@ class AsyncClient:
         """Use topics as a work queue, which any number of workers share; see ``Queue``.
 
         A new group gets the jobs that are written from then on, unless its config
-        ``share.auto.offset.reset`` says otherwise.
+        ``share.auto.offset.reset`` says otherwise. The worker logs a warning if that skips any.
 
         Args:
             prefetch: how many jobs to take at a time. The others wait until the first is done,
@@ -410,6 +417,25 @@ class AsyncClient:
                 "group's share.delivery.count.limit says how often a job is delivered",
                 stacklevel=2,
             )
+
+        async def find_last_delivery() -> int:
+            if dead_letters is None:
+                return 0
+            timeout = self._cluster.options.request_timeout
+            return await attempts_within_limit(self._cluster, group, attempts, timeout)
+
+        supply = self._supply(topics, group, dead_letters, find_last_delivery)
+        queue = Queue(supply, prefetch=prefetch)
+        self._queues.add(queue)
+        return queue
+
+    def _supply(
+        self,
+        topics: Sequence[str],
+        group: str,
+        dead_letters: str | None,
+        find_last_delivery: Callable[[], Awaitable[int]],
+    ) -> Supply:
         for name in topics if dead_letters is None else (*topics, dead_letters):
             check_topic_name(name)
             if name.startswith("^"):
@@ -419,12 +445,19 @@ class AsyncClient:
                 f"dead_letters={dead_letters!r} is a topic of the queue itself, so jobs that fail "
                 "would come back as new ones: name another topic"
             )
-        queue = Queue(
-            self._cluster, topics, group, prefetch=prefetch, attempts=attempts,
-            dead_letters=dead_letters, send=lambda: self._default_producer().send,
-        )  # fmt: skip
-        self._readers.add(queue)
-        return queue
+        letters = None
+        if dead_letters is not None:
+            # A job may fit into its own topic only because it was compressed.
+            options = ProducerOptions(compression="zstd")
+            letters = DeadLetters(dead_letters, group, partial(Producer, self._cluster, options))
+        return Supply(
+            self._cluster,
+            topics,
+            group,
+            dead_letters=letters,
+            find_last_delivery=find_last_delivery,
+            on_new=partial(warn_of_skipped_jobs, self.admin, group),
+        )
 
     def lock(self, name: str, *, ttl: float = 10.0, timeout: float | None = None) -> Lock:
         """A lock that one program, thread or task has at a time; see ``Lock``.

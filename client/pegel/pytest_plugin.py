@@ -6,6 +6,7 @@ It is loaded in every pytest run where Pegel is installed, so it imports nothing
 from __future__ import annotations
 
 import os
+import warnings
 from collections.abc import Callable, Generator, Iterator
 from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any, TypeVar
@@ -223,6 +224,22 @@ def _view(request: pytest.FixtureRequest, owner: str = "") -> Iterator[Kafka]:
             yield found
     finally:
         found.close()
+        for text in found.warnings:
+            _show_warning(request.node, text)
+
+
+def _show_warning(node: Any, text: str) -> None:
+    """In pytest's summary. Not with ``warnings.warn``: under ``-W error`` the test would fail."""
+    line = (getattr(node, "location", ("", 0))[1] or 0) + 1
+    message = warnings.WarningMessage(UserWarning(text), UserWarning, str(node.path), line)
+    node.ihook.pytest_warning_recorded.call_historic(
+        kwargs={
+            "warning_message": message,
+            "when": "runtest",
+            "nodeid": node.nodeid,
+            "location": None,
+        }
+    )
 
 
 def _views(item: pytest.Item) -> list[Kafka]:

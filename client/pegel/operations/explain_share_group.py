@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
 
+from pegel.admin.queue_start import describe_skipped
 from pegel.admin.types import (
     GroupActivity,
     GroupDescription,
@@ -40,14 +41,15 @@ def explain_share_group(
     """
     causes = _Causes(group, lags, activity, held_back or {})
     found = [Finding(text, is_problem=True) for text in causes.find()]
+    skipped = sum(lag.progress.skipped or 0 for lag in lags if lag.progress is not None)
     if not found:
         left = sum(lag.records or 0 for lag in lags)
         busy = sum(lag.progress.in_progress for lag in lags if lag.progress is not None)
         rejected = sum(lag.progress.rejected for lag in lags if lag.progress is not None)
         how = f"{counted(left, 'job')} left, {busy} in progress" if left else "all jobs are done"
-        if rejected and not left:
+        if (rejected or skipped) and not left:
             how = "no jobs are left"
-        if not left and any(_is_untouched(lag) for lag in lags):
+        if not left and not skipped and any(_is_untouched(lag) for lag in lags):
             how = (
                 "no jobs are left. It gets those written since it began; with its workers stopped, "
                 f"`pegel groups reset-offsets {group.group} --to-earliest` lets it do earlier ones"
@@ -58,6 +60,8 @@ def explain_share_group(
                 "started: look in the topic for dead letters, if they have one"
             )
         found = [Finding(f"nothing holds the group up; {how}", is_problem=False)]
+    if skipped:
+        found.append(Finding(describe_skipped(group.group, skipped), is_problem=False))
     return found
 
 

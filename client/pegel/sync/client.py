@@ -305,7 +305,7 @@ class Client:
         """Use topics as a work queue, which any number of workers share; see ``Queue``.
 
         A new group gets the jobs that are written from then on, unless its config
-        ``share.auto.offset.reset`` says otherwise.
+        ``share.auto.offset.reset`` says otherwise. The worker logs a warning if that skips any.
 
         Args:
             prefetch: how many jobs to take at a time. The others wait until the first is done,

@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Iterator
 from types import TracebackType
 
 from pegel.consumer.queue.job import Job
+from pegel.consumer.queue.loop import JobIterator, Loop
 from pegel.consumer.queue.queue import Queue as AsyncQueue
 from pegel.sync.portal import Portal
 
@@ -33,7 +35,7 @@ class Queue:
             self._portal.call(self._inner.__aexit__(kind, error, traceback))
 
     def __iter__(self) -> Iterator[Job]:
-        return self
+        return JobIterator(self._next_job)
 
     def __next__(self) -> Job:
         """The next job; calling this means that the previous one is done.
@@ -41,8 +43,14 @@ class Queue:
         Raises:
             PegelError: the group or a topic cannot be used.
         """
+        return self._next_job(Loop())
+
+    def _next_job(self, loop: Loop) -> Job:
+        async def release(job: Job) -> None:
+            job.release()
+
         try:
-            return self._portal.call(self._inner.__anext__())
+            return self._portal.take(lambda: self._inner.next_job(loop), release)
         except StopAsyncIteration:
             raise StopIteration from None
 
@@ -54,5 +62,8 @@ class Queue:
         self._inner.stop()
 
     def close(self) -> None:
-        """Tell what became of the current job, give back those that wait, and leave the group."""
-        return self._portal.call(self._inner.close())
+        """Tell what became of the current job, give back those that wait, and leave the group.
+
+        While an exception is being handled, as in a ``finally`` block, the job is not done.
+        """
+        self.__exit__(*sys.exc_info())

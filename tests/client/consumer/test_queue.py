@@ -9,7 +9,7 @@ from contextlib import suppress
 import pytest
 
 from pegel import AsyncClient, ClientOptions
-from pegel.consumer.queue import queue as queue_module
+from pegel.consumer.queue import keeper, supply
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages import describe_share_group_offsets as d
@@ -34,8 +34,9 @@ class FakeShares:
         self.asked: set[int] = set()  # the same
         self.begun: set[int] = set()  # the same
         self.deliveries = 1
-        monkeypatch.setattr(queue_module, "_LOOK", LOCK_MS / 3000)
-        monkeypatch.setattr(queue_module, "_WAIT", 0.2)
+        monkeypatch.setattr(keeper, "_LOOK", LOCK_MS / 3000)
+        monkeypatch.setattr(supply, "_LOOK", LOCK_MS / 3000)
+        monkeypatch.setattr(supply, "_WAIT", 0.2)
         monkeypatch.setitem(HANDLERS, ApiKey.SHARE_GROUP_HEARTBEAT, self._heartbeat)
         monkeypatch.setitem(HANDLERS, ApiKey.SHARE_FETCH, self._fetch)
         monkeypatch.setitem(HANDLERS, ApiKey.SHARE_ACKNOWLEDGE, self._acknowledge)
@@ -128,7 +129,7 @@ def test_a_worker_takes_one_job_at_a_time(monkeypatch: pytest.MonkeyPatch) -> No
 
     async def main() -> None:
         shares = FakeShares(monkeypatch, jobs=1)
-        monkeypatch.setattr(queue_module, "_WAIT", 20.0)  # no leader hangs
+        monkeypatch.setattr(supply, "_WAIT", 20.0)  # no leader hangs
         async with FakeCluster(3) as cluster, AsyncClient(cluster.bootstrap) as client:
             cluster.add_topic("t", 3)
             async with asyncio.timeout(60), client.queue("t", group="g") as queue:
@@ -216,7 +217,7 @@ def test_jobs_that_a_broker_gives_to_others_are_not_done(monkeypatch: pytest.Mon
                 await anext(queue)
                 gone = a.ShareAcknowledgeResponse(error_code=ErrorCode.SHARE_SESSION_NOT_FOUND)
                 cluster.script(ApiKey.SHARE_ACKNOWLEDGE, gone)
-                while not queue._sessions[1].losses:
+                while not queue._supply._keepers[1].session.losses:
                     await asyncio.sleep(0.001)
                 shares.deliveries = 2
                 shares.given.clear()

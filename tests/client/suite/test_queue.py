@@ -72,7 +72,16 @@ def test_what_becomes_of_a_job(client: Any, jobs: str, new_topic: New) -> None:
     with client.consumer(failed, offset_reset="earliest") as consumer:
         letters = [next(consumer) for _ in range(2)]
     assert [letter.value for letter in letters] == [b"2", b"3"]
-    assert letters[0].headers == (("pegel.origin", f"{jobs}-0@2".encode()),)
+    assert [(name, text.decode()) for name, text in letters[1].headers] == [
+        ("pegel.origin", f"{jobs}-0@3"),
+        ("pegel.attempts", "2"),
+        ("__dlq.errors.topic", jobs),
+        ("__dlq.errors.partition", "0"),
+        ("__dlq.errors.offset", "3"),
+        ("__dlq.errors.group", jobs),
+        ("__dlq.errors.delivery.count", "2"),
+        ("__dlq.errors.message", "ZeroDivisionError"),
+    ]
 
 
 def test_another_worker_gets_what_one_has_left(
@@ -82,7 +91,8 @@ def test_another_worker_gets_what_one_has_left(
         assert next(queue).value == b"0"
     with connect(flavour, system.bootstrap) as other, other.queue(jobs, group=jobs) as queue:
         job = next(queue)
-        assert (job.value, job.deliveries) == (b"1", 2)
+        # Only Pegel's brokers know that nobody has begun it.
+        assert (job.value, job.deliveries) == (b"1", 1 if system.name == "pegel" else 2)
 
 
 def test_jobs_of_aborted_transactions_are_left_out(client: Any, new_topic: New) -> None:

@@ -58,7 +58,8 @@ FACADES = (
     ),
     Facade(
         "queue.py", "Queue", "consumer.queue.queue.Queue", ("consumer/queue/queue.py",),
-        "Jobs for one worker", "from collections.abc import Iterator\n",
+        "Jobs for one worker",
+        "from collections.abc import Iterator\nfrom pegel.consumer.queue.loop import JobIterator\n",
     ),
     Facade(
         "loss.py", "Loss", "cluster.state.ownership.Loss", ("cluster/state/ownership.py",),
@@ -251,15 +252,26 @@ BODIES = {
     ''',
     "Queue.__aiter__": '''
         def __iter__(self) -> Iterator[Job]:
-            return self
+            return JobIterator(self._next_job)
     ''',
     "Queue.__anext__": '''
         def __next__(self) -> Job:
             DOC
+            return self._next_job(Loop())
+
+        def _next_job(self, loop: Loop) -> Job:
+            async def release(job: Job) -> None:
+                job.release()
+
             try:
-                return self._portal.call(self._inner.__anext__())
+                return self._portal.take(lambda: self._inner.next_job(loop), release)
             except StopAsyncIteration:
                 raise StopIteration from None
+    ''',
+    "Queue.close": '''
+        def close(self) -> None:
+            DOC
+            self.__exit__(*sys.exc_info())
     ''',
     # What an owner has is read here: the news of its loss must not wait for another thread.
     "Loss.is_set": '''
@@ -351,7 +363,7 @@ LEFT_OUT = {
     "next_of_batch", "next_record", "read", "take_part", "__repr__", "delivery_timeout",
     "partitions_now", "has_own_partitioner", "choose_now", "watch_arriving", "look_up",
     "close_with_client", "put_row", "lose_row", "cancel_when_lost", "leave_block", "mark_set",
-    "mark_released", "on_gone", "abandon", "send_checked", "lender",
+    "mark_released", "on_gone", "abandon", "send_checked", "lender", "next_job",
 }  # fmt: skip
 # The asynchronous object behind one that is given.
 UNWRAPPED = {

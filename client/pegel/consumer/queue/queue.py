@@ -1,57 +1,30 @@
-"""A topic as a work queue: jobs for one worker of a share group."""
+"""A topic as a work queue: a loop over the jobs for one worker of a share group.
+
+A job is accepted only on evidence that it was done. Without any, it is given back.
+"""
 
 from __future__ import annotations
 
 import asyncio
 import logging
-from collections import deque
-from collections.abc import AsyncIterator, Awaitable, Callable, Mapping, Sequence
+import sys
+from collections.abc import AsyncIterator
 from contextlib import suppress
 from types import TracebackType
-from typing import NamedTuple, Protocol
 
-from pegel.cluster.cluster import Cluster
-from pegel.consumer.queue.configs import attempts_within_limit, begins_at_the_end
-from pegel.consumer.queue.job import Headers, Job, Outcome
-from pegel.consumer.queue.member import Place, ShareMember
-from pegel.consumer.queue.offsets import share_positions
-from pegel.consumer.queue.share_session import ShareSession
+from pegel.consumer.queue.dead_letters import describe_error
+from pegel.consumer.queue.job import Job, Outcome
+from pegel.consumer.queue.keeper import Held
+from pegel.consumer.queue.loop import AsyncJobIterator, Loop, Progress
+from pegel.consumer.queue.supply import Supply
 from pegel.errors import ClosedError, ConcurrentReadError, PegelError
-from pegel.types import RecordMetadata, TopicPartition
+from pegel.runtime.patience import retrieve
 
 _log = logging.getLogger("pegel.consumer")
 
-# Seconds that all leaders together wait for jobs, and until locks of unknown length are looked at.
-_WAIT = 0.5
-_LOOK = 1.0
-# Seconds to find out where the group is.
-_BEGIN = 5.0
-# Of the time that a lock lasts, when it is renewed.
-_RENEWED_AFTER = 1 / 3
-
-
-class Send(Protocol):
-    """Writes to the topic for dead letters."""
-
-    def __call__(
-        self, topic: str, value: bytes | None, *, key: bytes | None, headers: Headers
-    ) -> Awaitable[RecordMetadata]: ...
-
-
-def _place(job: Job) -> Place:
-    return job.topic_id, job.partition
-
-
-class _Held(NamedTuple):
-    """A job that the broker has locked for this worker, and when in the life of the session."""
-
-    job: Job
-    session: ShareSession
-    losses: int
-
-    @property
-    def is_lost(self) -> bool:
-        return self.losses != self.session.losses
+_INTERRUPTED = "the loop over the queue was interrupted, probably by an exception"
+_STILL_IN_BODY = "the loop that got it has not come back for the next job"
+_NOT_CLOSED = "the queue was not closed; use it in a `with` block"
 
 
 class Queue:
@@ -63,40 +36,29 @@ class Queue:
             async for job in queue:
                 await work(job.value)
 
-    A job is done when the loop comes back for the next one, or leaves the block without an error.
-    An exception gives it back, and another worker gets it; so does ``job.release()``. After
-    ``job.reject()`` nobody does. While a job takes long, its lock is renewed.
+    A job is done when the loop comes back for the next one, or is left with ``break`` or
+    ``return``. An exception gives it back, wherever it is caught, and another worker gets it; so
+    does ``job.release()``. After ``job.reject()`` nobody does. While a job takes long, its lock is
+    renewed.
+
+    So do not hand jobs to tasks or threads: ``client.work`` runs several at a time.
     """
 
-    def __init__(
-        self,
-        cluster: Cluster,
-        topics: Sequence[str],
-        group: str,
-        *,
-        prefetch: int,
-        attempts: int | None,
-        dead_letters: str | None,
-        send: Callable[[], Send],
-    ) -> None:
-        self._cluster = cluster
-        self._topics = topics
-        self._member = ShareMember(cluster, group, topics)
+    def __init__(self, supply: Supply, *, prefetch: int) -> None:
+        self._supply = supply
         self._prefetch = prefetch
-        self._wanted_attempts = attempts
-        self._attempts = 0  # not known before the first job
-        self._dead_letters = dead_letters
-        self._send = send
-        self._sessions: dict[int, ShareSession] = {}
-        self._fetches: dict[int, asyncio.Task[None]] = {}
-        self._asked = -1  # the leader that was asked last
-        self._begun: set[Place] = set()  # where the group was not new
-        self._waiting: deque[_Held] = deque()
-        self._current: _Held | None = None  # being worked on
-        self._renewals: list[asyncio.Task[None]] = []
+        self._current: Held | None = None  # being worked on
+        self._loop = Loop()  # that has it
+        self._event_loop: asyncio.AbstractEventLoop | None = None  # None: it was never used
         self._is_reading = False
         self._stopped = False
-        self._closed = asyncio.Event()
+        self._closing: asyncio.Task[None] | None = None
+
+    def __del__(self) -> None:
+        """Otherwise its tasks would keep its jobs locked for as long as the process lives."""
+        if self._event_loop is not None and self._closing is None and not self._supply.is_foreign:
+            with suppress(RuntimeError):  # the event loop is closed
+                self._event_loop.call_soon_threadsafe(self._start_closing, _NOT_CLOSED)
 
     async def __aenter__(self) -> Queue:
         return self
@@ -107,15 +69,10 @@ class Queue:
         error: BaseException | None,
         traceback: TracebackType | None,
     ) -> None:
-        if error is not None and self._current is not None:
-            job = self._current.job
-            job.outcome = Outcome.RELEASE
-            if self._dead_letters is not None and job.deliveries >= self._attempts:
-                job.outcome = Outcome.REJECT
-        await self.close()
+        await self._close(error=error)
 
     def __aiter__(self) -> AsyncIterator[Job]:
-        return self
+        return AsyncJobIterator(self.next_job)
 
     async def __anext__(self) -> Job:
         """The next job; calling this means that the previous one is done.
@@ -123,190 +80,79 @@ class Queue:
         Raises:
             PegelError: the group or a topic cannot be used.
         """
-        if self._closed.is_set():
+        return await self.next_job(Loop())
+
+    async def next_job(self, loop: Loop) -> Job:
+        """As ``__anext__``, for this loop."""
+        if self._closing is not None:
             raise ClosedError("the queue is closed")
         if self._is_reading:
             raise ConcurrentReadError("each worker needs a queue of its own")
+        self._event_loop = asyncio.get_running_loop()
         self._is_reading = True
         try:
-            await self._finish()
-            while True:
-                if self._stopped:
-                    raise StopAsyncIteration
-                if not self._waiting:
-                    await self._fetch()
-                    continue
-                held = self._waiting.popleft()
-                if held.is_lost:
-                    continue
-                self._current, job = held, held.job
-                if self._dead_letters is None or job.deliveries <= self._attempts:
-                    return job
-                job.reject()  # its last worker did not live to say so
-                await self._finish()
+            # The body of a loop may take more jobs with ``next``.
+            if (self._loop.progress, loop.progress) == (Progress.IN_BODY, Progress.UNSEEN):
+                loop = self._loop
+            await self._finish(doubt="" if loop is self._loop else self._doubt(""))
+            self._loop = loop
+            self._current = await self._begin_next()
+            return self._current.job
         finally:
             self._is_reading = False
 
-    async def _finish(self) -> None:
-        """Remember what became of the current job; the next request tells the broker."""
-        if self._current is None:
-            return
-        held = self._current
-        job = held.job
-        if job.outcome is Outcome.REJECT and self._dead_letters is not None:
-            origin = f"{job.topic}-{job.partition}@{job.offset}".encode()
-            headers = (*job.headers, ("pegel.origin", origin))
-            send = self._send()
-            await send(self._dead_letters, job.value, key=job.key, headers=headers)
-        self._current = None
-        self._say(held, job.outcome)
-
-    def _say(self, held: _Held, outcome: Outcome) -> None:
-        """A broker refuses all that it is told about a partition if one of the jobs is lost."""
-        if held.is_lost:
-            _log.info("%s has given a job to others meanwhile", held.session.node)
-        else:
-            held.session.say(_place(held.job), held.job.offset, outcome)
-
-    # -- jobs
-
-    async def _fetch(self) -> None:
-        """Ask the next leader for jobs.
-
-        One after the other: a job that this worker takes and does not begin has been delivered for
-        nothing, and after some deliveries nobody gets it any more. Only a leader that does not
-        respond is not waited for.
-        """
-        if self._dead_letters is not None and not self._attempts:
-            self._attempts = await attempts_within_limit(
-                self._cluster, self._member.group, self._wanted_attempts,
-                self._cluster.options.request_timeout,
-            )  # fmt: skip
-        self._member.start()
-        if self._member.failure is not None:
-            raise self._member.failure
-        self._member.changed.clear()
-        places = await self._by_leader()
-        await self._begin(places)
-        idle = sorted(places.keys() - self._fetches.keys())
-        if idle:
-            self._asked = next((node_id for node_id in idle if node_id > self._asked), idle[0])
-            mine = places[self._asked]
-            self._ask(self._asked, mine, most=self._prefetch, wait=_WAIT / len(places))
-        if self._fetches:
-            await asyncio.wait(
-                self._fetches.values(), timeout=_WAIT, return_when=asyncio.FIRST_COMPLETED
-            )
-        else:
-            with suppress(TimeoutError):
-                async with asyncio.timeout(_LOOK):
-                    await self._member.changed.wait()
-        self._check_fetches()
-
-    async def _begin(self, places: Mapping[int, frozenset[Place]]) -> None:
-        """If the group is new, ask all leaders for a job at once.
-
-        It begins where a partition ends when its leader is first asked, and has read that the group
-        is new. What is written while this worker is busy with a job of another leader would be
-        skipped.
-        """
-        names = self._cluster.metadata.view.names_by_id
-        unknown = {
-            TopicPartition(names[place[0]], place[1]): (node_id, place)
-            for node_id, mine in places.items()
-            if node_id not in self._fetches
-            for place in mine - self._begun - self._sessions[node_id].asked
-        }
-        if not unknown:
-            return
-        group = self._member.group
-        begun = set(unknown)
-        try:
-            found = await share_positions(self._cluster, group, _BEGIN, unknown)
-            if len(found) < len(unknown) and await begins_at_the_end(self._cluster, group, _BEGIN):
-                begun = set(found)
-        except PegelError as error:
-            _log.info("it is not known whether share group %r is new: %s", group, error)
-        self._begun |= {place for tp, (_, place) in unknown.items() if tp in begun}
-        new = {node_id for tp, (node_id, _) in unknown.items() if tp not in begun}
-        for node_id in sorted(new):
-            self._ask(node_id, places[node_id], most=1, wait=_WAIT / 2)
-        if new:
-            await asyncio.wait([self._fetches[node_id] for node_id in new], timeout=_WAIT)
-
-    def _ask(self, node_id: int, places: frozenset[Place], *, most: int, wait: float) -> None:
-        session = self._sessions[node_id]
-
-        async def take() -> None:
-            names = self._cluster.metadata.view.names_by_id
-            jobs = await session.fetch(places, names, most, wait)
-            self._waiting += [_Held(job, session, session.losses) for job in jobs]
-
-        self._fetches[node_id] = asyncio.create_task(take(), name="fetch jobs")
-
-    def _check_fetches(self) -> None:
-        """Raises PegelError if there are no jobs, and asking again will not help."""
-        done = [node_id for node_id, fetch in self._fetches.items() if fetch.done()]
-        errors = [self._fetches.pop(node_id).exception() for node_id in done]
-        for error in errors:
-            if error is not None and not self._waiting:
-                raise error
-
-    async def _by_leader(self) -> dict[int, frozenset[Place]]:
-        """The partitions of this member, by the broker that leads them now."""
-        view = self._cluster.metadata.view
-        # Not only when the first job has failed: that there is no topic for dead letters.
-        needed = dict.fromkeys(self._topics, "read")
-        if self._dead_letters is not None:
-            needed[self._dead_letters] = "write"
-        for topic, operation in needed.items():
-            if topic not in view.topics:
-                await self._cluster.metadata.topic(topic, needs=operation)
-        found: dict[int, set[Place]] = {}
-        for place in self._member.places:
-            name = view.names_by_id.get(place[0])
-            leader = None if name is None else view.leader(name, place[1])
-            if leader is None:
-                self._cluster.metadata.request_refresh()
+    async def _begin_next(self) -> Held:
+        supply = self._supply
+        while not self._stopped:
+            if not supply.fetched:
+                await supply.fetch(self._prefetch)
                 continue
-            known = self._sessions.get(leader.node_id)
-            if known is None or known.node != leader:
-                self._sessions[leader.node_id] = session = ShareSession(
-                    self._cluster, self._member.group, self._member.member_id, leader
-                )
-                renewal = asyncio.create_task(self._renew(session), name="renew locks of jobs")
-                self._renewals.append(renewal)
-            found.setdefault(leader.node_id, set()).add(place)
-        return {node_id: frozenset(places) for node_id, places in found.items()}
+            held = supply.fetched[0]  # it stays there if this call is cancelled
+            if supply.is_used_up(held):
+                await supply.give_up_lost(held)
+            elif await supply.begin(held) and not self._stopped:
+                return supply.fetched.popleft()
+            supply.fetched.popleft()
+        raise StopAsyncIteration
 
-    # -- locks
+    # -- what became of a job
 
-    async def _renew(self, session: ShareSession) -> None:
-        """Long work, and jobs that wait for it, must not look as if this worker had died.
+    def _doubt(self, if_unseen: str) -> str:
+        """Why the current job may not be done; empty if it is."""
+        match self._loop.progress:
+            case Progress.LEFT_BY_BREAK:
+                return ""
+            case Progress.UNSEEN:
+                return if_unseen
+            case Progress.IN_BODY:
+                return _STILL_IN_BODY
+            case Progress.INTERRUPTED:
+                return _INTERRUPTED
 
-        Nor must jobs that are done: it may be long until this broker is asked for more.
-        """
-        while not self._closed.is_set():
+    async def _finish(self, doubt: str, error: BaseException | None = None) -> None:
+        """Decide what became of the current job; the next request tells the broker."""
+        held, self._current = self._current, None
+        if held is None:
+            return
+        job, supply = held.job, self._supply
+        why = (
+            "the worker rejected it" if job.outcome is Outcome.REJECT else "the worker released it"
+        )
+        if job.outcome is Outcome.ACCEPT and (doubt or error is not None):
+            job.outcome, why = Outcome.RELEASE, doubt
+            if error is None:
+                _log.warning("the job %s does not count as done: %s", job.origin, doubt)
+        job.is_settled = True
+        is_used_up = supply.has_dead_letters and supply.is_last_delivery(held)
+        if job.outcome is Outcome.REJECT or (job.outcome is Outcome.RELEASE and is_used_up):
             try:
-                async with asyncio.timeout(session.lock_seconds * _RENEWED_AFTER or _LOOK):
-                    await self._closed.wait()
-            except TimeoutError:
-                await self._keep(session)
-
-    async def _keep(self, session: ShareSession) -> None:
-        try:
-            await session.tell()
-            await session.renew(lambda: self._held(session))
-        except PegelError as error:
-            _log.info("cannot renew locks at %s: %s", session.node, error)
-
-    def _held(self, session: ShareSession) -> list[tuple[Place, int]]:
-        held = [*self._waiting, *([] if self._current is None else [self._current])]
-        return [
-            (_place(each.job), each.job.offset)
-            for each in held
-            if each.session is session and not each.is_lost
-        ]
+                why = why if error is None else describe_error(error)
+                await supply.give_up(held, why, job.deliveries)
+            except BaseException:
+                supply.give_back(held)
+                raise
+        else:
+            supply.settle(held, job.outcome)
 
     # -- the end
 
@@ -318,37 +164,36 @@ class Queue:
         self._stopped = True
 
     async def close(self) -> None:
-        """Tell what became of the current job, give back those that wait, and leave the group."""
-        if self._closed.is_set():
-            return
-        self._stopped = True  # a loop that waits for jobs ends
-        self._closed.set()
-        try:
-            await self._finish()
-        finally:
-            await self._end_tasks()
-            for held in self._waiting:
-                self._say(held, Outcome.RELEASE)
-            # At the same time: while one broker hangs, nobody else would get the partitions that
-            # this worker has at the others.
-            await asyncio.gather(
-                self._member.close(), *(self._end(session) for session in self._sessions.values())
-            )
+        """Tell what became of the current job, give back those that wait, and leave the group.
 
-    async def _end(self, session: ShareSession) -> None:
-        try:
-            await session.end()
-        except PegelError as error:
-            _log.info("%s was not told what became of jobs: %s", session.node, error)
-
-    async def _end_tasks(self) -> None:
-        """Requests are about to be answered: jobs that they bring are given back.
-
-        To cancel one would end its session, and what became of the last job would not be told.
+        While an exception is being handled, as in a ``finally`` block, the job is not done.
         """
-        tasks = [*self._renewals, *self._fetches.values()]
-        if tasks:
-            _, late = await asyncio.wait(tasks, timeout=4 * _WAIT)
-            for task in late:
-                task.cancel()
-            await asyncio.gather(*tasks, return_exceptions=True)
+        await self._close(error=sys.exception())
+
+    async def close_with_client(self) -> None:
+        """Close a queue that may have been forgotten."""
+        await self._close(if_unseen=_NOT_CLOSED)
+
+    async def _close(self, *, error: BaseException | None = None, if_unseen: str = "") -> None:
+        closing = self._start_closing(if_unseen, error)
+        if not closing.done():
+            await closing
+
+    def _start_closing(
+        self, if_unseen: str, error: BaseException | None = None
+    ) -> asyncio.Task[None]:
+        if self._closing is None:
+            self._stopped = True  # a loop that waits for jobs ends
+            ending = self._end(self._doubt(if_unseen), error)
+            self._closing = asyncio.create_task(ending, name="close a queue")
+            self._closing.add_done_callback(retrieve)
+        return self._closing
+
+    async def _end(self, doubt: str, error: BaseException | None) -> None:
+        try:
+            await self._finish(doubt, error)
+        except PegelError as failure:
+            _log.warning("a job stays in the queue, as it has no dead letter: %s", failure)
+            raise
+        finally:
+            await self._supply.close()

@@ -9,14 +9,21 @@ from __future__ import annotations
 import asyncio
 import logging
 import uuid
+from collections import Counter
 from collections.abc import Callable, Iterable, Mapping
-from typing import Any
+from typing import Any, NamedTuple
 
 from pegel.cluster.cluster import Cluster
 from pegel.cluster.network.pool import Endpoint
 from pegel.consumer.queue.job import Job, Outcome
 from pegel.consumer.queue.member import Place
-from pegel.errors import PegelError, UnsupportedVersionError, broker_error, to_error_code
+from pegel.errors import (
+    PegelError,
+    UnsupportedVersionError,
+    broker_error,
+    error_name,
+    to_error_code,
+)
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages import share_acknowledge as a
 from pegel.protocol.messages import share_fetch as f
@@ -42,6 +49,13 @@ _MOVED = (
 )  # fmt: skip
 
 
+class Said(NamedTuple):
+    """About one job. ``is_waiting``: nobody works on it, so its delivery need not count."""
+
+    outcome: Outcome
+    is_waiting: bool = False
+
+
 class ShareSession:
     """Begins anew after each problem.
 
@@ -63,25 +77,38 @@ class ShareSession:
         self._epoch = _FIRST
         self._places: frozenset[Place] = frozenset()
         # By partition and offset: what to tell the broker.
-        self._said: dict[Place, dict[int, Outcome]] = {}
+        self._said: dict[Place, dict[int, Said]] = {}
+        # How often the broker has refused to renew the locks in a partition.
+        self._refusals: Counter[Place] = Counter()
         self._turn = asyncio.Lock()
         self._renews = True
         self._failures = 0
 
-    def say(self, place: Place, offset: int, outcome: Outcome) -> None:
+    def losses_in(self, place: Place) -> int:
+        """When this changes, the jobs from that partition are lost."""
+        return self.losses + self._refusals[place]
+
+    def say(self, place: Place, offset: int, said: Said) -> None:
         """Tell the broker with the next request."""
-        self._said.setdefault(place, {})[offset] = outcome
+        self._said.setdefault(place, {})[offset] = said
 
     async def fetch(
-        self, places: frozenset[Place], names: Mapping[Any, str], most: int, wait: float
+        self,
+        places: frozenset[Place],
+        names: Mapping[Any, str],
+        most: int,
+        wait: float,
+        waiting_from: int,
     ) -> list[Job]:
         """Up to ``most`` jobs, after at most ``wait`` seconds; a little later after a problem.
+
+        From the delivery ``waiting_from`` on, a job waits until ``renew`` says otherwise.
 
         Raises:
             PegelError: asking again will not help.
         """
         try:
-            jobs, is_stale = await self._fetch(places, names, most, wait)
+            jobs, is_stale = await self._fetch(places, names, most, wait, waiting_from)
         except PegelError as error:
             if not error.retriable:
                 raise
@@ -96,7 +123,12 @@ class ShareSession:
         return jobs
 
     async def _fetch(
-        self, places: frozenset[Place], names: Mapping[Any, str], most: int, wait: float
+        self,
+        places: frozenset[Place],
+        names: Mapping[Any, str],
+        most: int,
+        wait: float,
+        waiting_from: int,
     ) -> tuple[list[Job], bool]:
         """The jobs, and whether another broker has some of the partitions now."""
         async with self._turn:
@@ -109,6 +141,7 @@ class ShareSession:
                 group_id=self._group, member_id=self._member_id, share_session_epoch=self._epoch,
                 max_wait_ms=round(wait * 1000), min_bytes=1, max_bytes=_MAX_BYTES,
                 max_records=most, batch_size=most, share_acquire_mode=_STRICT,
+                waiting_from=waiting_from,
                 topics=_topics(f.FetchTopic, f.FetchPartition, f, added, said),
                 forgotten_topics_data=[
                     f.ForgottenTopic(topic_id=topic_id, partitions=[number])
@@ -158,12 +191,15 @@ class ShareSession:
         finally:
             self._cluster.pool.drop(self.node.node_id, self._purpose)
 
-    async def renew(self, held: Callable[[], Iterable[tuple[Place, int]]]) -> None:
-        """Keep the locks of the jobs that are ``held`` when it is its turn. Raises PegelError."""
+    async def renew(self, held: Callable[[], Iterable[tuple[Place, int, bool]]]) -> None:
+        """Keep the locks of the jobs that are ``held`` when it is its turn. Raises PegelError.
+
+        ``held`` returns the partition and offset of each, and whether it is waiting.
+        """
         async with self._turn:
-            said: dict[Place, dict[int, Outcome]] = {}
-            for place, offset in held():
-                said.setdefault(place, {})[offset] = Outcome.RENEW
+            said: dict[Place, dict[int, Said]] = {}
+            for place, offset, is_waiting in held():
+                said.setdefault(place, {})[offset] = Said(Outcome.RENEW, is_waiting)
             if self._epoch == _FIRST or not said or not self._renews:
                 return
             request = a.ShareAcknowledgeRequest(
@@ -172,15 +208,21 @@ class ShareSession:
                 topics=_topics(a.AcknowledgeTopic, a.AcknowledgePartition, a, (), said),
             )  # fmt: skip
             try:
-                await self._ask(request, a.ShareAcknowledgeResponse, 0.0, _RENEWS_FROM)
+                response = await self._ask(request, a.ShareAcknowledgeResponse, 0.0, _RENEWS_FROM)
             except UnsupportedVersionError:
                 self._renews = False
                 _log.warning("%s cannot renew locks: work on a job ends in time or is repeated",
                              self.node)  # fmt: skip
+                return
+        for topic in () if response is None else response.responses:
+            for data in topic.partitions:
+                if data.error_code:  # another broker leads, or a lock has run out
+                    self._refusals[topic.topic_id, data.partition_index] += 1
+                    _log.info("%s renews no locks: %s", self.node, error_name(data.error_code))
 
     # -- requests
 
-    def _take_news(self) -> dict[Place, dict[int, Outcome]]:
+    def _take_news(self) -> dict[Place, dict[int, Said]]:
         said, self._said = self._said, {}
         if self._epoch == _FIRST and said:
             _log.info("%s has given %s to others", self.node, counted(_count(said), "job"))
@@ -244,7 +286,7 @@ class ShareSession:
                         record.headers, count,
                     ))  # fmt: skip
         for offset in deliveries:
-            self.say(place, offset, Outcome.GAP)
+            self.say(place, offset, Said(Outcome.GAP))
         return jobs
 
 
@@ -255,13 +297,13 @@ def _check_moved(place: Place, names: Mapping[Any, str], error: int) -> None:
         raise broker_error(error, f"{name or 'a topic'}-{place[1]}", needs="read", name=name)
 
 
-def _count(said: Mapping[Place, Mapping[int, Outcome]]) -> int:
+def _count(said: Mapping[Place, Mapping[int, Said]]) -> int:
     return sum(map(len, said.values()))
 
 
-def _together(said: Mapping[int, Outcome]) -> list[tuple[int, int, Outcome]]:
+def _together(said: Mapping[int, Said]) -> list[tuple[int, int, Said]]:
     """Neighbouring offsets with the same outcome: brokers limit how much a request may list."""
-    found: list[tuple[int, int, Outcome]] = []
+    found: list[tuple[int, int, Said]] = []
     for offset, outcome in sorted(said.items()):
         if found and found[-1][1:] == (offset - 1, outcome):
             found[-1] = (found[-1][0], offset, outcome)
@@ -272,16 +314,19 @@ def _together(said: Mapping[int, Outcome]) -> list[tuple[int, int, Outcome]]:
 
 def _topics(
     topic: Any, partition: Any, module: Any, places: Iterable[Place],
-    said: Mapping[Place, Mapping[int, Outcome]],
+    said: Mapping[Place, Mapping[int, Said]],
 ) -> list[Any]:  # fmt: skip
     """These partitions, and all that have news."""
     found: dict[uuid.UUID, list[Any]] = {}
     for place in sorted({*places, *said}):
         batches = [
             module.AcknowledgementBatch(
-                first_offset=first, last_offset=last, acknowledge_types=[outcome]
+                first_offset=first,
+                last_offset=last,
+                acknowledge_types=[outcome],
+                is_waiting=is_waiting,
             )
-            for first, last, outcome in _together(said.get(place, {}))
+            for first, last, (outcome, is_waiting) in _together(said.get(place, {}))
         ]
         found.setdefault(place[0], []).append(
             partition(partition_index=place[1], acknowledgement_batches=batches)

@@ -117,6 +117,7 @@ class Acquire(Event):
     Attributes:
         deliveries: of each, including this one.
         lock_seconds: how long it may work on them without renewing their lock.
+        is_waiting: this delivery counts only once the worker says that it begins them.
     """
 
     client: str
@@ -126,6 +127,7 @@ class Acquire(Event):
     last: int
     deliveries: int
     lock_seconds: float
+    is_waiting: bool = False
 
     def offsets(self) -> range:
         return range(self.first, self.last + 1)
@@ -136,6 +138,7 @@ class Settle(Event):
     """What a worker says of jobs, from ``first`` to ``last`` (inclusive).
 
     ``error``: why the broker refused that; NETWORK_EXCEPTION if nobody knows whether it has.
+    ``is_waiting``: it does not work on them, so their delivery does not count.
     """
 
     client: str
@@ -145,6 +148,7 @@ class Settle(Event):
     last: int
     outcome: Outcome
     error: ErrorCode | None
+    is_waiting: bool = False
 
     def offsets(self) -> range:
         return range(self.first, self.last + 1)

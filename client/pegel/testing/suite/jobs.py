@@ -139,6 +139,24 @@ class Jobs:
             for job in dict.fromkeys(found)
         ]
 
+    def _not_counted(self) -> Counter[tuple[Job, int]]:
+        """Deliveries, by their number, at whose end the job may have been only waiting."""
+        latest: dict[Job, Acquire] = {}
+        waiting: set[tuple[Job, Acquire]] = set()
+        for event in self._events:
+            if not isinstance(event, Acquire | Settle):
+                continue
+            for job in (Job(event.group, event.place, at) for at in event.offsets()):
+                if isinstance(event, Acquire):
+                    latest[job] = event
+                if job not in latest:
+                    continue
+                if event.is_waiting:
+                    waiting.add((job, latest[job]))
+                elif isinstance(event, Settle) and not event.error:
+                    waiting.discard((job, latest[job]))
+        return Counter((job, delivery.deliveries) for job, delivery in waiting)
+
     def broken(
         self, limit: int, epochs: Mapping[Place, int], unheard: Sequence[float] = ()
     ) -> Iterator[str]:
@@ -157,6 +175,7 @@ class Jobs:
                 for at in event.offsets():
                     last[job := Job(event.group, event.place, at)] = event
                     numbered[job, event.deliveries] += 1
+        numbered -= self._not_counted()
         for (job, number), times in numbered.items():
             if number > limit or times > 1 + epochs[job.place]:
                 yield (

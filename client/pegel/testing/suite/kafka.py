@@ -105,7 +105,11 @@ class Kafka(ClientSettings, Faults):
         self._told: list[str] = []  # errors that ended the test in place of its own
         names = new_names()
         self._history = History(names.prefix, time.monotonic(), int(time.time() * 1000))
-        view, bootstrap = session.begin(names, self._on_exchange, self._on_note)
+        # What works in this test, and would not in production.
+        self.warnings: list[str] = []
+        view, bootstrap = session.begin(
+            names, self._on_exchange, self._on_note, self.warnings.append
+        )
         ClientSettings.__init__(self, bootstrap)
         Faults.__init__(self, session, view, names, self._on_note, self._on_restart)
 

@@ -75,7 +75,8 @@ class View:
     Args:
         on_exchange: called with each request that has been answered, or never will be.
         on_note: called with a sentence, and whether it describes a fault that the test injected.
-        prepare: called with each new share group, by the cluster's name, before it has a member.
+        prepare: called with each new share group and its topics, by the cluster's names, before
+            it has a member.
     """
 
     def __init__(
@@ -83,7 +84,7 @@ class View:
         names: Names,
         on_exchange: Callable[[Exchange], None],
         on_note: Callable[[str, bool], None],
-        prepare: Callable[[str], Awaitable[object]],
+        prepare: Callable[[str, Sequence[str]], Awaitable[object]],
     ) -> None:
         self._prepare = prepare
         self._prepared: dict[str, asyncio.Task[Any]] = {}
@@ -159,7 +160,8 @@ class View:
             return None
         group = request.group_id
         if group not in self._prepared:
-            self._prepared[group] = self.do(self._prepare(group))
+            topics = request.subscribed_topic_names or ()
+            self._prepared[group] = self.do(self._prepare(group, topics))
         preparation = self._prepared[group]
         return None if preparation.done() else preparation
 

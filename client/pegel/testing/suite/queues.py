@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping
+from collections.abc import Callable, Collection, Mapping
 from contextlib import suppress
 
 from pegel.admin.types import ConfigResourceType, ConfigSource
@@ -18,16 +18,43 @@ _RESET = "share.auto.offset.reset"
 _TIMEOUT = 10.0
 
 
-async def begin_with_the_first(client: AsyncClient, group: str) -> None:
+async def begin_with_the_first(
+    client: AsyncClient,
+    names: Names,
+    on_warning: Callable[[str], None],
+    group: str,
+    topics: Collection[str],
+) -> None:
     """Let a new share group begin with the oldest job, unless the test has said where.
 
-    A test writes first, and starts its workers then.
+    A test writes first, and starts its workers then. Real brokers would skip those jobs, so that
+    is worth a warning.
     """
     with suppress(PegelError):  # the brokers may be too old, or at the mercy of a fault
         entries = await client.admin.describe_config(ConfigResourceType.GROUP, group)
         if any(e.name == _RESET and e.source is not ConfigSource.DEFAULT for e in entries):
             return
         await client.admin.alter_config(ConfigResourceType.GROUP, group, {_RESET: "earliest"})
+        if early := await _early_jobs(client, group, topics):
+            name = names.stripped(group)
+            on_warning(
+                f"share group {name!r} gets {counted(early, 'job')} written before its first "
+                "worker started, but only in this test: elsewhere, a new group skips such jobs. "
+                f"Use client.work, or set the group's {_RESET} to earliest, here and in production"
+            )
+
+
+async def _early_jobs(client: AsyncClient, group: str, topics: Collection[str]) -> int:
+    """Records in partitions in which the group has not begun. Raises PegelError."""
+    places = {
+        TopicPartition(topic, part.partition)
+        for topic in topics
+        for part in (await client.admin.describe_topic(topic)).partitions
+    }
+    places -= (await share_positions(client._cluster, group, _TIMEOUT, places)).keys()
+    starts = await client.admin.list_offsets(dict.fromkeys(places, -2))
+    ends = await client.admin.list_offsets(dict.fromkeys(places, -1))
+    return sum(ends[place].offset - starts[place].offset for place in places)
 
 
 async def share_starts(

@@ -106,12 +106,14 @@ class Session:
         names: Names,
         on_exchange: Callable[[Exchange], None],
         on_note: Callable[[str, bool], None],
+        on_warning: Callable[[str], None] = lambda _text: None,
     ) -> tuple[View, str]:
         """Create a view for one test, and its bootstrap. Waits while another breaks the cluster."""
         self.take_turn()
 
         async def open_view() -> tuple[View, str]:
-            view = View(names, on_exchange, on_note, partial(begin_with_the_first, self.client))
+            prepare = partial(begin_with_the_first, self.client, names, on_warning)
+            view = View(names, on_exchange, on_note, prepare)
             doors = [view.door(host, port) for host, port in self._addresses]
             return view, ",".join(write_address(*door) for door in doors)
 

@@ -18,7 +18,8 @@ from pegel.protocol.messages.share_fetch import ShareFetchRequest, ShareFetchRes
 from pegel.protocol.schema import Message
 from pegel.testing.suite.events import Acquire, Event, Exchange, Settle
 
-_Span = tuple[int, int, Outcome]
+# The first and last offset, what is said of these jobs, and whether they are waiting.
+_Span = tuple[int, int, Outcome, bool]
 
 
 def told(one: Exchange, group: str, topic: Callable[[UUID], str]) -> Iterator[Event]:
@@ -34,10 +35,11 @@ def told(one: Exchange, group: str, topic: Callable[[UUID], str]) -> Iterator[Ev
         code = errors.get((topic_id, partition), errors.get(None, 0))
         error = to_error_code(code) if code else None
         place = topic(topic_id), partition
-        for first, last, outcome in spans:
-            yield Settle(one.at, one.client, group, place, first, last, outcome, error)
+        for first, last, outcome, is_waiting in spans:
+            yield Settle(one.at, one.client, group, place, first, last, outcome, error, is_waiting)
     if not isinstance(answer, ShareFetchResponse) or not one.heard:
         return
+    waiting_from = request.waiting_from if isinstance(request, ShareFetchRequest) else 0
     lock_seconds = answer.acquisition_lock_timeout_ms / 1000
     for found in answer.responses:
         for part in found.partitions:
@@ -46,6 +48,7 @@ def told(one: Exchange, group: str, topic: Callable[[UUID], str]) -> Iterator[Ev
                 yield Acquire(
                     one.at, one.client, group, place, acquired.first_offset, acquired.last_offset,
                     acquired.delivery_count, lock_seconds,
+                    0 < waiting_from <= acquired.delivery_count,
                 )  # fmt: skip
 
 
@@ -78,15 +81,15 @@ def _said(request: Message) -> Iterator[tuple[tuple[UUID, int], list[_Span]]]:
     for place, batches in _batches(request):
         spans: list[_Span] = []
         for batch in batches:
-            kinds = batch.acknowledge_types
+            kinds, is_waiting = batch.acknowledge_types, batch.is_waiting
             if len(kinds) == 1:
-                spans.append((batch.first_offset, batch.last_offset, Outcome(kinds[0])))
+                spans.append((batch.first_offset, batch.last_offset, Outcome(kinds[0]), is_waiting))
                 continue
             for offset, kind in enumerate(kinds, batch.first_offset):
-                if spans and spans[-1][1:] == (offset - 1, kind):
-                    spans[-1] = spans[-1][0], offset, spans[-1][2]
+                if spans and spans[-1][1:] == (offset - 1, kind, is_waiting):
+                    spans[-1] = spans[-1][0], offset, Outcome(kind), is_waiting
                 else:
-                    spans.append((offset, offset, Outcome(kind)))
+                    spans.append((offset, offset, Outcome(kind), is_waiting))
         yield place, spans
 
 
@@ -95,7 +98,7 @@ def _said(request: Message) -> Iterator[tuple[tuple[UUID, int], list[_Span]]]:
 
 def accepts(request: Message) -> bool:
     """Whether the request accepts a job."""
-    return any(outcome is Outcome.ACCEPT for _, spans in _said(request) for _, _, outcome in spans)
+    return any(span[2] is Outcome.ACCEPT for _, spans in _said(request) for span in spans)
 
 
 @contextmanager

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from pegel.consumer.queue.job import Outcome
 from pegel.protocol.errors import ErrorCode
+from pegel.testing.suite.events import Acquire, Settle
+from pegel.testing.suite.jobs import Jobs
 from tests.client.testing.suite.histories import Story
 
 
@@ -78,3 +80,15 @@ def test_a_group_that_the_program_deletes_may_begin_again() -> None:
     story = Story()
     story.delete_group()
     assert story.history.moved == {"billing"}
+
+
+def test_a_delivery_may_be_repeated_if_the_job_only_waited() -> None:
+    place = "orders", 0
+
+    def too_often(*said: Settle) -> list[str]:
+        first, again = (Acquire(at, "w", "g", place, 0, 0, 2, 30.0, True) for at in (0.0, 2.0))
+        begun = Settle(3.0, "w", "g", place, 0, 0, Outcome.RENEW, None)
+        return list(Jobs([first, *said, again, begun], {}, {}).broken(5, {place: 0}))
+
+    assert not too_often()
+    assert too_often(Settle(1.0, "w", "g", place, 0, 0, Outcome.RENEW, None))
