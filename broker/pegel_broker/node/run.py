@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import faulthandler
 import logging
 import os
 import random
@@ -25,6 +26,8 @@ from pegel_broker.node.node import Node, NodeError
 from pegel_broker.node.service_manager import ServiceManager
 
 _log = logging.getLogger("pegel.node")
+
+_STANDARD_ERROR = 2
 
 Prepare = Callable[[Node], Awaitable[None]]
 
@@ -197,6 +200,8 @@ def run_node(
 
     python = ".".join(map(str, sys.version_info[:3]))
     _log.info(Event("starts", version=current_version(), python=python, pid=os.getpid()))
+    # systemd's watchdog ends a node that hangs with SIGABRT: show where each thread was.
+    faulthandler.enable(_STANDARD_ERROR)
     sys.setswitchinterval(SWITCH_INTERVAL)
     os.umask(0o077)  # the files contain records, and the metadata log proofs of identity
     make_private(Path(config.data_dir) / "raft")

@@ -94,7 +94,7 @@ def _row(certificate: Certificate | str, now: datetime) -> list[str]:
         certificate.subject,
         certificate.issuer,
         ", ".join(certificate.names),
-        f"{certificate.valid_until:%Y-%m-%d %H:%M}",
+        f"{certificate.valid_until:%Y-%m-%d %H:%M %Z}",
         left,
     ]
 

@@ -10,6 +10,7 @@ from __future__ import annotations
 import json
 import logging
 import math
+import os
 import time
 from collections.abc import Callable, Hashable
 from logging.handlers import WatchedFileHandler
@@ -21,7 +22,11 @@ TEXT = "text"
 JSON = "json"
 FORMATS = (TEXT, JSON)
 
-_TEXT_FORMAT = "%(asctime)s.%(msecs)03d %(levelname)-7s %(name)s %(message)s"
+_UNTIMED_FORMAT = "%(levelname)-7s %(name)s %(message)s"
+_TEXT_FORMAT = f"%(asctime)s.%(msecs)03dZ {_UNTIMED_FORMAT}"
+# The priorities of syslog(3), by the lowest level that has them.
+_PRIORITIES = {logging.CRITICAL: 2, logging.ERROR: 3, logging.WARNING: 4, logging.INFO: 6}
+_DEBUG_PRIORITY = 7
 
 
 class Event:
@@ -72,8 +77,8 @@ class LogLimit:
 class _TextFormatter(logging.Formatter):
     converter = staticmethod(time.gmtime)
 
-    def __init__(self, node_id: int | None) -> None:
-        super().__init__(_TEXT_FORMAT, "%Y-%m-%dT%H:%M:%S")
+    def __init__(self, node_id: int | None, *, timed: bool) -> None:
+        super().__init__(_TEXT_FORMAT if timed else _UNTIMED_FORMAT, "%Y-%m-%dT%H:%M:%S")
         self._suffix = "" if node_id is None else f" node={node_id}"
 
     def formatMessage(self, record: logging.LogRecord) -> str:  # noqa: N802 (logging's name)
@@ -107,12 +112,37 @@ class _JsonFormatter(logging.Formatter):
         return json.dumps(line, default=str)
 
 
+class _JournalFormatter(logging.Formatter):
+    """Begins every line with its priority, which systemd's journal removes; see sd-daemon(3)."""
+
+    def __init__(self, lines: logging.Formatter) -> None:
+        super().__init__()
+        self._lines = lines
+
+    def format(self, record: logging.LogRecord) -> str:
+        reached = (priority for level, priority in _PRIORITIES.items() if record.levelno >= level)
+        prefix = f"<{next(reached, _DEBUG_PRIORITY)}>"
+        return "\n".join(prefix + line for line in self._lines.format(record).split("\n"))
+
+
+def _is_journal(stream: TextIO | str) -> bool:
+    """Children inherit ``JOURNAL_STREAM`` but may write elsewhere; see systemd.exec(5)."""
+    if isinstance(stream, str) or "JOURNAL_STREAM" not in os.environ:
+        return False
+    try:
+        status = os.fstat(stream.fileno())
+    except (OSError, ValueError):  # not a file
+        return False
+    return os.environ["JOURNAL_STREAM"] == f"{status.st_dev}:{status.st_ino}"
+
+
 def set_up_logging(
     level: str, stream: TextIO | str, log_format: str = TEXT, node_id: int | None = None
 ) -> None:
     """Log in UTC to a stream or to a file with that name; replaces any earlier configuration.
 
-    If the file is moved, as logrotate does, the next line creates a new one.
+    If the file is moved, as logrotate does, the next line creates a new one. Lines for systemd's
+    journal carry their priority, and as text no time: the journal adds its own.
     """
     assert log_format in FORMATS
     handler: logging.Handler = (
@@ -120,8 +150,13 @@ def set_up_logging(
         if isinstance(stream, str)
         else logging.StreamHandler(stream)
     )
-    formatter = _JsonFormatter if log_format == JSON else _TextFormatter
-    handler.setFormatter(formatter(node_id))
+    is_journal = _is_journal(stream)
+    lines = (
+        _JsonFormatter(node_id)
+        if log_format == JSON
+        else _TextFormatter(node_id, timed=not is_journal)
+    )
+    handler.setFormatter(_JournalFormatter(lines) if is_journal else lines)
     root = logging.getLogger()
     root.handlers[:] = [handler]
     root.setLevel(level.upper())

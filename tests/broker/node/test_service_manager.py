@@ -143,3 +143,19 @@ def test_a_node_reports_that_it_is_ready_and_that_it_stops(tmp_path: Path) -> No
             node.wait()
         assert node.returncode == 0
         assert "starts version=" in log.splitlines()[0]
+
+
+@pytest.mark.process
+def test_the_signal_of_the_watchdog_leaves_a_stack_trace(tmp_path: Path) -> None:
+    with subprocess.Popen(
+        [sys.executable, "-m", "pegel", "server", "--node-id", "1", "--json",
+         "--data-dir", str(tmp_path / "data"), "--listen", f"127.0.0.1:{free_port()}",
+         "--controllers", f"1@127.0.0.1:{free_port()}"],
+        stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, cwd=tmp_path,
+    ) as node:  # fmt: skip
+        assert node.stdout is not None
+        node.stdout.readline()
+        node.send_signal(signal.SIGABRT)
+        _, log = node.communicate(timeout=120)
+    assert "Fatal Python error: Aborted" in log
+    assert "in run_node" in log

@@ -5,7 +5,10 @@ from __future__ import annotations
 import io
 import json
 import logging
+import os
 from collections.abc import Iterator
+from datetime import UTC, datetime
+from pathlib import Path
 
 import pytest
 
@@ -36,7 +39,7 @@ def _logged(log_format: str, message: object, *arguments: object, error: bool = 
 def test_an_event_as_text_names_its_node_last() -> None:
     line = _logged("text", Event("elected", partition="orders-0", epoch=3, leader=2))
     assert line.endswith("pegel.test elected partition=orders-0 epoch=3 leader=2 node=3\n")
-    assert line[10] == "T"
+    assert datetime.fromisoformat(line.split()[0]).tzinfo is UTC
 
 
 def test_an_event_as_json_has_a_key_for_each_fact() -> None:
@@ -58,3 +61,23 @@ def test_normal_messages_and_exceptions_are_unchanged(log_format: str) -> None:
         assert "RuntimeError: oh no" in found["exception"]
     else:
         assert "a text of 7\nTraceback" in output
+
+
+@pytest.mark.parametrize("is_journal", [True, False])
+def test_only_lines_for_the_journal_carry_their_priority(
+    is_journal: bool, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    path, log = tmp_path / "stream", logging.getLogger("pegel.test")
+    with path.open("w") as stream:
+        status = os.fstat(stream.fileno()) if is_journal else tmp_path.stat()
+        monkeypatch.setenv("JOURNAL_STREAM", f"{status.st_dev}:{status.st_ino}")
+        set_up_logging("debug", stream)
+        for level in (logging.DEBUG, logging.INFO, logging.WARNING, logging.CRITICAL):
+            log.log(level, "text")
+        log.error("failed", exc_info=RuntimeError("oh no"))
+    lines = path.read_text().splitlines()
+    if is_journal:
+        assert [line[:3] for line in lines] == ["<7>", "<6>", "<4>", "<2>", "<3>", "<3>"]
+        assert lines[1] == "<6>INFO    pegel.test text"
+    else:
+        assert not any(line.startswith("<") for line in lines)
