@@ -5,7 +5,8 @@ from grafana.boards.broker import BROKER
 from grafana.boards.clients import CLIENTS
 from grafana.boards.cluster import CLUSTER
 from grafana.boards.controller import CONTROLLER
+from grafana.boards.exporter import EXPORTER
 from grafana.boards.groups import GROUPS
 from grafana.boards.topics import TOPICS
 
-BOARDS = (CLUSTER, BROKER, TOPICS, CONTROLLER, GROUPS, CLIENTS, BENCH)
+BOARDS = (CLUSTER, BROKER, TOPICS, CONTROLLER, GROUPS, EXPORTER, CLIENTS, BENCH)

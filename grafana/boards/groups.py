@@ -1,4 +1,4 @@
-"""Consumer groups: lag in records and in seconds, as ``pegel exporter`` sees it."""
+"""Consumer groups: lag in records and in seconds, as their coordinators report it."""
 
 from __future__ import annotations
 
@@ -6,104 +6,119 @@ from grafana.panels import CLUSTER as C
 from grafana.panels import NODES as N
 from grafana.panels import RATE, Dashboard, Panel, Row, q
 
-G = f'{N},consumergroup=~"$group",topic=~"$topic"'
+G = f'{N},group=~"$group",topic=~"$topic"'
+MEMBERS = f'max by (group) (pegel_group_members{{{N},group=~"$group"}})'
+EACH = "{{group}} {{topic}}"
+
+
+def _by_group(metric: str) -> str:
+    """While a coordinator moves, two brokers may report the same group."""
+    return f"max by (group, topic) ({metric}{{{G}}})"
+
 
 GROUPS = Dashboard(
     uid="pegel-groups",
     title="Pegel / Consumer groups",
-    about="Needs `pegel exporter`; works for any Kafka-compatible cluster.",
-    job="pegel-exporter",
-    probe="kafka_brokers",
+    about="Groups with committed offsets, and share groups; each broker reports up to 1,000.",
+    job="pegel",
+    probe="pegel_build_info",
     extra=(
-        ("group", "Group", f"label_values(kafka_consumergroup_members{{{C}}}, consumergroup)"),
-        ("topic", "Topic", f"label_values(kafka_topic_partitions{{{C}}}, topic)"),
+        ("group", "Group", f"label_values(pegel_group_members{{{C}}}, group)"),
+        ("topic", "Topic", f"label_values(pegel_group_lag_records{{{C}}}, topic)"),
     ),
     panels=(
         Row("Lag"),
         Panel(
             "Lag in seconds, by group and topic",
-            (q(f"kafka_consumergroup_lag_seconds_max{{{G}}}", "{{consumergroup}} {{topic}}"),), "s",
+            (q(_by_group("pegel_group_lag_seconds"), EACH),),
+            "s",
             "below what your consumers need: the age of the oldest unread record.",
             "runbook: PegelLagGrowing.",
         ),
         Panel(
             "Lag in records, by group and topic",
-            (q(f"kafka_consumergroup_lag_sum{{{G}}}", "{{consumergroup}} {{topic}}"),), "short",
+            (q(_by_group("pegel_group_lag_records"), EACH),),
+            "short",
             "rises and falls with the load.",
             "only rises: add consumers, up to the number of partitions, or make them faster.",
         ),
         Panel(
             "Time to catch up",
-            (q(
-                f"kafka_consumergroup_catch_up_seconds{{{G}}}", "{{consumergroup}} {{topic}}",
-                "no group is catching up",
-            ),),
-            "s", "empty, or falling. Assumes the current speed.",
+            (q(_by_group("pegel_group_catch_up_seconds"), EACH, "no group is catching up"),),
+            "s",
+            "empty, or falling. Assumes the current speed.",
             "rising: the group will not catch up without more consumers.",
         ),
         Row("Speed"),
         Panel(
             "Records read",
-            (q(
-                "sum by (consumergroup, topic) (rate("
-                f"kafka_consumergroup_current_offset_sum{{{G}}}{RATE}))",
-                "{{consumergroup}} {{topic}}",
-            ),),
-            "cps", "as many as are written.", "0 with lag: runbook PegelStalledConsumer.",
+            (
+                q(
+                    "max by (group, topic) (clamp_min("
+                    f"deriv(pegel_group_committed_offsets{{{G}}}{RATE}), 0))",
+                    EACH,
+                ),
+            ),
+            "cps",
+            "as many as are written.",
+            "0 with lag: runbook PegelStalledConsumer.",
         ),
         Panel(
             "Records written",
-            (q(
-                f'sum by (topic) (rate(kafka_topic_partition_current_offset{{{N},topic=~"$topic"}}'
-                f"{RATE}))", "{{topic}}",
-            ),),
-            "cps", "follows the producers.", "compare with records read.",
+            (
+                q(
+                    "sum by (topic) (rate("
+                    f'pegel_topic_received_records_total{{{C},topic=~"$topic"}}{RATE}))',
+                    "{{topic}}",
+                ),
+            ),
+            "cps",
+            "follows the producers.",
+            "compare with records read.",
         ),
         Panel(
             "Members",
-            (q(f'kafka_consumergroup_members{{{N},consumergroup=~"$group"}}', "{{consumergroup}}"),),
-            "short", "as many as you started.",
+            (q(MEMBERS, "{{group}}"),),
+            "short",
+            "as many as you started.",
             "fewer: some died or cannot join. Changing often: runbook PegelRebalanceStorm.",
         ),
-        Row("Partitions"),
+        Row("What needs attention"),
         Panel(
-            "Furthest behind",
-            (q(f"topk(15, kafka_consumergroup_lag{{{G}}})"),), "short",
-            "partitions of a topic lag about the same.",
-            "one far above: its consumer is stuck, or its keys are skewed.", kind="table", width=12,
+            "Largest lag of one partition",
+            (q(f"topk(15, {_by_group('pegel_group_partition_lag_max_records')})"),),
+            "short",
+            "a topic's lag divided by its partitions.",
+            "close to the whole lag: one consumer is stuck, or the keys are skewed. "
+            "`pegel groups describe GROUP` names the partition.",
+            kind="table",
+            width=12,
         ),
         Panel(
             "Groups without members",
-            (q(
-                f'kafka_consumergroup_members{{{N},consumergroup=~"$group"}} == 0',
-                silent="every group has members",
-            ),),
-            "short", "only groups that you have stopped.", "start their consumers.", kind="table",
+            (q(f"{MEMBERS} == 0", silent="every group has members"),),
+            "short",
+            "only groups that you have stopped.",
+            "start their consumers.",
+            kind="table",
             width=12,
         ),
-        Row("The cluster, as clients see it"),
+        Row("Coordinators"),
         Panel(
-            "Brokers", (q(f"kafka_brokers{{{N}}}", "brokers"),), "short", "all of them.",
-            "runbook: PegelBrokerDown.", width=6,
+            "Offset commits",
+            (q(f"sum(rate(pegel_offset_commits_total{{{N}}}{RATE}))", "partitions"),),
+            "cps",
+            "follows the number of consumers and their partitions.",
+            "0 while records are written: runbook PegelStalledConsumer.",
+            width=12,
         ),
         Panel(
-            "Under-replicated partitions",
-            (q(f"sum(kafka_topic_partition_under_replicated_partition{{{N}}})", "partitions"),),
-            "short", "0.", "runbook: PegelUnderReplicated.", width=6,
-        ),
-        Panel(
-            "Age and collection time of this data",
-            (
-                q(f"time() - pegel_exporter_last_refresh_timestamp_seconds{{{N}}}", "age"),
-                q(f"pegel_exporter_refresh_duration_seconds{{{N}}}", "collection time"),
-            ),
-            "s", "the age stays below two intervals.", "the exporter cannot reach the cluster.",
-            width=6,
-        ),
-        Panel(
-            "Failed requests",
-            (q(f"rate(pegel_exporter_refresh_errors_total{{{N}}}{RATE})", "{{instance}}"),), "cps",
-            "0.", "the exporter cannot reach the cluster: its log says why.", width=6,
+            "Rebalances",
+            (q(f"sum(rate(pegel_group_rebalances_total{{{N}}}{RATE}))", "rebalances"),),
+            "cps",
+            "0, except while consumers start or stop.",
+            "runbook: PegelRebalanceStorm.",
+            width=12,
         ),
     ),
-)  # fmt: skip
+)

@@ -62,7 +62,7 @@ def _units(expr: str) -> set[str]:
         return {"percentunit", "s"}
     if "increase(" in expr and "histogram_quantile" not in expr:
         return {"short"}
-    if "histogram_quantile" not in expr and "rate(" in expr:
+    if "histogram_quantile" not in expr and ("rate(" in expr or "deriv(" in expr):
         if name.endswith("_bytes_total"):
             return {"Bps"}
         return {"percentunit"} if name.endswith("_seconds_total") else {"cps", "reqps"}
@@ -275,3 +275,10 @@ def test_grafanas_own_types_accept_every_dashboard(tmp_path: Path) -> None:
     board = folder / "board0.ts"
     board.write_text(board.read_text().replace('"drawStyle": "line"', '"drawStyle": "lines"'))
     assert "is not assignable to type" in compiled().stdout
+
+
+def test_the_dashboard_of_groups_needs_only_the_brokers() -> None:
+    for board, panel in _panels():
+        if board.uid == "pegel-groups":
+            for query in panel.queries:
+                assert not re.search(r"kafka_|pegel_exporter_", query.expr), panel.title

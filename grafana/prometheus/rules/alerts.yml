@@ -1,6 +1,7 @@
 # Alerts. Each has a section of its name in docs/runbook.md; tests raise and clear them.
 # Prometheus cannot see an increase before a series' first sample, such as just after a broker started.
 # "unless offset" adds the first value.
+# A node that is cut off still reports the partitions that it led; "unless pegel_metadata_outdated" leaves it out.
 groups:
   - name: pegel-critical
     rules:
@@ -46,7 +47,7 @@ groups:
           runbook: docs/runbook.md#pegelofflinepartitions
       - alert: PegelUnderMinIsr
         expr: |
-          sum by (cluster, job) (pegel_under_min_isr_partitions) > 0
+          sum by (cluster, job) (pegel_under_min_isr_partitions unless on (cluster, job, instance) pegel_metadata_outdated == 1) > 0
         for: 30s
         labels:
           severity: critical
@@ -140,7 +141,7 @@ groups:
           runbook: docs/runbook.md#pegeldiskfillsin4hours
       - alert: PegelUnderReplicated
         expr: |
-          sum by (cluster, job) (pegel_under_replicated_partitions) > 0
+          sum by (cluster, job) (pegel_under_replicated_partitions unless on (cluster, job, instance) pegel_metadata_outdated == 1) > 0
         for: 1m
         labels:
           severity: warning
@@ -281,7 +282,7 @@ groups:
           runbook: docs/runbook.md#pegelrebalancestorm
       - alert: PegelHangingTransaction
         expr: |
-          max by (cluster, job) (pegel_oldest_transaction_seconds) > 1200
+          max by (cluster, job) (pegel_oldest_transaction_seconds unless on (cluster, job, instance) pegel_metadata_outdated == 1) > 1200
         for: 1m
         labels:
           severity: warning

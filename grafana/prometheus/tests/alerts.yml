@@ -91,6 +91,11 @@ tests:
     input_series:
       - series: 'pegel_under_min_isr_partitions{cluster="c",job="pegel",instance="a"}'
         values: '0x79 2x119 0x200'
+      # Cut off: other brokers lead its partitions by now.
+      - series: 'pegel_under_min_isr_partitions{cluster="c",job="pegel",instance="b"}'
+        values: '1x400'
+      - series: 'pegel_metadata_outdated{cluster="c",job="pegel",instance="b"}'
+        values: '1x400'
     promql_expr_test:
       - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
         eval_time: 15m

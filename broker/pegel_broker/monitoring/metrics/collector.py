@@ -35,6 +35,8 @@ from pegel_controller.node.node import ControllerNode
 _EMPTY: Sequence[str] = ()
 # Partitions of the metadata to read without yielding.
 IMAGE_SLICE = 2_000
+# Series for each group and topic.
+_SERIES_PER_LAG = 5
 STARTING, RECOVERING, RUNNING, FENCED, LEAVING = 1, 2, 3, 4, 6
 
 
@@ -153,7 +155,7 @@ def _process(node: Parts) -> Iterator[Reading]:
     yield one(d.loop_busy, vitals.busy_seconds())
     dropped = 0 if node.replicas is None else partitions.series_dropped(node.replicas)
     if node.group_lag is not None:
-        dropped += 3 * node.group_lag.dropped
+        dropped += _SERIES_PER_LAG * node.group_lag.dropped
     yield one(d.series_dropped, dropped)
     yield one(d.scrape_duration, vitals.last_scrape_seconds)
 
@@ -292,7 +294,11 @@ def _groups(node: Parts) -> Iterator[Reading]:
     yield from read(d.group_counters, [(_EMPTY, counters)])
     yield one(d.group_rebalance_duration, counters.rebalance_duration)
     # Other brokers may coordinate these groups by now, and their consumers would look stalled.
-    lags = {} if node.group_lag is None or node.is_out_of_touch else node.group_lag.lags
+    known = None if node.is_out_of_touch else node.group_lag
+    lags, progress, members = (known.lags, known.progress, known.members) if known else ({}, {}, {})
+    yield by_label(d.group_members, members.items())
+    yield d.group_offsets, [(key, found.offsets) for key, found in progress.items()]
+    yield d.group_partition_lag_max, [(key, found.lag_max) for key, found in progress.items()]
     yield d.group_lag, [(key, lag.records) for key, lag in lags.items()]
     now = node.clock.wall_ms() / 1000
     for metric, values in (

@@ -284,6 +284,19 @@ group_lag_seconds = BROKER.gauge(
     "estimate, as if they completed records in order.",
     "group", "topic",
 )  # fmt: skip
+group_partition_lag_max = BROKER.gauge(
+    "group_partition_lag_max_records",
+    "The largest lag of a group in a single partition of a topic.",
+    "group",
+    "topic",
+)
+group_offsets = BROKER.gauge(
+    "group_committed_offsets",
+    "Sum of a group's committed offsets in a topic: it grows by the records that the group reads.",
+    "group",
+    "topic",
+)
+group_members = BROKER.gauge("group_members", "Members of a group that has offsets.", "group")
 group_catch_up = BROKER.gauge(
     "group_catch_up_seconds",
     "Time until the group has caught up at its present speed; absent if its lag does not shrink.",

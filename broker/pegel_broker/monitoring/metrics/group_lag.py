@@ -83,6 +83,13 @@ class Lag(NamedTuple):
         return max(0.0, now - self.unread_since) if self.unread_since else 0.0
 
 
+class Progress(NamedTuple):
+    """The sum of a group's offsets in a topic, and its largest lag in one known partition."""
+
+    offsets: int
+    lag_max: int
+
+
 class GroupLag:
     """Computes the lag repeatedly; pages show the latest result without waiting.
 
@@ -97,6 +104,8 @@ class GroupLag:
         persister: Persister | None = None,
     ) -> None:
         self.lags: dict[Key, Lag] = {}  # replaced as a whole, so readers can keep it
+        self.progress: dict[Key, Progress] = {}  # likewise, and for the same keys
+        self.members: dict[str, int] = {}  # likewise, by group
         self.dropped = 0
         self._world = world
         self._replicas = replicas
@@ -167,14 +176,26 @@ class GroupLag:
                     found[number] = self._clock.unread(*key, number, offset, offsets)
             await self._give_way(len(partitions))
         await self._find_times(unread)
-        lags = {}
+        lags, progress = {}, {}
         for key, found in unread.items():
             lag = self._lag_of(key, found.values(), complete=len(found) == len(committed[key]))
             if lag is not None:
                 lags[key] = lag
+                lag_max = max((one.records for one in found.values()), default=0)
+                progress[key] = Progress(sum(committed[key].values()), lag_max)
             await self._give_way(len(found))
-        self.lags = lags
-        self._clock.keep(set(lowest), {group for group, _ in committed})
+        self.lags, self.progress = lags, progress
+        included = {group for group, _ in committed}
+        self._clock.keep(set(lowest), included)
+        self.members = await self._count_members(included)
+
+    async def _count_members(self, included: Collection[str]) -> dict[str, int]:
+        found = {}
+        for group in self.groups():
+            if group.group_id in included:
+                found[group.group_id] = len(group.members)
+            await self._give_way(1)
+        return found
 
     async def _committed(self) -> dict[Key, dict[int, int]]:
         """Committed offsets by partition, for the groups and topics that are included."""

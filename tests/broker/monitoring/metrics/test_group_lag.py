@@ -18,7 +18,7 @@ from pegel_broker.coordinator.group.share.group import ShareGroup
 from pegel_broker.coordinator.manager import CoordinatorManager
 from pegel_broker.coordinator.share.persister import Persister, Summary
 from pegel_broker.coordinator.share_state.records import SharePartitionKey
-from pegel_broker.monitoring.metrics.group_lag import INTERVAL, GroupLag, Lag
+from pegel_broker.monitoring.metrics.group_lag import INTERVAL, GroupLag, Lag, Progress
 from pegel_broker.replication.results import PartitionProduceResult
 from pegel_controller.metadata import records as r
 from pegel_controller.rpc import messages as m
@@ -47,6 +47,7 @@ async def _coordinator(
     groups: dict[str, Any] = {
         name: SimpleNamespace(
             group_id=name,
+            members={"only": None},
             offsets=[(TOPIC, n, SimpleNamespace(offset=at)) for n, at in offsets.items()],
         )
         for name, offsets in committed.items()
@@ -98,6 +99,8 @@ def test_lag_does_not_depend_on_the_replicas_of_the_coordinator() -> None:
                     assert lag.lags["behind", TOPIC] == Lag(7, WRITTEN, None)
                     assert lag.lags["behind", TOPIC].seconds(WRITTEN + LATER) == LATER
                     assert lag.lags["level", TOPIC] == Lag(0, 0.0, 0.0)
+                    assert lag.progress["behind", TOPIC] == Progress(offsets=2, lag_max=7)
+                    assert lag.members == {"behind": 1, "level": 1}
 
     run(main)
 
