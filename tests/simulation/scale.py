@@ -51,7 +51,7 @@ class Scale:
         self.controller = Controller(Random(1))
         self.controller.on_leadership(0.0, MetadataImage())
         self.index = 0
-        self._commit(self.controller.bootstrap("scale"))
+        self._commit(self.controller.bootstrap("scale", "log"))
         self.epochs: dict[int, int] = {}
         for broker in range(1, brokers + 1):
             request = m.RegisterBrokerRequest(

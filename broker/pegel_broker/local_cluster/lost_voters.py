@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING
 
 import click
 
+from pegel.runtime.disk import RealDisk
 from pegel_broker.local_cluster.layout import Layout
 from pegel_broker.local_cluster.raft_files import read_raft
 
@@ -27,7 +28,7 @@ def require_majority(directory: Path, layout: Layout) -> None:
     lost = {i for i in controllers if _has_forgotten(directory / f"node-{i}")}
     logs = [directory / f"node-{i}" / "raft" for i in controllers]
     logs = [log for log in logs if any(log.glob("*.wal"))]
-    if not logs and not any(_belongs(directory / f"node-{i}") for i in controllers):
+    if not logs and not any(_belongs(directory / f"node-{i}") for i in layout.nodes):
         return  # the cluster has never been active
     furthest, end = _furthest(logs)
     voters = (end and end.voters) or [i for i in controllers if i not in layout.joining]
@@ -48,17 +49,17 @@ def require_majority(directory: Path, layout: Layout) -> None:
 
 
 def _belongs(home: Path) -> bool:
-    """Whether the node's broker was part of a cluster, from which it got its identity."""
-    from pegel_broker.log.checkpoint_files import META_PROPERTIES_FILE
+    """Whether the node's broker was part of a cluster."""
+    from pegel_broker.membership.log_id_file import has_joined
 
-    return (home / "log" / META_PROPERTIES_FILE).exists()
+    return has_joined(RealDisk(), str(home / "log"))
 
 
 def _has_forgotten(home: Path) -> bool:
     """Whether the controller's log has been lost.
 
-    A node that never ran has no log either. But it has a properties file and no identity, which a
-    broker gets only after its controller has started the log.
+    A node that never ran has no log either. But it has a properties file, and its broker has not
+    joined a cluster.
     """
     if any((home / "raft").glob("*.wal")):
         return False

@@ -55,6 +55,8 @@ from pegel_broker.membership import past_incarnations
 from pegel_broker.membership.broker_lifecycle import BrokerSession
 from pegel_broker.membership.known_controllers import read_controllers, write_controllers
 from pegel_broker.membership.link_checks import LinkChecks
+from pegel_broker.membership.log_id_file import has_joined, read_log_id, write_log_id
+from pegel_broker.membership.obstacles import log_obstacles, obstacle
 from pegel_broker.membership.reachability import Reachability
 from pegel_broker.membership.removed_brokers_file import (
     Departures,
@@ -87,6 +89,7 @@ from pegel_broker.security.token_issuers import Issuers
 from pegel_controller.config import Value, value_now
 from pegel_controller.control.options import ControllerOptions
 from pegel_controller.metadata import MetadataDelta, MetadataImage
+from pegel_controller.metadata.log_id import log_id_of
 from pegel_controller.node.controller_addresses import Controllers, merge_controllers
 from pegel_controller.node.node import ControllerNode
 from pegel_controller.raft.errors import RaftError
@@ -171,6 +174,7 @@ class Node:
         self._departures: Departures = {}
         self._secrets: NodeSecrets | None = None
         self._belongs = False  # whether the data directory already belongs to a cluster
+        self._stored_log_id = ""  # of the metadata log that this broker's records belong to
         self._reachability = Reachability()
         self._link_checks: LinkChecks | None = None
 
@@ -225,6 +229,8 @@ class Node:
                 "directory (--data-dir)"
             ) from None
         cluster_id = self._known_cluster_id()
+        self._belongs = has_joined(disk, self._log_dir)
+        self._stored_log_id = read_log_id(disk, self._log_dir)
         self._secrets = read_secrets(config, self.world)
         if self._secrets is not None:
             self._tasks.append(
@@ -252,6 +258,8 @@ class Node:
                 world, self.http_counters, self.parts, self.visitors, self._page, self._etcd
             )
             self.addresses.http = await self._bind(self._http.start(*config.http), config.http)
+        watching = log_obstacles(lambda: obstacle(self.controller, self.channel))
+        self._tasks.append(asyncio.create_task(watching, name="obstacles"))
         if ROLE_CONTROLLER in config.roles:
             await self._start_controller(cluster_id)
         if ROLE_BROKER in config.roles:
@@ -321,7 +329,6 @@ class Node:
         path = f"{self._log_dir}/{META_PROPERTIES_FILE}"
         if not disk.exists(path):
             return config.cluster_id
-        self._belongs = True
         try:
             meta = decode_properties(disk.read_file(path))
         except CheckpointError as error:
@@ -344,6 +351,18 @@ class Node:
             "restore it from a backup, or create it again with a line for each of: version=1 "
             f"cluster.id={cluster} node.id={self.config.node_id} directory.id={directory}"
         )
+
+    def _log_id(self) -> str:
+        """The id of the metadata log that this node's data belongs to; empty if it is not known."""
+        return self._stored_log_id or (self.controller.log_id() if self.controller else "")
+
+    def _store_log_id(self, log_id: str) -> None:
+        if log_id and not self._stored_log_id:
+            try:
+                write_log_id(self.world.disk, self._log_dir, log_id)
+                self._stored_log_id = log_id
+            except OSError as error:  # retried with the next metadata change
+                _log.error("cannot save the id of the metadata log: %s", advise(error))
 
     @property
     def _log_dir(self) -> str:
@@ -374,6 +393,7 @@ class Node:
             strangers_max=self.files.strangers,
             secrets=self._secrets,
             may_form=not self._belongs,
+            log_id=self._stored_log_id,
         )
         address = self.controller.controllers[config.node_id]
         knows = (self._secrets is not None and self._secrets.required) or (
@@ -424,6 +444,7 @@ class Node:
             on_connected=self._on_controller, on_refused_hello=self._on_refused,
             secrets=self._secrets,
             call_here=self.controller.call_here if self.controller else None,
+            log_id=self._log_id,
         )  # fmt: skip
         self.channel.start()
         if not cluster_id:
@@ -805,6 +826,7 @@ class Node:
             or before.inter_broker_secret != image.inter_broker_secret
         ):
             self.listener.dismiss()
+        self._store_log_id(log_id_of(image))
         self._on_controllers(image.controllers)
         self._on_departures(with_news(self._departures, delta, image.index))
         self.replicas.apply(delta, image)

@@ -34,6 +34,7 @@ from pegel_controller.control.topics import (
 from pegel_controller.metadata import records as r
 from pegel_controller.metadata.history import History
 from pegel_controller.metadata.image import RESOURCE_BROKER, MetadataImage, changed_state
+from pegel_controller.metadata.log_id import log_id_record
 from pegel_controller.metadata.wire import Wire
 from pegel_controller.rpc import messages as m
 from pegel_controller.rpc.credential_messages import (
@@ -115,7 +116,7 @@ class Controller:
         return self._proposed
 
     @_atomic
-    def bootstrap(self, cluster_id: str) -> ControllerResult:
+    def bootstrap(self, cluster_id: str, log_id: str) -> ControllerResult:
         """First entry of a new cluster: enables ELR and sets the cluster-wide min.insync.replicas.
 
         The value comes from this controller's own configuration, which has no effect on it
@@ -125,6 +126,7 @@ class Controller:
         return self._done(
             [
                 r.ClusterIdRecord(cluster_id),
+                log_id_record(log_id),
                 r.FeatureRecord("eligible.leader.replicas.version", 1),
                 r.ConfigRecord(RESOURCE_BROKER, "", "min.insync.replicas", minimum),
             ],

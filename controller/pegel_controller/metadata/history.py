@@ -25,6 +25,7 @@ from pegel_controller.metadata.image import (
     MetadataImage,
     PartitionState,
 )
+from pegel_controller.metadata.log_id import RESOURCE_LOG
 from pegel_controller.metadata.rights import RESOURCE_RIGHTS
 from pegel_controller.metadata.shared_state import NO_STATE
 from pegel_controller.metadata.wire import Wire
@@ -224,6 +225,8 @@ class History:
     def _configure(
         self, record: r.ConfigRecord, index: int, at_ms: int, is_secret: Callable[[str], bool]
     ) -> None:
+        if record.resource_type == RESOURCE_LOG:
+            return  # not a setting
         value = "unset" if record.value is None else record.value
         if record.value is not None and record.resource_type == RESOURCE_BROKER:
             value = "[hidden]" if is_secret(record.key) else value

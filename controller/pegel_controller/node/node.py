@@ -17,7 +17,7 @@ from random import Random
 from pegel.metrics.listener import ListenerCounters
 from pegel.protocol.errors import ErrorCode
 from pegel.runtime import World
-from pegel.runtime.log_events import Event
+from pegel.runtime.log_events import Event, LogLimit
 from pegel_controller.control.controller import Controller, NotActiveError
 from pegel_controller.control.demanded_locks import DemandedLocks
 from pegel_controller.control.options import ControllerOptions
@@ -28,6 +28,7 @@ from pegel_controller.metadata import (
 from pegel_controller.metadata.features import level_of
 from pegel_controller.metadata.image import SHARED_STATE
 from pegel_controller.metadata.locks import concerns_locks
+from pegel_controller.metadata.log_id import are_different, log_id_of, log_id_record
 from pegel_controller.metadata.records import BrokerFencedRecord
 from pegel_controller.metadata.snapshot import snapshot_pieces
 from pegel_controller.metadata.wire import Wire
@@ -37,6 +38,7 @@ from pegel_controller.node.events import log_events
 from pegel_controller.node.leadership import Leadership
 from pegel_controller.node.links_and_clocks import NodeLinks
 from pegel_controller.node.metadata_feed import MetadataFeed
+from pegel_controller.node.obstacles import other_log, why_no_leader
 from pegel_controller.node.propagation import MetadataPropagation
 from pegel_controller.node.requests import ControllerRequests
 from pegel_controller.node.state_pacing import StatePacing
@@ -47,6 +49,7 @@ from pegel_controller.raft.errors import RaftError
 from pegel_controller.raft.interfaces import RaftStatus
 from pegel_controller.raft.options import RaftOptions
 from pegel_controller.raft.runner import RaftRunner
+from pegel_controller.raft.voters import new_directory
 from pegel_controller.rpc import messages as m
 from pegel_controller.rpc.framing import RpcConnection, RpcRefusedError
 from pegel_controller.rpc.hello import ROLE_CONTROLLER, HelloRequest, HelloResponse
@@ -59,6 +62,8 @@ _log = logging.getLogger("pegel.controller")
 HAND_OVER_TIMEOUT = 0.300
 # For this node's own broker, which applies an entry some milliseconds earlier or later.
 IMAGES_KEPT = 8
+# Seconds between warnings about a controller that has another metadata log.
+FOREIGN_WARNING_INTERVAL = 60.0
 
 
 class ControllerNode:
@@ -71,7 +76,8 @@ class ControllerNode:
     as stored in the data directory; empty on the very first start, when the first leader generates
     one. ``secrets``: other nodes must prove that they know one of these. ``may_form``: false if
     this node is known to have belonged to a cluster. An empty log then means that the log was lost,
-    so the node waits for its cluster instead of forming a new one.
+    so the node waits for its cluster instead of forming a new one. ``log_id``: of the metadata log
+    that this node's records belong to, if it is known; messages from other logs are ignored.
     """
 
     def __init__(
@@ -91,6 +97,7 @@ class ControllerNode:
         strangers_max: int = MAX_CONNECTIONS,
         secrets: NodeSecrets | None = None,
         may_form: bool = True,
+        log_id: str = "",
     ) -> None:
         own = address or voters.get(node_id) or (known or {}).get(node_id)
         if own is None:
@@ -107,6 +114,8 @@ class ControllerNode:
         # Called when another node may have died.
         self.on_suspicion: Callable[[], None] = lambda: None
         self._wanted_cluster_id = cluster_id
+        self._wanted_log_id = log_id
+        self._log_limit = LogLimit(world.clock.monotonic, FOREIGN_WARNING_INTERVAL)
         self._own = own
         self._on_controllers = on_controllers
         self._closed = False
@@ -122,6 +131,7 @@ class ControllerNode:
         self.links = RaftLinks(
             world, node_id, self._addresses.known, self.cluster_id, self._on_link,
             self._on_peer_refused, self._server.controller, self.on_raft_message, secrets,
+            self.log_id,
         )  # fmt: skip
         self.raft = RaftRunner(
             world, node_id, directory, voters, self.links, raft_options or RaftOptions(), self,
@@ -243,6 +253,14 @@ class ControllerNode:
         """Empty until the very first leader has generated one."""
         return self.image.cluster_id or self._wanted_cluster_id
 
+    def log_id(self) -> str:
+        """The id of this controller's metadata log; empty while it has none."""
+        return log_id_of(self.image) or self.raft.log_id.hex() or self._wanted_log_id
+
+    def obstacle(self) -> str:
+        """Why this controller has no leader, if only an operator can change that; else empty."""
+        return why_no_leader(self.status(), self.raft.answering()) if self.raft.running else ""
+
     # -- RaftStateMachine
 
     def apply(self, index: int, term: int, data: bytes) -> None:
@@ -318,7 +336,7 @@ class ControllerNode:
             _log.info(Event("active_controller", controller=self.node_id, term=term))
             self._leadership.begin(now)
             self.surroundings.on_leadership(now)
-            if not self.image.cluster_id:
+            if not log_id_of(self.image):
                 # The Raft runner must not be re-entered from its own callback.
                 asyncio.get_running_loop().call_soon(self._bootstrap)
             self._leadership.arm()
@@ -328,9 +346,17 @@ class ControllerNode:
             self._leadership.lose()
 
     def _bootstrap(self) -> None:
-        if self.active and not self.image.cluster_id:
+        """Write the first entry of a new cluster, or give the log of an earlier release its id."""
+        if not self.active or log_id_of(self.image):
+            return
+        # Controllers that lack this entry go by the id in their voter set, so the two must agree.
+        named = self.status().membership.log_id
+        log_id = self.log_id() or (named or new_directory(self.world.random)).hex()
+        if self.image.cluster_id:
+            self._leadership.propose_unasked(self.controller.note(log_id_record(log_id)))
+        else:
             made = self._wanted_cluster_id or _new_cluster_id(self.world)
-            self._leadership.propose_unasked(self.controller.bootstrap(made))
+            self._leadership.propose_unasked(self.controller.bootstrap(made, log_id))
 
     # -- RpcService
 
@@ -350,12 +376,12 @@ class ControllerNode:
             self._expect_controllers()
             if self.active:
                 self._leadership.propose_unasked(self.controller.settle_features())
-        leader = self.raft.leader_id
+        leader = -1 if self.raft.leader_id is None else self.raft.leader_id
         active = self.active and bool(self.image.cluster_id)
-        if leader is None:
-            return HelloResponse(self.node_id, ours, -1, active, remembers=True)
         at = self.controllers.get(leader, ("", -1))
-        return HelloResponse(self.node_id, ours, leader, active, *at, remembers=True)
+        return HelloResponse(
+            self.node_id, ours, leader, active, *at, remembers=True, log_id=self.log_id()
+        )
 
     def _refuse_unknown(self, hello: HelloRequest) -> None:
         """Only known controllers may send Raft messages. Raises RpcRefusedError.
@@ -380,8 +406,13 @@ class ControllerNode:
         except NotActiveError:
             raise self._leadership.not_controller() from None
 
-    def on_raft_message(self, peer_id: int, payload: bytes) -> None:
-        self.raft.on_message(peer_id, payload)
+    def on_raft_message(self, peer_id: int, payload: bytes, log_id: str) -> None:
+        """Raft must not see messages from another log. It would take that log's entries for its
+        own wherever index and term happen to be the same, and replace the others."""
+        if not are_different(self.log_id(), log_id):
+            self.raft.on_message(peer_id, payload)
+        elif self._log_limit.due(peer_id) is not None:
+            _log.error("%s", other_log(self.log_id(), peer_id, log_id))
 
     def on_ping(self, peer_id: int, unreachable: Sequence[int]) -> None:
         self.surroundings.on_told(peer_id, tuple(unreachable))

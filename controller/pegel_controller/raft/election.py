@@ -2,14 +2,14 @@
 
 A vote belongs to a server and its directory: the response shows the candidate whether it comes from
 the directory that the voter set names. A server with an empty log belongs to a cluster that is
-still being formed, or has lost its disk. So it starts a new log only if nobody knows of an older
-one.
+still being formed, or has lost its disk. It cannot tell which, and neither can a majority of such
+servers: the one voter that is off may have everything. So it starts a new log only when *every*
+voter has answered, and none knows of an older one.
 """
 
 from __future__ import annotations
 
 from pegel_controller.raft.messages import TimeoutNow, VoteRequest, VoteResponse
-from pegel_controller.raft.options import RaftOptions
 from pegel_controller.raft.quorum import VoteResult, tally
 from pegel_controller.raft.role import Role
 from pegel_controller.raft.server_state import ServerState
@@ -17,24 +17,12 @@ from pegel_controller.raft.states import Candidate, Follower, PreCandidate
 from pegel_controller.raft.timeouts import ElectionTimeouts
 from pegel_controller.raft.voters import ANY_DIRECTORY
 
-# Seconds for which a server counts as dead after its address refused a connection.
-GONE_FOR = 1.0
-
 
 class Election:
     """A server's part in elections, as a candidate and as a voter."""
 
-    def __init__(
-        self,
-        server: ServerState,
-        role: Role,
-        timeouts: ElectionTimeouts,
-        options: RaftOptions,
-        now: float,
-    ) -> None:
+    def __init__(self, server: ServerState, role: Role, timeouts: ElectionTimeouts) -> None:
         self._server, self._role, self._timeouts = server, role, timeouts
-        self._forms_at = now + options.formation_wait
-        self._gone_at: dict[int, float] = {}
 
     def on_silence(self, state: Follower | PreCandidate | Candidate, now: float) -> None:
         """The time to hear from a leader, or to win an election, is over."""
@@ -90,21 +78,12 @@ class Election:
             return
         elif isinstance(state, Candidate):
             self._role.lead(now)
-        elif not server.is_empty or self._has_heard_all(state, now):
+        elif not server.is_empty or self._has_heard_all(state):
             self.campaign(now, pre_vote=False)
 
-    def _has_heard_all(self, state: PreCandidate, now: float) -> bool:
-        """Before a new cluster is formed: any live voter might know of an existing one."""
-        return now >= self._forms_at or all(
-            voter in state.votes or now < self._gone_at.get(voter, float("-inf")) + GONE_FOR
-            for voter in self._server.memberships.newest.voters
-        )
-
-    def on_peer_lost(self, peer: int, now: float) -> None:
-        """The process of ``peer`` is dead, or was never started."""
-        self._gone_at[peer] = now
-        if isinstance(self._role.state, PreCandidate):
-            self._count(self._role.state, now)
+    def _has_heard_all(self, state: PreCandidate) -> bool:
+        """Before a new cluster is formed: any voter might know of an existing one."""
+        return all(voter in state.votes for voter in self._server.memberships.newest.voters)
 
     def on_vote_request(self, sender: int, request: VoteRequest, now: float) -> None:
         server, role = self._server, self._role

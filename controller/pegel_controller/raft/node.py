@@ -65,7 +65,7 @@ class RaftNode:
         timeouts = ElectionTimeouts(options, random)
         role = Role(server, timeouts, options, now)
         self._server, self._role, self.timeouts = server, role, timeouts
-        self._election = Election(server, role, timeouts, options, now)
+        self._election = Election(server, role, timeouts)
         self._following = Following(server, role, random)
         self._rounds = Rounds(server, options)
         self._replication = Replication(server, role, self._rounds, options)
@@ -230,7 +230,6 @@ class RaftNode:
             state.progress[peer].back_off(state.progress[peer].match_index + 1)
         elif isinstance(state, Follower) and state.leader_id == peer:
             self._role.on_leader_lost(now)
-        self._election.on_peer_lost(peer, now)
 
     def on_committed(self, index: int, term: int, now: float) -> None:
         """This entry is committed. If the log has it, everything before it is the same (5.3)."""

@@ -25,8 +25,6 @@ class RaftOptions:
     peer_lost_stagger: float = 0.060
     hurry_retry_min: float = 0.030
     hurry_retry_max: float = 0.090
-    # How long a new cluster waits for silent voters, which may know of an older cluster.
-    formation_wait: float = 0.5
     # An empty directory gets its predecessor's vote once its server has used only it for this long.
     replacement_wait: float = 1.0
     # Maximum extra time for voters whose disks sync slowly.

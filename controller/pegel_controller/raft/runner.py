@@ -13,7 +13,7 @@ from pegel_controller.raft import views
 from pegel_controller.raft.errors import RaftClosedError, RaftError
 from pegel_controller.raft.interfaces import RaftStateMachine, RaftStatus, RaftTransport
 from pegel_controller.raft.log_view import EntryKind
-from pegel_controller.raft.messages import decode, encode
+from pegel_controller.raft.messages import VoteResponse, decode, encode
 from pegel_controller.raft.node import RaftNode
 from pegel_controller.raft.options import RaftOptions
 from pegel_controller.raft.ready import Envelope, Ready
@@ -23,6 +23,9 @@ from pegel_controller.raft.storage import RaftStorage
 from pegel_controller.raft.timer import DeadlineTimer
 from pegel_controller.raft.views import FollowerView
 from pegel_controller.raft.waiting import Waiting
+
+# Seconds for which a voter counts as answering; a server without a leader asks far more often.
+ANSWER_REMEMBERED = 5.0
 
 
 class RaftRunner:
@@ -73,6 +76,8 @@ class RaftRunner:
         self._told: tuple[int | None, int, bool] = (None, 0, False)
         self._awake_since = float("-inf")  # when this process last continued after a standstill
         self._applied_index = 0  # what the state machine has applied
+        # By peer: when it last answered a request for its vote, and from which directory.
+        self._answers: dict[int, tuple[float, bytes]] = {}
         self.stats = RaftStats()
 
     # -- state
@@ -116,6 +121,17 @@ class RaftRunner:
     def followers(self) -> dict[int, FollowerView]:
         """The other servers, as this one knows them; empty unless it leads."""
         return views.followers(self._node)
+
+    def answering(self) -> dict[int, bytes]:
+        """The peers that answer this node's requests for votes, with their directories."""
+        since = self._world.clock.monotonic() - ANSWER_REMEMBERED
+        return {peer: directory for peer, (at, directory) in self._answers.items() if at > since}
+
+    @property
+    def log_id(self) -> bytes:
+        """The committed ``Membership.log_id``; empty if there is none yet."""
+        node = self._node
+        return node.membership_at(node.log.commit_index).log_id if node else b""
 
     @property
     def running(self) -> bool:
@@ -277,8 +293,11 @@ class RaftRunner:
         """Handle a payload from ``peer_id``. Raises RaftError if it cannot be decoded."""
         if self._node is None or self._closed:
             return
+        message, now = decode(payload), self._world.clock.monotonic()
+        if isinstance(message, VoteResponse):
+            self._answers[peer_id] = now, message.directory
         committed = self._node.log.commit_index
-        self._node.step(peer_id, decode(payload), self._world.clock.monotonic())
+        self._node.step(peer_id, message, now)
         if self._node.log.commit_index == committed or self._is_follower:
             self._schedule_pump()
             return

@@ -15,6 +15,7 @@ from pegel.runtime.log_events import LogLimit
 from pegel.runtime.patience import end_tasks, refuse, within
 from pegel.runtime.plurals import span
 from pegel.runtime.version import current_version
+from pegel_controller.metadata.log_id import are_different
 from pegel_controller.metadata.wire import Wire
 from pegel_controller.rpc.change import Change
 from pegel_controller.rpc.framing import (
@@ -68,6 +69,9 @@ class ControllerChannel:
     ``on_connected`` is called for each new connection to an active controller, ``on_refused_hello``
     when a controller rejects this node as such (because it belongs to another cluster, for
     example). ``call_here`` reaches the controller in this process, if there is one.
+
+    ``log_id`` returns the id of the metadata log that this node's data belongs to. Controllers of
+    another log are passed over, and the search goes on.
     """
 
     def __init__(
@@ -81,11 +85,15 @@ class ControllerChannel:
         on_refused_hello: Callable[[RpcRefusedError], None] | None = None,
         secrets: NodeSecrets | None = None,
         call_here: Callable[[str, Wire], asyncio.Future[Wire]] | None = None,
+        log_id: Callable[[], str] = str,
     ) -> None:
         if not controllers:
             raise ValueError("a broker needs the address of at least one controller")
         self.controller_id = -1  # the active controller it is connected to, or -1
         self.cluster_id = ""  # as reported by the active controller
+        self.log_id = log_id
+        # A controller of another metadata log that this search has met, and the id of that log.
+        self.foreign: tuple[int, str] | None = None
         self._world = world
         self._node_id = node_id
         self._first = dict(controllers)
@@ -287,11 +295,17 @@ class ControllerChannel:
             return False
         except (OSError, RpcError) as error:
             self._silent.add(target)
+            self._forget_foreign(target)
             if isinstance(error, RpcStrangerError) and self._log_limit.due(target) is not None:
                 _log.warning("no connection to controller %d: %s", target, error)
             _log.debug("controller %d: %s", target, in_words(error))
             return False
         self._silent.discard(target)
+        if are_different(self.log_id(), response.log_id):
+            connection.drop("it has another metadata log")
+            self.foreign = target, response.log_id
+            return False
+        self._forget_foreign(target)
         if not response.active or connection.closed:
             connection.drop("not the active controller")
             if response.leader_id != target:
@@ -299,7 +313,7 @@ class ControllerChannel:
                 told = (response.leader_host, response.leader_port)
                 self._told = {response.leader_id: told} if told[1] >= 0 else {}
             return False
-        self._connection, self.controller_id = connection, target
+        self._connection, self.controller_id, self.foreign = connection, target, None
         self._served, self._remembers = False, response.remembers
         self.cluster_id = response.cluster_id
         self._lost.clear()
@@ -308,6 +322,10 @@ class ControllerChannel:
         if self._on_connected is not None:
             self._on_connected()
         return True
+
+    def _forget_foreign(self, controller: int) -> None:
+        if self.foreign is not None and self.foreign[0] == controller:
+            self.foreign = None
 
     def _disconnected(self) -> None:
         self._connection, self.controller_id = None, -1

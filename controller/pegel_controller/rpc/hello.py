@@ -54,7 +54,7 @@ class HelloResponse(Wire):
 
     ``leader_id`` is the leader that it knows of, or -1; ``leader_host`` and ``leader_port`` are its
     address, for callers that were down when it joined. ``remembers``: it recognises repeated
-    requests by id.
+    requests by id. ``log_id``: of its metadata log; empty if it does not know it.
 
     With a ``nonce``, this is not the final response but a challenge, with ``proofs`` made with the
     responder's own secrets; the final response follows after ``prove``.
@@ -69,6 +69,7 @@ class HelloResponse(Wire):
     remembers: bool = False
     nonce: bytes = b""
     proofs: tuple[bytes, ...] = ()
+    log_id: str = ""
 
 
 async def _greet(

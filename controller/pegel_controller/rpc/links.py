@@ -41,6 +41,12 @@ BACK_OFF_MAX = 0.250
 # respond for ``SILENCE_MAX`` counts as silent.
 PING_INTERVAL = 1.0
 SILENCE_MAX = 1.0
+LOG_ID_LENGTH_MAX = 64
+
+
+def log_id_in(more: Sequence[object]) -> str:
+    """The id of the sender's metadata log, from the items after a Raft message; "" if unknown."""
+    return more[0][:LOG_ID_LENGTH_MAX] if more and isinstance(more[0], str) else ""
 
 
 class _Link:
@@ -78,6 +84,9 @@ class RaftLinks:
     If this node cannot reach a peer, it responds on the connection that the peer has opened
     (``incoming``): it may not know the peer's address until it has received that peer's entries.
     Messages that come back on its own connections go to ``on_message``.
+
+    Each message carries ``log_id()``. The handshake could not: a connection may be older than the
+    metadata log of either end.
     """
 
     def __init__(
@@ -89,13 +98,15 @@ class RaftLinks:
         on_connected: Callable[[int], None],
         on_refused: Callable[[int], None],
         incoming: Callable[[int], RpcConnection | None],
-        on_message: Callable[[int, bytes], None],
+        on_message: Callable[[int, bytes, str], None],
         secrets: NodeSecrets | None = None,
+        log_id: Callable[[], str] = str,
     ) -> None:
         self._world = world
         self._node_id = node_id
         self._peers = {peer: address for peer, address in peers.items() if peer != node_id}
         self._cluster_id = cluster_id
+        self._log_id = log_id
         self._on_connected = on_connected
         self._on_refused = on_refused
         self._incoming = incoming
@@ -147,10 +158,10 @@ class RaftLinks:
         if link is None:
             connection = self._incoming(peer_id)
             if connection is not None:
-                connection.push(RAFT, [payload])
+                connection.push(RAFT, [payload, self._log_id()])
             return
         now = self._world.clock.monotonic()
-        link.connection.push(RAFT, [payload])
+        link.connection.push(RAFT, [payload, self._log_id()])
         if now - self._looked_at >= PING_INTERVAL:
             self._look_around(now)
         self._suspect(peer_id, link, now)
@@ -250,9 +261,9 @@ class RaftLinks:
     def on_rpc_push(self, connection: RpcConnection, frame: Frame) -> None:
         """Messages from a peer that cannot reach this node on a connection of its own."""
         match frame.body:
-            case [bytes(payload), *_] if frame.method == RAFT and self._is_current(connection):
+            case [bytes(payload), *more] if frame.method == RAFT and self._is_current(connection):
                 try:
-                    self._on_message(connection.peer_id, payload)
+                    self._on_message(connection.peer_id, payload, log_id_in(more))
                 except Exception as error:  # a peer's malformed message costs only its connection
                     _log.warning(
                         "controller %d sent an invalid message: %s",

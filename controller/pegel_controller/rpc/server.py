@@ -33,6 +33,7 @@ from pegel_controller.rpc.hello import (
     HelloRequest,
     HelloResponse,
 )
+from pegel_controller.rpc.links import log_id_in
 from pegel_controller.rpc.messages import METHODS
 from pegel_controller.rpc.node_messages import UNREACHABLE_MAX
 from pegel_controller.rpc.proof import PROVE, NodeSecrets, ProveRequest, Question
@@ -61,7 +62,7 @@ class RpcService(Protocol):
         """The response; without a ``connection``, to this process. Raises RpcRefusedError."""
         ...
 
-    def on_raft_message(self, peer_id: int, payload: bytes) -> None:
+    def on_raft_message(self, peer_id: int, payload: bytes, log_id: str) -> None:
         """Raises RaftError or ValueError if it is not a valid message."""
         ...
 
@@ -320,9 +321,9 @@ class RpcServer:
 
     def on_rpc_push(self, connection: RpcConnection, frame: Frame) -> None:
         match frame.body:
-            case [bytes(payload), *_] if connection.peer_role and frame.method == "raft":
+            case [bytes(payload), *more] if connection.peer_role and frame.method == "raft":
                 try:
-                    self._service.on_raft_message(connection.peer_id, payload)
+                    self._service.on_raft_message(connection.peer_id, payload, log_id_in(more))
                 except Exception as error:  # a peer's malformed message costs only its connection
                     self.counters.protocol_errors += 1
                     _log.warning(

@@ -40,7 +40,7 @@ class Harness:
         self.incarnation = 0
         self.message = ""
         self._lost = False
-        self.commit(self.controller.bootstrap("cluster"))
+        self.commit(self.controller.bootstrap("cluster", "log"))
 
     @property
     def image(self) -> MetadataImage:

@@ -54,7 +54,7 @@ def test_acls_are_added_and_deleted() -> None:
     assert [Rule(*fields) for fields in gone.removed] == [READ, STRANGE]
     assert rules(h.image) == [WRITE]
     (gone,) = alter(h, remove=(Filter(),)).removed
-    assert (len(gone.removed), h.image.configs.keys()) == (1, {(4, "")})
+    assert (len(gone.removed), h.image.configs.keys()) == (1, {(4, ""), (102, "")})
 
 
 def test_acl_keys_are_readable_and_can_be_parsed() -> None:

@@ -139,7 +139,7 @@ def test_a_controller_that_just_died_does_not_count_when_another_is_removed(tmp_
         channel = (await cluster.broker(10)).channel
         dead, alive = sorted({1, 2, 3} - {active.node_id})
         silent = cluster.nodes[dead]
-        silent.on_raft_message = lambda peer_id, payload: None  # type: ignore[method-assign]
+        silent.on_raft_message = lambda *_: None  # type: ignore[method-assign]
         assert active.links.connected(dead)
         answer = await change(channel, RemoveVoterRequest(alive))
         assert answer.error == ErrorCode.INVALID_REQUEST

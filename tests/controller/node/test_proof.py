@@ -44,7 +44,7 @@ class Service:
     def greet(self, hello: HelloRequest) -> HelloResponse:
         return HelloResponse(self.node_id, "cluster", remembers=True)
 
-    def on_raft_message(self, peer_id: int, payload: bytes) -> None:
+    def on_raft_message(self, peer_id: int, payload: bytes, log_id: str) -> None:
         self.raft.append(payload)
 
     def on_peer_closed(self, *_: object) -> None: ...

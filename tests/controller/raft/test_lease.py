@@ -18,13 +18,7 @@ def test_a_late_response_does_not_make_a_voter_forget_its_leader() -> None:
     next."""
     wire = Wire(lambda _: HardState(1, None, 0))
     leader, voter, rival = (wire.nodes[i] for i in (1, 2, 3))
-    wire.tick(1, 10.0)
-    wire.deliver(1, 2, 10.0)  # pre-vote
-    wire.deliver(2, 1, 10.0)
-    wire.lose(1, 3)  # the pre-vote; the vote comes now
-    wire.deliver(1, 2, 10.0)
-    wire.deliver(2, 1, 10.0)
-    assert leader.role == "leader"
+    wire.form(1, 2, 10.0)
     for peer in (2, 3):
         wire.deliver(1, peer, 10.0)
         wire.deliver(peer, 1, 10.0)
@@ -59,11 +53,7 @@ def test_reads_do_not_keep_a_leader_that_no_voter_answers() -> None:
     """Each read starts a round, here just before the heartbeat that would notice the silence."""
     wire = Wire(lambda _: HardState(1, None, 0))
     leader, now = wire.nodes[1], 10.0
-    wire.tick(1, now)
-    for _ in range(2):  # pre-vote and vote
-        wire.deliver(1, 2, now)
-        wire.deliver(2, 1, now)
-    assert leader.role == "leader"
+    wire.form(1, 2, now)
     for _ in range(8):
         now += RaftOptions().heartbeat_interval
         if leader.role == "leader":

@@ -100,7 +100,7 @@ def _formed_by_two() -> tuple[Wire, float]:
     """The third server has not heard of the leader yet."""
     wire = Wire(lambda n: HardState(0, None, 0, (A, B, C)[n - 1], is_new=True))
     now = 10.0
-    wire.tick(1, now)
+    wire.form(1, 2, now)
     while wire.sent:
         wire.lose(1, 3)
         wire.deliver(1, 2, now)

@@ -194,6 +194,8 @@ def test_snapshots_compact_the_log_and_bring_a_lagging_node_up_to_date(tmp_path:
     options = RaftOptions(snapshot_after_entries=50, segment_bytes=2_000)
 
     async def test(cluster: Cluster) -> None:
+        await cluster.leader()
+        await cluster.stop(3)
         leader = await cluster.leader()
         for i in range(180):
             await leader.propose(b"%d" % i)
@@ -208,7 +210,7 @@ def test_snapshots_compact_the_log_and_bring_a_lagging_node_up_to_date(tmp_path:
         machine = cluster.machines[3]
         await machine.until(lambda: len(machine.commands) == 180)
 
-    run(tmp_path, test, options, nodes=(1, 2))
+    run(tmp_path, test, options)
 
 
 def test_a_voter_uses_little_disk_space_however_much_is_written(

@@ -45,5 +45,14 @@ class Wire:
             self.nodes[to].step(sender, message, now)
             self.pump()
 
+    def form(self, leader: int, voter: int, now: float) -> None:
+        """All answer the pre-vote of ``leader``, as a new cluster needs; only ``voter`` votes."""
+        (third,) = self.nodes.keys() - {leader, voter}
+        self.tick(leader, now)
+        for peer in (third, voter, voter):
+            self.deliver(leader, peer, now)
+            self.deliver(peer, leader, now)
+        assert self.nodes[leader].role == "leader"
+
     def lose(self, sender: int, to: int) -> None:
         self.sent = [m for m in self.sent if m[:2] != (sender, to)]

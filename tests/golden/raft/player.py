@@ -54,7 +54,7 @@ from pegel_controller.raft.voters import ANY_DIRECTORY, NO_DIRECTORY, Membership
 from tests.simulation.raft.judge import Disk, Judge
 
 DELIVERIES_MAX = 2_000
-_OPTIONS = RaftOptions(snapshot_chunk_bytes=64, formation_wait=0.0)
+_OPTIONS = RaftOptions(snapshot_chunk_bytes=64)
 
 
 class _Evenly(random.Random):

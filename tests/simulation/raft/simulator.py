@@ -28,7 +28,7 @@ from pegel_controller.raft.voters import new_directory
 from tests.simulation.raft.faults import LOST_DISK, Faults
 from tests.simulation.raft.judge import Disk, Judge, require
 
-OPTIONS = RaftOptions(snapshot_chunk_bytes=40, formation_wait=0.0, replacement_wait=0.1)
+OPTIONS = RaftOptions(snapshot_chunk_bytes=40, replacement_wait=0.1)
 SERVERS = (1, 2, 3, 4, 5)
 STEP_DOWN_MAX = OPTIONS.election_timeout_max + OPTIONS.election_timeout_min / 2 + 0.1
 DISTURB_INTERVAL = 0.04  # seconds

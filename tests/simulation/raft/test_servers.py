@@ -117,7 +117,6 @@ class Servers:
             snapshot_after_entries=self.random.choice((1, 1, 3)),
             snapshot_chunk_bytes=500,
             segment_bytes=300,
-            formation_wait=0.0,
         )
         self.scheduler = Scheduler(Trace(hashed=False))
         self.network = Network(self.scheduler, Random(f"{seed} network"))

@@ -27,7 +27,7 @@ from pegel_controller.raft.states import Candidate, Leader
 from tests.simulation.raft.judge import InvariantError, require
 
 SERVERS = (1, 2, 3)
-OPTIONS = RaftOptions(append_bytes_max=1, formation_wait=0.0)
+OPTIONS = RaftOptions(append_bytes_max=1)
 STEP = 10.0  # seconds between events: so long that nobody has recently heard from anybody
 Action = tuple[Any, ...]
 
@@ -278,7 +278,7 @@ def _clone(node: RaftNode) -> RaftNode:
     role._server, role._timeouts, role.state = server, timeouts, state
     twin = copy.copy(node)
     twin._server, twin._role = server, role
-    twin._election = Election(server, role, timeouts, OPTIONS, 0.0)
+    twin._election = Election(server, role, timeouts)
     twin._following = Following(server, role, _RANDOM)
     twin._rounds = Rounds(server, OPTIONS)
     twin._replication = Replication(server, role, twin._rounds, OPTIONS)

@@ -1,0 +1,37 @@
+"""Tells the operator what keeps a node from joining its cluster."""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from collections.abc import Callable
+
+from pegel_controller.node.node import ControllerNode
+from pegel_controller.node.obstacles import other_log
+from pegel_controller.rpc.channel import ControllerChannel
+
+_log = logging.getLogger("pegel.node")
+
+# Seconds. Nodes that are started together have found each other before the first check.
+CHECK_INTERVAL = 3.0
+# A lasting obstacle is logged again after this many checks, to stay among the log's last lines.
+REPEAT_AFTER = 20
+
+
+def obstacle(controller: ControllerNode | None, channel: ControllerChannel | None) -> str:
+    """What the node has found and what to do about it; empty if nothing is known to be wrong."""
+    if channel is not None and channel.foreign is not None:
+        return other_log(channel.log_id(), *channel.foreign)
+    return "" if controller is None else controller.obstacle()
+
+
+async def log_obstacles(find: Callable[[], str]) -> None:
+    """Runs until it is cancelled."""
+    logged, checks = "", 0
+    while True:
+        await asyncio.sleep(CHECK_INTERVAL)
+        found, checks = find(), checks + 1
+        if found and (found != logged or checks >= REPEAT_AFTER):
+            _log.warning("%s", found)
+            checks = 0
+        logged = found

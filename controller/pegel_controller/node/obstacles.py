@@ -1,0 +1,70 @@
+"""Explains why a node has no cluster to work with, if only an operator can change that. Pure."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+
+from pegel_controller.raft.interfaces import RaftStatus
+from pegel_controller.raft.quorum import remembering_size
+
+_MANUAL = "docs/growing-and-healing.md"
+_RECOVER = "`pegel cluster quorum recover`"
+
+
+def other_log(ours: str, controller: int, theirs: str) -> str:
+    """For a node that has met a controller of another cluster with the same cluster id."""
+    return (
+        f"controller {controller} belongs to another cluster with the same cluster id: its "
+        f"metadata log is {theirs}, but this node's data belongs to {ours}. The cluster was formed "
+        "a second time; the two do not join, and both keep their data. Stop the nodes of the "
+        "cluster that you do not want, and move their data directories away "
+        f'({_MANUAL}, "Two clusters with one id")'
+    )
+
+
+def why_no_leader(status: RaftStatus, answers: Mapping[int, bytes]) -> str:
+    """Empty if there is a leader, or if the controllers can elect one once enough of them run.
+
+    Args:
+        answers: the voters that answer this one's requests for votes, with their directories.
+    """
+    if status.leader_id is not None or status.node_id not in status.voters:
+        return ""
+    if status.last_index == 0:
+        return _why_empty_waits(status, answers)
+    directories = {**answers, status.node_id: status.directory}
+    voters = status.voters
+    lost = [
+        voter
+        for voter in voters
+        if voter in directories and not status.membership.is_voter(voter, directories[voter])
+    ]
+    if not lost or len(voters) - len(lost) >= remembering_size(len(voters)):
+        return ""
+    return (
+        f"{len(lost)} of {len(voters)} controllers ({_names(lost)}) have lost their metadata log, "
+        "so no leader can be elected. Give them their old data directories back. If those are "
+        f"lost for good, stop this node and run {_RECOVER} on it "
+        f'({_MANUAL}, "Most controllers are lost")'
+    )
+
+
+def _why_empty_waits(status: RaftStatus, answers: Mapping[int, bytes]) -> str:
+    if not status.is_voter:
+        return (
+            "the cluster exists, but this node does not have its metadata log, and waits for a "
+            "leader to copy it from. If most controllers have lost their disks, run "
+            f'{_RECOVER} on one that has not ({_MANUAL}, "Most controllers are lost")'
+        )
+    silent = [v for v in status.voters if v != status.node_id and v not in answers]
+    if not silent:
+        return ""
+    return (
+        f"waiting for controller{'s' if len(silent) > 1 else ''} {_names(silent)}: this node is "
+        f"empty, and a new cluster is formed only when all controllers ({_names(status.voters)}) "
+        "run, because any of them may have the data of an existing one"
+    )
+
+
+def _names(ids: Iterable[int]) -> str:
+    return ", ".join(map(str, ids))
