@@ -44,7 +44,7 @@ LOSES_DISKS = {
 # The first seed to try, if none of the lowest ones detects the mutant: shortly before one that
 # does.
 FIRST = {
-    "a change from or to two voters needs one quorum": 2480,
+    "a change from or to two voters needs one quorum": 3120,
     "a hand-over given up while its target may still obey": 240,
     "acknowledges what it has only in memory": 200,
     "commits beyond the entries that matched": 115,
