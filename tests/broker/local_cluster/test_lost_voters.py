@@ -105,7 +105,6 @@ def test_brokers_without_any_metadata_log_are_not_a_first_start(tmp_path: Path) 
     layout = _cluster(tmp_path, 3)
     for node in (1, 2, 3):
         shutil.rmtree(tmp_path / f"node-{node}" / "raft")
-        (tmp_path / f"node-{node}" / "log").mkdir()
-        (tmp_path / f"node-{node}" / "log" / "meta.properties").touch()
+        (tmp_path / f"node-{node}" / "log" / "orders-0").mkdir(parents=True)
     with pytest.raises(click.ClickException, match="0 out of 3 voters is not enough"):
         require_majority(tmp_path, layout)

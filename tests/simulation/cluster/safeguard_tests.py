@@ -398,6 +398,18 @@ BY_TESTS = {
     "a broker that belongs to a cluster does not form another one": (
         f"{_STORIES}::test_brokers_without_any_metadata_log_do_not_form_a_new_cluster"
     ),
+    "a cluster is formed only when all of its controllers have answered": (
+        "tests/simulation/cluster/test_formation.py::"
+        "test_the_first_start_waits_for_the_last_controller_and_may_be_interrupted"
+    ),
+    "a controller ignores the Raft messages of another metadata log": (
+        "tests/simulation/cluster/test_formation.py::"
+        "test_a_controller_with_data_does_not_join_a_cluster_that_was_formed_again[this]"
+    ),
+    "a broker does not register with the controllers of another metadata log": (
+        "tests/simulation/cluster/test_formation.py::"
+        "test_a_broker_with_data_does_not_join_controllers_that_were_all_replaced[running]"
+    ),
     "files of a topic that the metadata never contained are not deleted": (
         "tests/broker/replication/test_strays.py::"
         "test_logs_of_topics_unknown_to_the_metadata_are_kept"

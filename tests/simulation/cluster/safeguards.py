@@ -802,6 +802,24 @@ _TABLE: list[tuple[str, str, str, str]] = [
         "may_form=True",
     ),
     (
+        "a cluster is formed only when all of its controllers have answered",
+        "pegel_controller.raft.election:Election._has_heard_all",
+        "return all(",
+        "return any(",
+    ),
+    (
+        "a controller ignores the Raft messages of another metadata log",
+        "pegel_controller.node.node:ControllerNode.on_raft_message",
+        "if not are_different(self.log_id(), log_id):",
+        "if True:",
+    ),
+    (
+        "a broker does not register with the controllers of another metadata log",
+        "pegel_controller.rpc.channel:ControllerChannel._try",
+        "if are_different(self.log_id(), response.log_id):",
+        "if False:",
+    ),
+    (
         "files of a topic that the metadata never contained are not deleted",
         "pegel_broker.replication.metadata.open_replica:drop_log",
         "log.topic_id not in image.removed_topics",

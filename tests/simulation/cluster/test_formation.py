@@ -124,16 +124,14 @@ def _form_again(told: Story, lost: list[NodeMachine]) -> None:
     assert told.cluster.active_controller() is not None
 
 
-@pytest.mark.parametrize("has_file", [True, False], ids=["this release", "an earlier release"])
-def test_a_controller_with_data_does_not_join_a_cluster_that_was_formed_again(
-    has_file: bool,
-) -> None:
+@pytest.mark.parametrize("release", ["this", "earlier"])
+def test_a_controller_with_data_does_not_join_a_cluster_that_was_formed_again(release: str) -> None:
     with _unchecked() as told:
         _start_with_records(told)
         nodes = list(told.cluster.nodes.values())
         survivor = nodes[2]
         _kill(*nodes)
-        if not has_file:
+        if release == "earlier":
             survivor.disk.remove(f"{LOGS}/{log_id_file.FILE}")
         copy, records = survivor.copy_disk(), _segments(survivor)
         _form_again(told, nodes)
@@ -149,18 +147,16 @@ def test_a_controller_with_data_does_not_join_a_cluster_that_was_formed_again(
         assert told.cluster.active_controller() in {1, 2}, "the other cluster is not disturbed"
 
 
-@pytest.mark.parametrize("keeps_running", [True, False])
-def test_a_broker_with_data_does_not_join_controllers_that_were_all_replaced(
-    keeps_running: bool,
-) -> None:
+@pytest.mark.parametrize("state", ["running", "stopped"])
+def test_a_broker_with_data_does_not_join_controllers_that_were_all_replaced(state: str) -> None:
     with _unchecked(nodes=4) as told:
         _start_with_records(told)
         *controllers, broker = told.cluster.nodes.values()
         records = _segments(broker)
-        _kill(*controllers, *([] if keeps_running else [broker]))
+        _kill(*controllers, *([] if state == "running" else [broker]))
         copies = [machine.copy_disk() for machine in controllers]
         _form_again(told, controllers)
-        if not keeps_running:
+        if state == "stopped":
             broker.release()
         _wait(told, 3.0)
         assert "formed a second time" in _why_not_ready(broker)

@@ -15,7 +15,6 @@ from pegel.runtime.clock import give_way
 from pegel.runtime.plurals import counted
 from pegel.runtime.version import current_version
 from pegel_broker.coordinator.group.registry import state_of, type_of
-from pegel_broker.membership.obstacles import obstacle
 from pegel_broker.monitoring.http.access import may_show_groups
 from pegel_broker.monitoring.metrics.group_lag import GroupLag
 from pegel_broker.monitoring.metrics.partitions import Columns
@@ -49,7 +48,7 @@ def why_not_ready(node: Parts) -> str:
     missing = ""
     if node.stopping:
         missing = "it is stopping"
-    elif found := obstacle(node.controller, node.channel):
+    elif found := node.obstacle:
         missing = found
     elif session is not None and not session.caught_up.is_set():
         missing = "it has not caught up with the metadata"

@@ -13,6 +13,7 @@ from pegel_broker.coordinator.manager import CoordinatorManager
 from pegel_broker.coordinator.share.groups import ShareGroups
 from pegel_broker.log.manager.log_manager import LogManager
 from pegel_broker.membership.broker_lifecycle import BrokerSession
+from pegel_broker.membership.obstacles import obstacle
 from pegel_broker.monitoring.metrics.group_lag import GroupLag
 from pegel_broker.monitoring.metrics.vitals import Vitals
 from pegel_broker.network.listener import ClientListener
@@ -63,3 +64,8 @@ class Parts:
         if controller is None or not controller.raft.running:
             return False
         return controller.status().leader_id is not None
+
+    @property
+    def obstacle(self) -> str:
+        """What keeps the node from its cluster until an operator acts; empty if nothing does."""
+        return obstacle(self.controller, self.channel)

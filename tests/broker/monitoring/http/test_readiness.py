@@ -29,7 +29,7 @@ def _ready(
     )
     parts: Any = SimpleNamespace(
         stopping=False, ready=True, session=session if is_broker else None, controller=controller,
-        replicas=None, logs=None, is_out_of_touch=False,
+        replicas=None, logs=None, is_out_of_touch=False, obstacle="",
     )  # fmt: skip
     page = readiness(parts)
     told = json.loads(page.body)
@@ -58,7 +58,7 @@ def test_lagging_replicas_count_only_if_requested() -> None:
         )
         parts: Any = SimpleNamespace(
             stopping=False, ready=True, session=None, controller=None, replicas=replicas, logs=None,
-            config=SimpleNamespace(node_id=3), is_out_of_touch=False,
+            config=SimpleNamespace(node_id=3), is_out_of_touch=False, obstacle="",
         )  # fmt: skip
         page = readiness(parts, in_sync=in_sync)
         found: dict[str, object] = json.loads(page.body)
