@@ -19,28 +19,29 @@ pytestmark = MARKS
         "pegel cluster events --last 20": r"broker \d was fenced \(its process had exited",
         "pegel explain TOPIC PARTITION":
             r"^Broker \d leads .*because broker \d, the previous leader",
-        "pegel topics describe TOPIC": r"^PARTITION +LEADER +EPOCH +REPLICAS +IN SYNC",
-        "grep -h 'partition=TOPIC-PARTITION ' DATA_DIR/node-*/node.log | sort":
-            r"elected partition=orders-0 .*reason=killed.*\n.* leads partition=orders-0",
+        "systemctl status pegel": '"ready": true',
+        "journalctl -u pegel -p warning": "",
+        "journalctl -u pegel | grep 'partition=TOPIC-PARTITION '":
+            r"elected partition=orders-0 .*reason=killed",
     },
 )  # fmt: skip
-def test_the_first_five_commands(trial: Trial, stage: Scene) -> None:
+def test_the_first_six_commands(trial: Trial, stage: Scene) -> None:
     trial.on(stage)
     victim = stage.cluster.leader_of(TOPIC, 0)
     stage.cluster.kill(victim)
     stage.cluster.leader_of(TOPIC, 0)
-    trial.names(victim, TOPIC=TOPIC, PARTITION=0)
+    trial.names(stage.cluster.active_controller(), TOPIC=TOPIC, PARTITION=0)
     trial.look(seconds=20)
 
 
 @tries(
     "PegelBrokerDown",
     look={
-        "curl -m 5 http://HOST:9098/healthz": "timed out",
-        "tail -n 3 node.log": r"node=\d",
+        "ask HOST:9644/healthz": "timed out",
+        "systemctl status pegel": "timed out",
         "pegel cluster describe": r"^ +{N} .* fenced ",
     },
-    do={"pkill -9 -L -F node.lock": "", SERVE: "ready"},
+    do={"systemctl kill -s KILL pegel": "", SERVE: "ready"},
 )
 def test_a_broker_hangs(trial: Trial, stage: Scene) -> None:
     trial.on(stage)
@@ -49,8 +50,8 @@ def test_a_broker_hangs(trial: Trial, stage: Scene) -> None:
     stage.cluster.pause(victim)
     trial.fires()
     trial.look()
-    trial.do("kill")
-    trial.do("pegel server")
+    trial.do("systemctl kill")
+    trial.do("systemctl start")
     trial.clears()
     # Its preferred leaders return.
     trial.sees("pegel cluster describe", r"^ +{N} .* live +[1-9]", seconds=60)
@@ -59,8 +60,10 @@ def test_a_broker_hangs(trial: Trial, stage: Scene) -> None:
 @tries(
     "PegelBrokerDown",
     look={
-        "curl -m 5 http://HOST:9098/healthz": "Failed to connect|Connection refused",
-        "grep CRITICAL node.log": r"no log directory is left: .*/log: .*No space left on device",
+        "ask HOST:9644/healthz": "Failed to connect|Connection refused",
+        "journalctl -u pegel -p crit": (
+            r"no log directory is left: .*/log: .*No space left on device"
+        ),
     },
     do={SERVE: "ready"},
 )
@@ -75,7 +78,7 @@ def test_a_broker_exits_by_itself(trial: Trial, stage: Scene) -> None:
         trial.fires()
         trial.look()
         disk.free()
-        trial.do("pegel server")
+        trial.do("systemctl start")
         trial.clears()
 
 
@@ -86,9 +89,9 @@ def test_a_fenced_broker_is_restarted(trial: Trial, stage: Scene) -> None:
     stage.cluster.kill(victim)
     trial.fires()
     trial.names(stage.cluster.active_controller())
-    trial.sees("grep 'fenced ' node.log", f" fenced broker={victim} reason=killed ")
+    trial.sees("journalctl -u pegel | grep 'fenced '", f" fenced broker={victim} reason=killed ")
     trial.names(victim)
-    trial.do("pegel server")
+    trial.do("systemctl start")
     trial.clears()
 
 
@@ -129,7 +132,7 @@ def test_preferred_leaders_are_out_of_sync(trial: Trial, stage: Scene) -> None:
 @tries(
     "PegelPreferredLeaderImbalance",
     look={
-        "grep auto.leader.rebalance.enable DATA_DIR/node-N/server.properties": "=false$",
+        "grep auto.leader.rebalance.enable /etc/pegel/server.properties": "=false$",
     },
     do={"pegel cluster elect": r"[1-9]"},
 )

@@ -47,7 +47,7 @@ def again_and_again(work: Callable[[], object]) -> Iterator[None]:
 @tries(
     "PegelSlowRequests",
     look={
-        "grep slow_request node.log":
+        "journalctl -u pegel | grep slow_request":
             r"api=Produce took_ms=\d{4,} .*phase=remote reason=it waited for replicas, "
             r"broker {SLOW} was last",
     },
@@ -231,7 +231,7 @@ def test_a_transaction_stays_open(trial: Trial, stage: Scene) -> None:
 @tries(
     "PegelRebalanceStorm",
     look={
-        "curl http://HOST:9098/v1/groups": r'"group": "restless", .*"generation": \d{2,}',
+        "ask HOST:9644/v1/groups": r'"group": "restless", .*"generation": \d{2,}',
         "increase(pegel_group_heartbeat_expirations_total[10m])": r"} 0$",
     },
 )
@@ -246,7 +246,7 @@ def test_members_join_and_leave_repeatedly(trial: Trial, stage: Scene, tmp_path:
             trial.fires(120)
             coordinator = next(
                 node for node in stage.cluster.nodes
-                if "restless" in trial.run_on(node, "curl http://HOST:9098/v1/groups")
+                if "restless" in trial.run_on(node, "ask HOST:9644/v1/groups")
             )  # fmt: skip
             trial.names(coordinator)
             trial.look()

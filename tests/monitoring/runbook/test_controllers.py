@@ -15,10 +15,14 @@ from tests.monitoring.runbook.trial import SERVE, Trial, tries
 from tests.monitoring.theatre import MARKS, SETTINGS, Scene, scene, slower, watched
 
 pytestmark = MARKS
-QUORUM = "curl http://HOST:9098/v1/quorum"
+QUORUM = "ask HOST:9644/v1/quorum"
 
 
-@tries("PegelNoActiveController", look={QUORUM: '"role": "precandidate"'}, do={SERVE: "ready"})
+@tries(
+    "PegelNoActiveController",
+    look={QUORUM: '"role": "precandidate"'},
+    do={"systemctl start --no-block pegel": "ready"},
+)
 def test_two_of_three_controllers_are_down(trial: Trial, stage: Scene) -> None:
     trial.on(stage)
     first, second, third = stage.cluster.nodes
@@ -29,7 +33,7 @@ def test_two_of_three_controllers_are_down(trial: Trial, stage: Scene) -> None:
     trial.look()
     trial.sees("pegel produce orders < /dev/null", "")
     trial.names(first)
-    trial.do("pegel server")  # two of three: a majority
+    trial.do("systemctl start")  # two of three: a majority
     trial.clears()
 
 
@@ -59,7 +63,7 @@ def test_two_clusters_are_mixed_up(trial: Trial, tmp_path: Path) -> None:
     "PegelRaftWithoutLeader",
     look={
         QUORUM: '"role": "precandidate", .*"leader_id": null',
-        "grep controllers= DATA_DIR/node-N/server.properties": r"^controllers=1@\S+,2@\S+,3@\S+$",
+        "grep controllers= /etc/pegel/server.properties": r"^controllers=1@\S+,2@\S+,3@\S+$",
     },
 )
 def test_no_controller_can_reach_another(trial: Trial, cuttable: Scene) -> None:
@@ -76,8 +80,8 @@ def test_no_controller_can_reach_another(trial: Trial, cuttable: Scene) -> None:
 
 
 @tries("PegelFencedBrokers", look={
-    "grep 'fenced ' node.log": r" fenced broker={BROKER} reason=hung ",
-    "grep 'no heartbeat' node.log": r"no heartbeat: no active controller answered",
+    "journalctl -u pegel | grep 'fenced '": r" fenced broker={BROKER} reason=hung ",
+    "journalctl -u pegel | grep 'no heartbeat'": r"no heartbeat: no active controller answered",
 })  # fmt: skip
 def test_a_broker_cannot_reach_the_controllers(trial: Trial, cuttable: Scene) -> None:
     trial.on(cuttable)
@@ -86,9 +90,9 @@ def test_a_broker_cannot_reach_the_controllers(trial: Trial, cuttable: Scene) ->
     network(cuttable).separate([cut_off], others, ["controller"])
     trial.fires()
     trial.names(cuttable.cluster.active_controller(), BROKER=cut_off)
-    trial.look("grep 'fenced ")
+    trial.look("journalctl -u pegel | grep 'fenced ")
     trial.names(cut_off)
-    trial.look("grep 'no heartbeat'")
+    trial.look("journalctl -u pegel | grep 'no heartbeat'")
     network(cuttable).heal()
     trial.clears()
 
@@ -96,8 +100,8 @@ def test_a_broker_cannot_reach_the_controllers(trial: Trial, cuttable: Scene) ->
 @tries(
     "PegelRaftLeaderFlapping",
     look={
-        "grep -h active_controller DATA_DIR/node-*/node.log | sort":
-            r"inactive_controller term=.*leader=.*\n(.*\n)*.* active_controller controller=",
+        "journalctl -u pegel | grep active_controller":
+            r" active_controller controller=(.*\n)+.*inactive_controller term=.*leader=",
         "instance:pegel_event_loop_lag_seconds:p99_5m": r"} \d",
     },
 )  # fmt: skip
@@ -155,7 +159,7 @@ HEALTH = "pegel cluster health"
     "PegelControllerBehind",
     look={
         "pegel cluster quorum": "has not answered since",
-        "curl http://HOST:9098/readyz": r'"ready": true|refused|^$',
+        "ask HOST:9644/readyz": r'"ready": true|refused|^$',
         HEALTH: "can lose no node now",
     },
     do={SERVE: "ready", HEALTH: "^healthy$"},
@@ -167,7 +171,7 @@ def test_a_controller_is_down(trial: Trial, stage: Scene) -> None:
     trial.names(follower)
     trial.fires()
     trial.look(seconds=10)
-    trial.do("pegel server")
+    trial.do("systemctl start")
     trial.clears()
     trial.do(HEALTH, seconds=60)
 

@@ -11,10 +11,10 @@ from tests.monitoring.theatre import MARKS, Scene
 pytestmark = MARKS
 HEALTH = "pegel cluster health"
 EXPLAIN = "pegel explain TOPIC PARTITION"
-OFFLINE = "grep replica_offline node.log"
-READY = "curl http://HOST:9098/readyz"
-STOP = "pkill -L -F node.lock"
-AWAY = "mv log/TOPIC-PARTITION DATA_DIR"
+OFFLINE = "journalctl -u pegel | grep replica_offline"
+READY = "ask HOST:9644/readyz"
+STOP = "systemctl stop pegel"
+AWAY = "mv /var/lib/pegel/log/TOPIC-PARTITION /var/lib/pegel"
 
 
 def _fill(scene: Scene, topic: str) -> None:
@@ -57,16 +57,18 @@ def test_one_replica_is_corrupt(trial: Trial, stage: Scene) -> None:
     trial.names(follower, TOPIC="damaged", PARTITION=0, BYTE=byte)
     trial.fires()
     trial.look()
-    trial.do("kill")
+    trial.do("systemctl stop")
     trial.gone()
     trial.do("mv")
-    trial.do("pegel server")
+    trial.do("systemctl start")
     trial.clears()
     trial.sees("pegel topics describe TOPIC", r"^ +0 +\d +\d+ +\S+ +\S*{N}", seconds=20)
 
 
 @tries("PegelMetadataErrors", look={
-    "grep 'cannot host' node.log": r"cannot host unhosted-0: .*/unhosted-0/0+\.log.*byte \d+"
+    "journalctl -u pegel | grep 'cannot host'": (
+        r"cannot host unhosted-0: .*/unhosted-0/0+\.log.*byte \d+"
+    ),
 })  # fmt: skip
 def test_a_replica_cannot_be_opened(trial: Trial, stage: Scene) -> None:
     trial.on(stage)
@@ -85,15 +87,15 @@ def test_a_replica_cannot_be_opened(trial: Trial, stage: Scene) -> None:
 
 
 CHECKPOINTS = (
-    "rm -f log/recovery-point-offset-checkpoint log/replication-offset-checkpoint "
-    "log/.kafka_cleanshutdown"
+    "cd /var/lib/pegel/log && rm -f recovery-point-offset-checkpoint replication-offset-checkpoint "
+    ".kafka_cleanshutdown"
 )
 
 
 @tries(
     "PegelLogCorruption",
     do={
-        "cp -r log/TOPIC-PARTITION DATA_DIR": "",
+        "cp -r /var/lib/pegel/log/TOPIC-PARTITION /var/lib/pegel": "",
         EXPLAIN: "byte {BYTE}",
         "truncate -s BYTE FILE": "",
         CHECKPOINTS: "",
@@ -116,7 +118,7 @@ def test_the_only_replica_is_corrupt(trial: Trial, stage: Scene) -> None:
     trial.do("pegel explain")
     trial.names(leader, TOPIC="only", PARTITION=0, BYTE=byte, FILE=f"log/only-0/{0:020d}.log")
     stage.cluster.terminate(leader)
-    for step in ("cp", "truncate", "rm"):
+    for step in ("cp", "truncate", "cd"):
         trial.do(step)
     stage.cluster.restart(leader)
     trial.clears()
@@ -124,7 +126,9 @@ def test_the_only_replica_is_corrupt(trial: Trial, stage: Scene) -> None:
     _fill(stage, "only")
 
 
-@tries("PegelLogCorruption", do={"rm log/TOPIC-PARTITION/leader-epoch-checkpoint": ""})
+@tries(
+    "PegelLogCorruption", do={"rm /var/lib/pegel/log/TOPIC-PARTITION/leader-epoch-checkpoint": ""}
+)
 def test_only_the_leader_epoch_checkpoint_is_corrupt(trial: Trial, stage: Scene) -> None:
     trial.on(stage)
     _leader, follower = _two_replicas(stage, "epochs")

@@ -27,10 +27,12 @@ RETENTION = "pegel topics alter TOPIC --set retention.bytes=BYTE"
 @tries(
     "PegelLogDirectoryOffline",
     look={
-        "grep log_directory_offline node.log": r"dir=\S+/log reason=.*Read-only file system",
-        "df -h DATA_DIR/node-N/log": r"% .*/log$",
+        "journalctl -u pegel | grep log_directory_offline": (
+            r"dir=\S+/log reason=.*Read-only file system"
+        ),
+        "df -h /var/lib/pegel/log": r"% .*/log$",
     },
-    do={SERVE: "ready"},
+    do={SERVE: "ready", "systemctl stop pegel": "", "pegel cluster health": r"\Adegraded\n"},
 )
 def test_a_log_directory_fails(trial: Trial, stage: Scene) -> None:
     """The disk becomes read-only; then it is replaced by an empty one."""
@@ -48,11 +50,13 @@ def test_a_log_directory_fails(trial: Trial, stage: Scene) -> None:
         trial.look()
         disk.protect(protected=False)
         trial.gone()
-        trial.do("pegel server")
+        trial.do("systemctl stop")
+        trial.do("pegel cluster health", seconds=20)
+        trial.do("systemctl start")
         trial.clears()
         stage.cluster.kill(victim)
         trial.run("rm -r log/* log/.lock")
-        trial.do("pegel server")
+        trial.do("systemctl start")
         trial.sees("pegel cluster describe", r"^ +{N} .* live +\d+ +(\d+) +\1$", seconds=60)
 
 
@@ -60,7 +64,7 @@ def test_a_log_directory_fails(trial: Trial, stage: Scene) -> None:
     "PegelDiskNearlyFull",
     look={
         "topk(5, sum by (topic) (pegel_partition_size_bytes))": r'^{topic="big"} [1-9]\d{7}',
-        "du -sh DATA_DIR/node-N/*": r"^\d+M\s.*/node-{N}/log$",
+        "du -sh /var/lib/pegel/*": r"^\d+M\s.*/node-{N}/log$",
     },
     do={RETENTION: "^altered topic"},
 )

@@ -18,9 +18,15 @@ DESCRIBE = "pegel topics describe TOPIC"
 ALLOW = "pegel topics alter TOPIC --set unclean.leader.election.enable=true"
 ORDER = "pegel cluster elect --unclean TOPIC PARTITION"
 UNCLEAN = {
-    "grep 'elected ' node.log | grep kind=unclean": r"partition={TOPIC}-0 epoch=\d+ leader={LEADER}"
+    "journalctl -u pegel | grep 'elected ' | grep kind=unclean": (
+        r"partition={TOPIC}-0 epoch=\d+ leader={LEADER}"
+    ),
 }
-CUT = {"grep truncated_committed node.log": r"partition={TOPIC}-0 .*offset=0 high_watermark=100"}
+CUT = {
+    "journalctl -u pegel | grep truncated_committed": (
+        r"partition={TOPIC}-0 .*offset=0 high_watermark=100"
+    ),
+}
 FORBID = {"pegel topics alter TOPIC --unset unclean.leader.election.enable": "^altered topic"}
 
 
@@ -78,7 +84,7 @@ def test_the_last_in_sync_replica_is_down(trial: Trial, stage: Scene) -> None:
     trial.names(needed, TOPIC="stranded", PARTITION=0)
     trial.fires()
     trial.look()
-    trial.do("pegel server")
+    trial.do("systemctl start")
     trial.clears()
 
 
@@ -103,11 +109,11 @@ def test_an_unclean_election(trial: Trial, stage: Scene) -> None:
     trial.names(stage.cluster.active_controller(), TOPIC="unclean", LEADER=left)
     trial.run("pegel topics alter unclean --set unclean.leader.election.enable=true")
     trial.fires()
-    trial.look("grep 'elected ")
+    trial.look("journalctl -u pegel | grep 'elected ")
     _write(stage, "unclean", 10)
     stage.cluster.restart(lost)
     trial.names(lost, TOPIC="unclean")
-    trial.look("grep truncated", seconds=20)
+    trial.look("journalctl -u pegel | grep truncated", seconds=20)
     trial.do("pegel topics alter")
     trial.clears()
 
@@ -134,7 +140,7 @@ def test_a_replica_required_for_writes_is_down(trial: Trial, stage: Scene) -> No
     stage.cluster.kill(follower)
     trial.fires()
     trial.look()
-    trial.do("pegel server")
+    trial.do("systemctl start")
     trial.clears()
 
 
@@ -169,14 +175,18 @@ def test_a_replica_is_out_of_sync(trial: Trial, stage: Scene) -> None:
     trial.fires()
     trial.look()
     trial.sees("max(pegel_replica_fetch_lag_max_records)", r"} [1-9]\d", seconds=30)
-    trial.do("pegel server")
+    trial.do("systemctl start")
     trial.clears()
     trial.do("pegel_replica", seconds=30)
 
 
 @tries(
     "PegelIsrFlapping",
-    look={"grep isr_asked node.log": r"partition=\S+ .*isr=\[.*\] before=\[.*{VICTIM}.*\] detail="},
+    look={
+        "journalctl -u pegel | grep isr_asked": (
+            r"partition=\S+ .*isr=\[.*\] before=\[.*{VICTIM}.*\] detail="
+        ),
+    },
 )
 def test_a_follower_is_disconnected_repeatedly(
     trial: Trial, cuttable: Scene, tmp_path: Path

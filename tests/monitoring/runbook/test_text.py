@@ -2,8 +2,11 @@
 
 from __future__ import annotations
 
+import re
+
 import pytest
 
+from pegel_deploy import plan
 from tests.monitoring.runbook import (  # noqa: F401 (they say what they try)
     test_brokers,
     test_certificates,
@@ -13,7 +16,7 @@ from tests.monitoring.runbook import (  # noqa: F401 (they say what they try)
     test_disks,
     test_replicas,
 )
-from tests.monitoring.runbook.text import panel_queries, sections
+from tests.monitoring.runbook.text import head, panel_queries, sections
 from tests.monitoring.runbook.trial import untried
 
 
@@ -41,3 +44,11 @@ def test_panels_named_in_the_runbook_exist() -> None:
     assert panels
     for panel in panels:
         assert panel_queries(panel)
+
+
+def test_the_runbook_names_the_port_and_the_paths_of_a_planned_host() -> None:
+    commands = [*head(), *(i for one in sections().values() for i in (*one.look, *one.do))]
+    text = "\n".join(commands)
+    assert set(re.findall(r"HOST:(\d+)", text)) == {str(plan.PAGES)}
+    assert set(re.findall(r"/(?:etc|var/lib)/\w+", text)) == {plan.CONFIG_DIR, plan.DATA_DIR}
+    assert not re.search(r"node\.log|node\.lock|pegel server|http://", text)

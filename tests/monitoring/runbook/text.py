@@ -14,8 +14,8 @@ RUNBOOK = ROOT / "docs" / "runbook.md"
 PARTS = ("Means", "Look", "Do")
 # Code that begins like this is a command; other code names a setting, a file, or a word in the log.
 PROGRAMS = frozenset((
-    "cat", "cp", "curl", "df", "du", "grep", "iostat", "jq", "kill", "ls", "mv", "pegel", "pkill",
-    "prlimit", "rm", "ss", "tail", "truncate",
+    "ask", "cat", "cd", "cp", "curl", "df", "du", "grep", "iostat", "journalctl", "ls", "mv",
+    "pegel", "pkill", "prlimit", "rm", "ss", "systemctl", "truncate",
 ))  # fmt: skip
 _SPAN = re.compile(r"`([^`]+)`|^\$ (.+?)(?:\s{2,}#.*)?$", re.MULTILINE)
 _QUERY = re.compile(r"(?:[\w ,()]+\()?(?:\w+:)?(?:pegel|process)_\w+")

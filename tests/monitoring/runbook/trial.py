@@ -22,13 +22,32 @@ from tests.monitoring.theatre import Scene
 
 F = TypeVar("F", bound=Callable[..., None])
 _PLACEHOLDER = re.compile(
-    r"HOST:9098|:9092|\b(?:DATA_DIR|TOPIC|PARTITION|GROUP|FILE|LIMIT|BYTE|OFFSET|PID|ID|N)\b"
+    r"HOST:9644|:9092|\b(?:DATA_DIR|TOPIC|PARTITION|GROUP|FILE|LIMIT|BYTE|OFFSET|PID|ID|N)\b"
 )  # fmt: skip
 READY_SECONDS = 60.0
 # The runbook's command that restarts a node.
-SERVE = (
-    "pegel server --config DATA_DIR/node-N/server.properties --log-file DATA_DIR/node-N/node.log"
-)
+SERVE = "systemctl start pegel"
+_HOME = "DATA_DIR/node-N"
+_SERVER = f"pegel server --config {_HOME}/server.properties --log-file {_HOME}/node.log"
+# What stands in for the commands and paths of a host in a local cluster; the first that matches.
+_LOCAL = {
+    "systemctl start --no-block pegel": _SERVER,
+    SERVE: _SERVER,
+    "systemctl stop pegel": "pkill -L -F node.lock",
+    "systemctl kill -s KILL pegel": "pkill -9 -L -F node.lock",
+    "systemctl status pegel": "curl -sS -m 5 http://HOST:9644/readyz",
+    "journalctl -u pegel -p crit": "grep CRITICAL node.log",
+    "journalctl -u pegel -p warning": "grep -E 'WARNING|ERROR|CRITICAL' node.log",
+    "journalctl -u pegel": "cat node.log",
+    "ask ": "curl -sS -m 5 http://",
+    "/etc/pegel": _HOME,
+    "/var/lib/pegel": _HOME,
+}
+
+
+def local(item: str) -> str:
+    """An item of the runbook for a node that has neither systemd nor a journal."""
+    return re.sub("|".join(map(re.escape, _LOCAL)), lambda found: _LOCAL[found[0]], item)
 
 
 @dataclass(frozen=True)
@@ -91,7 +110,7 @@ class Trial:
         """The values of placeholders; commands run in the directory of ``node``."""
         self._node = self.scene.cluster.nodes[node]
         self._names = {
-            "HOST:9098": self._node.http, ":9092": f":{self._node.client.rpartition(':')[2]}",
+            "HOST:9644": self._node.http, ":9092": f":{self._node.client.rpartition(':')[2]}",
             "DATA_DIR": str(self.scene.cluster.data_dir),
             "N": str(node), "ID": str(node), "PID": str(self._node.pid),
         } | {name: str(value) for name, value in names.items()}  # fmt: skip
@@ -130,8 +149,8 @@ class Trial:
 
     def sees(self, item: str, pattern: str, seconds: float = 0.0) -> None:
         """Like ``look``, for something that is not in the section; ``{N}`` is the node."""
-        program = item.split(maxsplit=1)[0]
-        if is_command(item) and program != "pegel" and shutil.which(program) is None:
+        program = local(item).split(maxsplit=1)[0]
+        if is_command(item) and program not in {"pegel", "cd"} and shutil.which(program) is None:
             warnings.warn(f"not tried, {program} is not installed: {item}", stacklevel=2)
             return
         for name, value in self._names.items():
@@ -147,10 +166,10 @@ class Trial:
     def _run(self, item: str) -> str:
         if item.startswith("panel "):
             return "\n".join(self._query(filled_in(query)) for query in panel_queries(item))
-        filled = _PLACEHOLDER.sub(lambda found: self._names[found[0]], item)
+        filled = _PLACEHOLDER.sub(lambda found: self._names[found[0]], local(item))
         if not is_command(item):
             return self._query(filled)
-        if item.startswith("pegel server"):
+        if filled.startswith("pegel server"):
             return self._serve(filled)
         return self._shell(filled)[1]
 
