@@ -60,6 +60,8 @@ def lines(layout: Layout, directory: Path, nodes: Nodes, page: str, seconds: flo
         )
     if logs_in:
         found.append(f"log in: export PEGEL_USER={ADMIN} PEGEL_PASSWORD_FILE={password}")
+    metrics = (f"http{'s' * encrypts}://{node['http']}/metrics" for node in nodes)
+    found.append(f"metrics: {' '.join(metrics)}")
     return found
 
 

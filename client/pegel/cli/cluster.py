@@ -13,6 +13,7 @@ from pegel.cli.configs import ConfigOptions, config_options, show_configs
 from pegel.cli.events import events, health
 from pegel.cli.features import features
 from pegel.cli.group import OpenGroup
+from pegel.cli.kill_leader import kill_leader
 from pegel.cli.options import cluster_options, connect, json_option
 from pegel.cli.output import echo, highlight, print_json, print_table
 from pegel.cli.quorum import quorum
@@ -42,6 +43,7 @@ def cluster() -> None:
 
 for command in (events, health, balance, drain, moves, elect, quorum, remove, features):
     cluster.add_command(command)
+cluster.add_command(kill_leader)
 
 
 @cluster.command("new-secret")

@@ -7,6 +7,7 @@ from collections.abc import Collection, Mapping
 from dataclasses import dataclass
 from pathlib import Path
 
+from pegel.runtime.disk import RealDisk
 from pegel.runtime.free_ports import HOST
 
 DATA_DIR = "pegel-data"
@@ -22,6 +23,11 @@ class LocalNodes:
     roles: Mapping[int, str]
     votes_at: Mapping[int, int]
     joining: Collection[int] = ()
+    directory: Path = Path(DATA_DIR)
+
+    def pid(self, node_id: int) -> int | None:
+        """The process that has locked the node's directory; None if the node is not running."""
+        return RealDisk().lock_holder(str(self.directory / f"node-{node_id}" / "node.lock")) or None
 
     def start(self, node_id: int) -> str:
         """The command that starts a node again, or "" if unknown."""
@@ -46,9 +52,8 @@ class LocalNodes:
             and self._properties(i).exists()
         ]
 
-    @staticmethod
-    def _properties(node_id: int) -> Path:
-        return Path(DATA_DIR, f"node-{node_id}", "server.properties")
+    def _properties(self, node_id: int) -> Path:
+        return self.directory / f"node-{node_id}" / "server.properties"
 
 
 NOWHERE = LocalNodes({}, {})
@@ -60,14 +65,14 @@ def how_to_vote(node: str) -> str:
     return f"give node {node_id} its vote with: pegel cluster quorum add {node}"
 
 
-def local_nodes(cluster_id: str) -> LocalNodes:
+def local_nodes(cluster_id: str, directory: Path = Path(DATA_DIR)) -> LocalNodes:
     """``NOWHERE`` if the cluster is not the one in this directory."""
     try:
-        saved = json.loads(Path(DATA_DIR, "cluster.json").read_text())
+        saved = json.loads((directory / "cluster.json").read_text())
         if saved["cluster_id"] != cluster_id:
             return NOWHERE
         ports = {int(i): int(controller) for i, (_, controller, _) in saved["ports"].items()}
         roles = {i: str(saved["roles"][str(i)]) for i in ports}
-        return LocalNodes(roles, ports, [int(i) for i in saved.get("joining", [])])
+        return LocalNodes(roles, ports, [int(i) for i in saved.get("joining", [])], directory)
     except (OSError, ValueError, KeyError, TypeError, AttributeError):
         return NOWHERE

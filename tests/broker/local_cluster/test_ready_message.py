@@ -20,7 +20,14 @@ LAYOUT = Layout("c", {1: NodePlace((9092, 9093, 9094))})
 
 def _said(directory: Path, page: str = "127.0.0.1:9095") -> list[str]:
     nodes = [{"id": 1, "http": "127.0.0.1:9094"}]
-    return lines(LAYOUT, directory, nodes, page, 0.5)[1:]
+    return lines(LAYOUT, directory, nodes, page, 0.5)[1:-1]
+
+
+def test_the_metrics_of_every_node_are_named(tmp_path: Path) -> None:
+    nodes = [{"id": 1, "http": "127.0.0.1:9098"}, {"id": 2, "http": "127.0.0.1:9099"}]
+    assert lines(LAYOUT, tmp_path, nodes, "", 0.5)[-1] == (
+        "metrics: http://127.0.0.1:9098/metrics http://127.0.0.1:9099/metrics"
+    )
 
 
 def test_a_cluster_without_tls_prints_only_its_address(tmp_path: Path) -> None:

@@ -17,7 +17,7 @@ _RUNS_PEGEL = re.compile(r"(^|\| )pegel ")
 # they are stopped: they need their own cluster.
 _NOT_FOR_ANY_CLUSTER = re.compile(
     r"pegel (up|server|bench|chaos|soak|page|testing|deploy|backup)\b"
-    r"|pegel cluster (add|drain|remove|quorum (add|remove|recover))\b"
+    r"|pegel cluster (add|drain|kill-leader|remove|quorum (add|remove|recover))\b"
     r"| --(user|tls|bootstrap)"
 )
 
