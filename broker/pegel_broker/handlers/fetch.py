@@ -48,6 +48,8 @@ def fetch(request: Request) -> Answer:
         # Otherwise, a client could pose as a follower and have records acknowledged that no replica
         # has.
         return FetchResponse(error_code=ErrorCode.CLUSTER_AUTHORIZATION_FAILED)
+    if follower:
+        broker.replicas.on_follower_request(replica_id, message.max_bytes)
     named = _items(message)
     try:
         resolved = broker.fetch_sessions.resolve(

@@ -34,7 +34,7 @@ from pegel_broker.replication.metadata.log_ends import log_ends
 from pegel_broker.replication.options import ReplicationOptions
 from pegel_broker.replication.partition.alter_partition import AlterPartitionManager
 from pegel_broker.replication.partition.delayed_operations import DelayedProduce
-from pegel_broker.replication.partition.follower_links import FollowerLinks
+from pegel_broker.replication.partition.follower_links import NO_ROOM_BYTES, FollowerLinks
 from pegel_broker.replication.partition.lease import Lease
 from pegel_broker.replication.partition.metadata_cache import MetadataCache
 from pegel_broker.replication.partition.pending_replicas import PendingReplicas
@@ -116,8 +116,16 @@ class ReplicaManager:
         self.follower_fetches = FollowerFetches(self._source, purgatory, self.stats)
         # As a follower, and for metadata updates.
         fetchers = self._fetchers = ReplicaFetchers(
-            world, options, metadata, pending_replicas, self.stats, self.clients
+            world,
+            options,
+            metadata,
+            pending_replicas,
+            self.stats,
+            self.clients,
+            lambda: logs.can_replicate,
         )
+        for directory in logs.directories:
+            directory.on_exhausted = fetchers.on_no_room
         self._configs = TopicConfigs(metadata, partitions, fetchers, self.leader_limit)
         self._metadata_applier = MetadataApplier(
             logs, metadata, partitions, purgatory, ReplicaRoles(clock, fetchers, isr),
@@ -287,6 +295,11 @@ class ReplicaManager:
     def append_for_all(self, replica: LocalReplica, records: memoryview) -> tuple[ErrorCode, int]:
         """Append a coordinator's batch. Returns the offset after it, or an error."""
         return self._appender.append_for_all(replica, records)
+
+    def on_follower_request(self, follower: int, max_bytes: int) -> None:
+        """Each fetch of a follower tells whether its disk has room (``NO_ROOM_BYTES``)."""
+        if self.follower_fetches.knows(follower):
+            self._isr.on_room(follower, has_room=max_bytes != NO_ROOM_BYTES)
 
     def fetch(
         self, plan: FetchPlan

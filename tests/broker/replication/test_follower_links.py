@@ -62,6 +62,25 @@ def test_no_follower_needed_for_min_isr_is_removed_early() -> None:
         assert core.wanted_isr(31.0, 9, LAG, links=known, min_insync_replicas=needed) == (1,)
 
 
+def test_a_follower_that_cannot_write_is_removed_at_once_unless_it_is_needed() -> None:
+    core, known = leader(1, 2, 3), links()
+    known.full.add(3)
+    assert core.wanted_isr(0.1, 5, LAG, links=known, min_insync_replicas=2) == (1, 2)
+    assert core.lag_of(0.1, 5, (1, 2), known.full).endswith("behind with a full disk")
+    assert core.wanted_isr(0.1, 5, LAG, links=known, min_insync_replicas=3) is None
+    core.on_fetch(0.1, 3, -1, 5, 0, 5)
+    assert core.wanted_isr(0.1, 5, LAG, links=known) is None, "it has everything"
+
+
+def test_a_follower_that_cannot_write_does_not_rejoin_while_it_lacks_records() -> None:
+    """It has reached the high watermark, which would then stay where it is."""
+    core, known = leader(1, 2), links()
+    known.full.add(3)
+    assert core.wanted_isr(0.1, 5, LAG, links=known, min_insync_replicas=2) is None
+    known.full.clear()
+    assert core.wanted_isr(0.1, 5, LAG, links=known, min_insync_replicas=2) == (1, 2, 3)
+
+
 def fail(known: FollowerLinks, at: float) -> None:
     known.look(at, {3: at - SILENCE - 1})
     known.on_given_up(3)

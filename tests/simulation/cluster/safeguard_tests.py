@@ -57,6 +57,9 @@ BY_TESTS = {
     "a follower that is cut off leaves the ISR before replica.lag.time.max.ms": (
         f"{_FOLLOWER_LINKS}::test_a_disconnected_follower_is_removed_sooner_than_a_slow_one"
     ),
+    "a follower that cannot write leaves the ISR at once": (
+        f"{_STORIES}::test_writes_do_not_wait_for_a_follower_that_cannot_write[write]"
+    ),
     "a follower that acks=all needs does not leave the ISR early": (
         f"{_FOLLOWER_LINKS}::test_no_follower_needed_for_min_isr_is_removed_early"
     ),

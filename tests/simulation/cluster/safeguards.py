@@ -295,6 +295,12 @@ _TABLE: list[tuple[str, str, str, str]] = [
         "return False and ",
     ),
     (
+        "a follower that cannot write leaves the ISR at once",
+        "pegel_broker.replication.partition.alter_partition:AlterPartitionManager.on_room",
+        "full.add(follower)",
+        "pass",
+    ),
+    (
         "a follower that acks=all needs does not leave the ISR early",
         "pegel_broker.replication.partition.partition:Partition.wanted_isr",
         "if len(wanted - doubtful) >= enough:",

@@ -127,6 +127,32 @@ def test_a_node_with_a_full_disk_continues_while_others_lead() -> None:
         assert machine.loop is life
 
 
+@pytest.mark.parametrize("noticed_by", ["write", "reserve"])
+def test_writes_do_not_wait_for_a_follower_that_cannot_write(noticed_by: str) -> None:
+    """It stayed in the ISR for replica.lag.time.max.ms, and up to half as long again."""
+    with story(shape=Shape(lag_ms=20_000)) as told:
+        cluster = told.cluster
+        told.write(b"by all")
+        active = cluster.active_controller()
+        machine = next(m for n, m in cluster.nodes.items() if n not in {told.leader, active})
+        if noticed_by == "write":
+            _fill(machine)
+        else:
+            machine.disk.fill(20_000)
+            assert machine.node is not None
+            assert machine.node.logs is not None
+            assert machine.loop is not None
+            machine.loop.call_soon(machine.node.logs.directories[0].look)
+            told.pass_time(0.1)
+        began = cluster.now
+        for number in range(3):
+            told.write(b"%d" % number)
+        assert cluster.now - began < 0.3, "simulated seconds"
+        machine.disk.free()
+        told.until_healthy()
+        assert _ends(told) == {4}
+
+
 def test_a_leader_whose_disk_is_nearly_full_hands_over_and_stays_in_sync() -> None:
     """It rejects clients while some space is left, so that it can follow the next leader."""
     with story() as told:

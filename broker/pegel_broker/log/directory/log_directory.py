@@ -223,6 +223,7 @@ class LogDirectory:
         self._looked_at = 0.0
         self._look_timer: asyncio.TimerHandle | None = None
         self._on_offline = on_offline
+        self.on_exhausted: Callable[[], None] = lambda: None  # the disk has rejected a write
         self._dirty: dict[WritableLog, None] = {}
         self._writing: list[WriteBatch] | None = None
         self._writing_since = 0.0  # monotonic seconds, during a write
@@ -466,6 +467,7 @@ class LogDirectory:
             if not self.room.exhausted:
                 self.room.exhausted = True
                 self.background.run(self.held_room.give_back, lambda _: None, at_once=True)
+                self.on_exhausted()
             self._watch_room()
         else:
             for segment in list(self._readers)[: (len(self._readers) + 1) // 2]:

@@ -175,6 +175,11 @@ class LogManager:
         return any(d.offline is None and d.room.refuses_clients for d in self.directories)
 
     @property
+    def can_replicate(self) -> bool:
+        """Whether the disks have room for records that other brokers have accepted."""
+        return not any(d.offline is None and d.room.refuses_all for d in self.directories)
+
+    @property
     def directory_ids(self) -> dict[str, uuid.UUID]:
         """The id in each directory's ``meta.properties``, by path."""
         return {opened.path: opened.directory_id for opened in self._opened}

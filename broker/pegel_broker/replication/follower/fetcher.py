@@ -32,6 +32,7 @@ from pegel_broker.log.stats import ReplicationStats
 from pegel_broker.replication.follower.fetcher_session import FetchedPartition, FetcherSession, Key
 from pegel_broker.replication.leader.fetch_session import FINAL_EPOCH, NO_SESSION
 from pegel_broker.replication.options import ReplicationOptions
+from pegel_broker.replication.partition.follower_links import NO_ROOM_BYTES
 from pegel_broker.replication.partition.metadata_cache import MetadataCache
 from pegel_broker.replication.partition.partition import Follower
 from pegel_broker.replication.partition.pending_replicas import PendingReplicas
@@ -105,7 +106,8 @@ class ThrottledFetchers:
 class ReplicaFetcher:
     """Replicates partitions led by ``leader_id`` until ``close``.
 
-    ``throttled``: for replicas that a reassignment adds or that KIP-73 throttles.
+    ``throttled``: for replicas that a reassignment adds or that KIP-73 throttles. ``has_room``
+    says whether this broker's disk takes records; if not, the fetcher asks for ``NO_ROOM_BYTES``.
     """
 
     def __init__(
@@ -117,6 +119,7 @@ class ReplicaFetcher:
         pending_replicas: PendingReplicas,
         stats: ReplicationStats,
         throttled: ThrottledFetchers | None = None,
+        has_room: Callable[[], bool] = lambda: True,
     ) -> None:
         self.leader_id = leader_id
         self._world = world
@@ -126,6 +129,8 @@ class ReplicaFetcher:
         self._pending_replicas = pending_replicas
         self._stats = stats
         self._throttled = throttled
+        self._has_room = has_room
+        self._has_told_no_room = False  # with the last request
         self._delays = Delays()
         self._answer_timeout = AnswerTimeout(ANSWER_TIMEOUT_MIN, ANSWER_TIMEOUT_MAX)
         self._loop = asyncio.get_running_loop()
@@ -209,6 +214,11 @@ class ReplicaFetcher:
             and replica.log.stable_offset == replica.log.log_end_offset
         ):
             self._touch(key)
+
+    def on_no_room(self) -> None:
+        """Tell the leader now: there is no regular fetch while all partitions wait for room."""
+        if not self._has_told_no_room:
+            self._keep_alive()
 
     async def close(self) -> None:
         if self._interrupt_timer is not None:
@@ -463,16 +473,20 @@ class ReplicaFetcher:
         return request
 
     def _request(self, session_epoch: int, max_wait_ms: int) -> FetchRequest:
-        options, throttled = self._options, self._throttled
+        self._has_told_no_room = not self._has_room()
+        if self._has_told_no_room:
+            max_bytes = NO_ROOM_BYTES
+        elif self._throttled is not None:
+            max_bytes = self._throttled.pace.slice_bytes
+        else:
+            max_bytes = max(1, self._options.fetch_response_max_bytes)
         return FetchRequest(
             replica_state=ReplicaState(
                 replica_id=self._metadata.node_id, replica_epoch=self._metadata.broker_epoch()
             ),
             max_wait_ms=max_wait_ms,
             min_bytes=1,
-            max_bytes=options.fetch_response_max_bytes
-            if throttled is None
-            else throttled.pace.slice_bytes,
+            max_bytes=max_bytes,
             session_id=self._followed.session_id,
             session_epoch=session_epoch,
         )
@@ -513,6 +527,7 @@ class ReplicaFetcher:
                 return self._append(key, following, data)
         except NoRoomError:  # the directory has already logged it
             self._delay(key, following, NO_ROOM_BACK_OFF)
+            self.on_no_room()
         except LogError as error:
             _log.warning("following %s-%d: %s", *replica.key, error)
             self._delay(key, following, PARTITION_BACK_OFF)

@@ -8,6 +8,7 @@ it has caught up it moves to the regular fetcher.
 from __future__ import annotations
 
 import asyncio
+from collections.abc import Callable
 
 from pegel.runtime import World
 from pegel_broker.log.stats import ReplicationStats
@@ -36,6 +37,7 @@ class ReplicaFetchers:
         pending_replicas: PendingReplicas,
         stats: ReplicationStats,
         clients: Clients,
+        has_room: Callable[[], bool],
     ) -> None:
         self.limit = RateLimit()  # follower.replication.throttled.rate
         self._throttled = ThrottledFetchers(
@@ -51,6 +53,7 @@ class ReplicaFetchers:
         self._metadata = metadata
         self._pending_replicas = pending_replicas
         self._stats = stats
+        self._has_room = has_room
         self._fetchers: dict[_Key, ReplicaFetcher] = {}
         self._closing: dict[asyncio.Task[None], None] = {}
 
@@ -72,8 +75,7 @@ class ReplicaFetchers:
         if fetcher is None:
             fetcher = self._fetchers[key] = ReplicaFetcher(
                 key[0], self._world, self._options, self._metadata, self._pending_replicas,
-                self._stats,
-                self._throttled if replica.throttled else None,
+                self._stats, self._throttled if replica.throttled else None, self._has_room,
             )  # fmt: skip
         fetcher.add(replica)
 
@@ -97,6 +99,11 @@ class ReplicaFetchers:
         fetcher = self._fetchers.get((replica.core.state.leader_id, replica.throttled))
         if fetcher is not None:
             fetcher.on_stable(replica)
+
+    def on_no_room(self) -> None:
+        """This broker's disk has rejected a write: its leaders need not wait for it."""
+        for fetcher in self._fetchers.values():
+            fetcher.on_no_room()
 
     def _copy_progress(self) -> tuple[int, int, int]:
         """Totals of all throttled fetchers; see ``ThrottledFetchers``."""

@@ -115,10 +115,27 @@ class AlterPartitionManager:
         if not self._gone.isdisjoint(known.isr):
             self.consider(replica)
 
+    def on_room(self, follower: int, *, has_room: bool) -> None:
+        """A follower has told whether it can write. If not, producers must not wait for it."""
+        full = self._links.full
+        if has_room:
+            full.discard(follower)
+        elif follower not in full:
+            full.add(follower)
+            for replica in self._lagging:
+                self._consider_full(replica)
+
+    def _consider_full(self, replica: LocalReplica) -> None:
+        end = replica.log.log_end_offset
+        if any(replica.core.waits_for(follower, end) for follower in self._links.full):
+            self.consider(replica)
+
     def watch_lag(self, replica: LocalReplica) -> None:
         """Remove followers of this partition that do not catch up in time."""
         if self._gone:
             self._consider_gone(replica)
+        if self._links.full:
+            self._consider_full(replica)
         if replica not in self._lagging:
             self._lagging[replica] = None
             if self._timer is None:
@@ -270,7 +287,7 @@ class AlterPartitionManager:
         for replica_id in state.isr:
             if replica_id not in wanted and self._links.is_silent(replica_id):
                 self._links.on_given_up(replica_id)
-        detail = core.lag_of(now, end, wanted)
+        detail = core.lag_of(now, end, wanted, self._links.full)
         members = tuple(IsrMember(broker, epoch) for broker, epoch in core.propose(wanted))
         return replica, AlterPartitionItem(
             replica.topic_id, core.partition, state.epoch, state.partition_epoch, members,

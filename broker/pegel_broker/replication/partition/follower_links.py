@@ -1,8 +1,9 @@
-"""Detects followers that cannot reach this leader, so that they leave the ISR early.
+"""Detects followers that cannot reach this leader or cannot write: they leave the ISR early.
 
 A broker may reach the controller but not the leader that it follows. It is not fenced then, and
 acks=all would wait for it until ``replica.lag.time.max.ms``. So a silent follower gets less time
 than a slow one. If this process itself was paused, the silence of its followers means nothing.
+A follower whose disk is full says so itself, and gets no time at all.
 
 Pure; times are in seconds of the leader's monotonic clock.
 """
@@ -18,6 +19,9 @@ from dataclasses import dataclass
 REJOIN_PAUSE_MIN = 2.0
 # After this long without a failure, earlier ones no longer count.
 FORGIVEN_AFTER = 600.0
+# The ``max_bytes`` of a follower that has no room for records. Leaders that do not know this
+# meaning treat the fetch like any other.
+NO_ROOM_BYTES = 0
 
 
 @dataclass(slots=True)
@@ -38,6 +42,7 @@ class FollowerLinks:
         self._pause_max = pause_max
         self._links: dict[int, _Link] = {}
         self._awake_since = float("-inf")
+        self.full: set[int] = set()  # followers that had no room at their last fetch
 
     def on_standstill(self, now: float) -> None:
         """This process was paused: requests that followers sent meanwhile have yet to be read."""

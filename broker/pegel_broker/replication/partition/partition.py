@@ -7,7 +7,7 @@ asks for.
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Container
 from dataclasses import dataclass, field
 
 from pegel.protocol.errors import ErrorCode
@@ -318,9 +318,9 @@ class Partition:
         removal alone is a reason for a request only with ``without_gone``: the controller removes
         them too, though perhaps later.
 
-        According to ``links``, a silent follower leaves earlier than a slow one, and one with an
-        unstable connection joins later; both only if ``min_insync_replicas`` are in sync without
-        them.
+        According to ``links``, a silent follower leaves earlier than a slow one, one that cannot
+        write leaves as soon as it lacks a record, and one with an unstable connection joins later;
+        each only if ``min_insync_replicas`` are in sync without them.
 
         None if the ISR is correct, a request is in flight, or the metadata is older than the last
         response: the replicas that leave might be eligible under a ``min.insync.replicas`` that
@@ -346,6 +346,7 @@ class Partition:
         for doubtful in (
             {r for r in wanted if r not in state.isr and links.is_unsteady(r, now)},
             {r for r in wanted if self._is_cut_off(state, r, now, leader_end, links)},
+            {r for r in wanted & links.full if self.end_at(r) < leader_end},
         ):
             if len(wanted - doubtful) >= enough:
                 wanted -= doubtful
@@ -364,7 +365,9 @@ class Partition:
             and progress.lags(now, leader_end, links.silence_max)
         )
 
-    def lag_of(self, now: float, leader_end: int, isr: tuple[int, ...]) -> str:
+    def lag_of(
+        self, now: float, leader_end: int, isr: tuple[int, ...], full: Container[int] = ()
+    ) -> str:
         """For the log: how far behind the replicas are that ``isr`` removes."""
         state = self.state
         assert isinstance(state, Leader)
@@ -376,6 +379,7 @@ class Partition:
                 seconds = now - progress.caught_up_at
                 told.append(
                     f"{replica} was {counted(records, 'record')} and {seconds:.1f} s behind"
+                    + (" with a full disk" if replica in full else "")
                 )
         return ", ".join(told)
 
