@@ -12,7 +12,7 @@ import sys
 import time
 from collections.abc import Callable
 
-from tests.crash_points import node_files, partition_log, small_files, wal
+from tests.crash_points import node_files, partition_log, saves, small_files, wal
 from tests.crash_points.tally import POINTS, CrashPointError, Tally
 from tests.support.command import Interruptible
 
@@ -28,6 +28,7 @@ CAMPAIGNS: dict[str, Callable[[], list[Tally]]] = {
     ],
     "small files, power": small_files.small_files,
     "log directory, crashes": lambda: [partition_log.crash_at_every_call()],
+    "log directory, saves": lambda: [saves.crash_around_saves(seed) for seed in range(4)],
     "log directory, log start": partition_log.log_start_damaged,
     "log directory, killed": lambda: partition_log.damage_every_file("kill"),
     "log directory, stopped": lambda: partition_log.damage_every_file("clean stop"),

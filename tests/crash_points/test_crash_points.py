@@ -14,7 +14,7 @@ from pegel_broker.node.node import Node
 from pegel_controller.raft import wal as raft_wal
 from pegel_controller.raft import wal_format
 from tests.crash_points import __main__ as command
-from tests.crash_points import node_files, partition_log, small_files, wal
+from tests.crash_points import node_files, partition_log, saves, small_files, wal
 from tests.crash_points.__main__ import CAMPAIGNS
 from tests.crash_points.tally import POINTS, CrashPointError, Tally
 from tests.simulation.cluster.safeguards import SAFEGUARDS, Safeguard, without
@@ -120,6 +120,11 @@ def test_a_partition_that_does_not_sync_is_detected() -> None:
     name = "flush.messages=1 syncs before acknowledging"
     with without(SAFEGUARDS[name]), pytest.raises(CrashPointError, match=r"ends at|is forgotten"):
         partition_log.crash_at_every_call()
+
+
+@pytest.mark.parametrize("seed", [0, 1])
+def test_what_a_save_leaves_after_a_crash_is_true(seed: int) -> None:
+    assert saves.crash_around_saves(seed, stride=17).points > 50
 
 
 def test_ignoring_the_boot_id_is_detected(monkeypatch: pytest.MonkeyPatch) -> None:

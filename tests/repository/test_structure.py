@@ -115,6 +115,8 @@ CORES = [
     "broker/pegel_broker/log/segments/index.py",
     "broker/pegel_broker/log/leader_epochs.py",
     "broker/pegel_broker/log/producers/producer_state.py",
+    "broker/pegel_broker/log/producers/snapshot.py",
+    "broker/pegel_broker/log/producers/store.py",
     "broker/pegel_broker/log/segments/reading.py",
     "broker/pegel_broker/log/segments/recovery.py",
     "broker/pegel_broker/log/segments/retention.py",

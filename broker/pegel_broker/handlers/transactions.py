@@ -171,8 +171,8 @@ async def _producers(broker: Broker, topic: str, partition: int) -> PartitionRes
         return PartitionResponse(
             partition_index=partition, error_code=error, error_message=error.message
         )
-    states = []
-    for number, (producer_id, producer) in enumerate(replica.log.producers.items(), 1):
+    states, producers = [], replica.log.producers.store.freeze()
+    for number, (producer_id, producer) in enumerate(producers.items(), 1):
         last = producer.batches[-1].last_sequence if producer.batches else -1
         states.append(
             ProducerState(

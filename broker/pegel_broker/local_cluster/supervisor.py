@@ -13,7 +13,7 @@ import time
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 import click
 
@@ -43,6 +43,7 @@ from pegel_broker.node.isolation import CUT, IS_POSSIBLE, JOIN
 if TYPE_CHECKING:
     from pegel_broker.config.node_config import NodeConfig
 
+# Since the start, or since a node last reported progress.
 READY_TIMEOUT = 120.0
 # A node with thousands of new partitions has to sync their files; if killed, it must recover them.
 STOP_TIMEOUT = 30.0
@@ -96,6 +97,7 @@ class Supervisor:
         self._ports = ports  # keeps the ports of stopped nodes reserved
         self._log_level = log_level
         self._log_format = log_format
+        self._progress_at = 0.0  # when a node last reported progress, in monotonic seconds
         self._children: dict[int, Child] = {}
         self._configs: dict[int, NodeConfig] = {}
         self._page: PageHost | None = None
@@ -170,6 +172,9 @@ class Supervisor:
                 votes = controller is not None and node_id in controller.status().voters
                 os.write(pipe, json.dumps([node_line(node), votes]).encode() + b"\n")
 
+            def on_progress(words: str) -> None:
+                os.write(pipe, json.dumps(words).encode() + b"\n")
+
             async def prepare(node: Node) -> None:
                 # This command runs all nodes, so its options apply to the whole cluster.
                 broker = node.broker
@@ -181,7 +186,7 @@ class Supervisor:
 
             code = run_node(
                 config, on_ready, self._lifeline[0], prepare, is_breakable=self.is_breakable,
-                is_severable=True,
+                is_severable=True, on_progress=on_progress,
             )  # fmt: skip
         except BaseException:
             import traceback
@@ -230,8 +235,8 @@ class Supervisor:
 
     def _wait_ready(self) -> bool:
         began, told = time.monotonic(), not sys.stderr.isatty()
-        deadline = began + READY_TIMEOUT
         while not self._stopping and len(self._alive()) == len(self._children):
+            deadline = max(began, self._progress_at) + READY_TIMEOUT
             if all(c.line for c in self._children.values()):
                 return True
             if not told and time.monotonic() >= began + START_NOTICE:
@@ -274,9 +279,18 @@ class Supervisor:
             if not data:
                 os.close(number)
                 child.pipe = -1
-            elif b"\n" in child.received:
-                child.line, child.votes = json.loads(child.received)
+            *lines, child.received = child.received.split(b"\n")
+            for line in lines:
+                self._hear(child, json.loads(line))
         self._reap()
+
+    def _hear(self, child: Child, message: str | list[Any]) -> None:
+        """A starting node reports its progress in words, and finally that it is ready."""
+        if isinstance(message, str):
+            self._progress_at = time.monotonic()
+            self._say(f"node {child.node_id} is {message}")
+        else:
+            child.line, child.votes = message
 
     # -- the fault page
 

@@ -8,6 +8,8 @@ import re
 import uuid
 from collections.abc import Iterable, Mapping
 
+import crc32c
+
 RECOVERY_POINT_FILE = "recovery-point-offset-checkpoint"
 HIGH_WATERMARK_FILE = "replication-offset-checkpoint"
 LOG_START_FILE = "log-start-offset-checkpoint"
@@ -16,6 +18,9 @@ META_PROPERTIES_FILE = "meta.properties"
 LOCK_FILE = ".lock"
 CLEAN_SHUTDOWN_FILE = ".kafka_cleanshutdown"
 LEADER_EPOCH_FILE = "leader-epoch-checkpoint"
+# Pegel only: the checksum of a leader epoch file with more than ``FEW_EPOCHS`` entries.
+LEADER_EPOCH_CHECKSUM_FILE = "leader-epoch-checksum"
+FEW_EPOCHS = 8
 PARTITION_METADATA_FILE = "partition.metadata"
 # Pegel only: marks a log that is or was compacted. At startup the cleanup policy is not known yet.
 COMPACTED_FILE = "compaction"
@@ -65,6 +70,11 @@ def encode_epochs(entries: Iterable[tuple[int, int]]) -> bytes:
 def decode_epochs(data: bytes) -> list[tuple[int, int]]:
     """Raises CheckpointError."""
     return [(_integer(row[0]), _integer(row[1])) for row in _rows(data, 2)]
+
+
+def encode_checksum(data: bytes) -> bytes:
+    """The CRC-32C of a file's content, as text."""
+    return b"%08x\n" % crc32c.crc32c(data)
 
 
 def _rows(data: bytes, width: int) -> list[list[str]]:

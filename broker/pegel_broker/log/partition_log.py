@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import uuid
 from collections.abc import Callable, Sequence
+from functools import partial
 
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.record_batch.batch import (
@@ -30,7 +31,7 @@ from pegel_broker.log.producers.producer_state import EPOCH_FOR_EACH, ProducerTa
 from pegel_broker.log.read.file_reader import FileReader
 from pegel_broker.log.read.read_queue import ReadQueue
 from pegel_broker.log.read.timestamp_lookup import find_newest, find_time
-from pegel_broker.log.results import AppendResult, Buffer, ReadResult, TimestampOffset
+from pegel_broker.log.results import AppendResult, Buffer, FindAborted, ReadResult, TimestampOffset
 from pegel_broker.log.segments.index import MAX_RELATIVE_OFFSET
 from pegel_broker.log.segments.rewriting import SegmentWriter
 from pegel_broker.log.segments.segment import Segment
@@ -573,13 +574,17 @@ class PartitionLog:
             max_bytes, to_send = min(max_bytes, _BYTES_WITHOUT_FILE), False
         return self._files.read(offset, max_bytes, limit, min_one, to_send=to_send)
 
-    def aborted_transactions(self, start: int, end: int) -> list[tuple[int, int]]:
-        """Producer id and first offset of aborted transactions from ``start`` to ``end``."""
-        return aborted_within(self.state.aborted, start, end) if self.state.aborted else []
+    def aborted_from(self, start: int) -> FindAborted:
+        """For a read at ``start`` that begins now: a function of the offset at which it ends.
+
+        It returns the producer id and first offset of each aborted transaction in between, even if
+        retention or compaction has removed their markers during the read.
+        """
+        return partial(aborted_within, self.state.aborted, start)
 
     def offset_for_timestamp(self, timestamp_ms: int) -> asyncio.Future[TimestampOffset | None]:
         """The first record at or after the log start whose timestamp is >= ``timestamp_ms``."""
-        return find_time(self.state, self._tail, self._reads, timestamp_ms)
+        return asyncio.ensure_future(find_time(self.state, self._tail, self._reads, timestamp_ms))
 
     def max_timestamp(self) -> asyncio.Future[TimestampOffset | None]:
         """The first record with the largest timestamp in the log."""
@@ -659,7 +664,7 @@ class PartitionLog:
 
     def retention(self, now_ms: int) -> int:
         """Remove segments that exceed ``retention.ms`` or ``retention.bytes``. Returns how many."""
-        self.state.producers.expire(now_ms, self.state.config.producer_id_expiration_ms)
+        self._writer.saver.expire_producers(now_ms - self.state.config.producer_id_expiration_ms)
         return self._log_start.apply_retention(now_ms)
 
     def may_have_forgotten(self, now_ms: int) -> bool:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import dataclass
 from typing import NamedTuple
 
@@ -27,6 +28,10 @@ class AppendResult:
     duplicate: bool
     bytes: int
     count: int
+
+
+# From the end offset of a read to its aborted transactions; see ``PartitionLog.aborted_from``.
+FindAborted = Callable[[int], list[tuple[int, int]]]
 
 
 class ReadResult(NamedTuple):

@@ -9,8 +9,7 @@ from dataclasses import dataclass
 from pegel.protocol.errors import ErrorCode
 from pegel_broker.log.config import LogConfig
 from pegel_broker.log.errors import LogError
-from pegel_broker.log.leader_epochs import LeaderEpochs
-from pegel_broker.log.loading.load import LoadedLog
+from pegel_broker.log.loading.load import Contents, LoadedLog
 from pegel_broker.log.producers.producer_state import ProducerTable
 from pegel_broker.log.segments.segment_list import SegmentList
 
@@ -56,6 +55,7 @@ class LogState:
         cleaned_offset: everything below it is compacted.
         aborted: aborted transactions whose markers are in the segments; see
             ``aborted_transactions.py``.
+        tail_cost: of recovering what was appended since the last save; see ``write/saving.py``.
         transactions_known_from: see ``write/gaps.py``; None if no file says it.
     """
 
@@ -63,19 +63,16 @@ class LogState:
         "aborted", "cleaned_offset", "config", "cuts", "deleted", "epochs", "folder",
         "gaps", "high_watermark", "log_end_offset", "log_start_offset", "offline", "partition",
         "producers", "ready", "recovery_point", "removals", "replacement", "segments",
-        "stable_offset", "topic", "topic_id", "transactions_known_from", "truncation",
-        "written_offset",
+        "stable_offset", "tail_cost", "topic", "topic_id", "transactions_known_from",
+        "truncation", "written_offset",
     )  # fmt: skip
 
     aborted: bytearray
-    epochs: LeaderEpochs
     producers: ProducerTable
-    log_start_offset: int
     log_end_offset: int
-    high_watermark: int
     written_offset: int
     stable_offset: int
-    recovery_point: int
+    tail_cost: int
 
     def __init__(
         self,
@@ -102,21 +99,21 @@ class LogState:
         self.gaps = False
         self.cleaned_offset = loaded.cleaned_offset
         self.transactions_known_from = loaded.transactions_known_from
-        self.segments = SegmentList(loaded.segments, loaded.snapshots)
-        self.adopt(loaded)
-
-    def adopt(self, loaded: LoadedLog) -> None:
-        """Replace the state with what was just loaded from the files. No write may be in flight."""
-        self.segments.adopt(loaded.segments, loaded.snapshots)
         self.epochs = loaded.epochs
-        self.producers = loaded.producers
         self.log_start_offset = loaded.log_start_offset
         self.high_watermark = loaded.high_watermark
         self.recovery_point = loaded.recovery_point
-        self.aborted = bytearray(loaded.aborted)
-        self.producers.unstable.on_committed(loaded.high_watermark)
-        end = loaded.log_end_offset
-        self.log_end_offset = self.written_offset = self.stable_offset = end
+        self.segments = SegmentList(loaded.contents.segments, loaded.contents.snapshots)
+        self.adopt(loaded.contents)
+
+    def adopt(self, contents: Contents) -> None:
+        """Continue with what was just read from the files. No write may be in flight."""
+        self.segments.adopt(contents.segments, contents.snapshots)
+        self.producers = contents.producers
+        self.producers.unstable.on_committed(self.high_watermark)
+        self.aborted = bytearray(contents.aborted)
+        self.tail_cost = contents.tail_cost
+        self.log_end_offset = self.written_offset = self.stable_offset = contents.log_end_offset
 
     def refusal(self) -> LogError:
         """The error for requests to a log that has failed, was deleted or is being truncated."""

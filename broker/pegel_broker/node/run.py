@@ -31,6 +31,9 @@ _STANDARD_ERROR = 2
 
 Prepare = Callable[[Node], Awaitable[None]]
 
+# Seconds between two reports of a start that takes long.
+PROGRESS_INTERVAL = 5.0
+
 
 def real_world() -> World:
     """The operating system's clock, network and disk. Needs a running event loop."""
@@ -46,6 +49,7 @@ async def _serve(
     is_severable: bool,
     is_clock_breakable: bool,
     service: ServiceManager | None,
+    on_progress: Callable[[str], None],
 ) -> int:
     loop = asyncio.get_running_loop()
     stop: asyncio.Future[bool] = loop.create_future()
@@ -98,6 +102,8 @@ async def _serve(
     if service is not None:
         telling = asyncio.ensure_future(service.follow(lambda: service_status(node)))
     starting = asyncio.ensure_future(node.start())
+    reporting = asyncio.ensure_future(report_progress(lambda: _loading(node), on_progress))
+    starting.add_done_callback(lambda _: reporting.cancel())
     ready = asyncio.ensure_future(_started(node, starting, prepare))
     await asyncio.wait(  # type: ignore[type-var]
         {ready, stop, node.failed}, return_when=asyncio.FIRST_COMPLETED
@@ -126,6 +132,24 @@ async def _serve(
 # Seconds for which a thread that writes files may keep the event loop waiting, several times per
 # turn. Python's default is ten times as long.
 SWITCH_INTERVAL = 0.0005
+
+
+def _loading(node: Node) -> str:
+    return "" if node.logs is None else node.logs.loading
+
+
+async def report_progress(loading: Callable[[], str], on_progress: Callable[[str], None]) -> None:
+    """Report ``loading()`` until cancelled, but only when it has changed.
+
+    Whoever waits for the node keeps waiting while there are reports, and gives up if it hangs.
+    """
+    reported = ""
+    while True:
+        await asyncio.sleep(PROGRESS_INTERVAL)
+        if (progress := loading()) and progress != reported:
+            reported = progress
+            _log.info("%s", progress)
+            on_progress(progress)
 
 
 def _metadata_index(node: Node) -> int:
@@ -181,6 +205,7 @@ def run_node(
     is_severable: bool = False,
     is_clock_breakable: bool = False,
     service: ServiceManager | None = None,
+    on_progress: Callable[[str], None] = lambda words: None,
 ) -> int:
     """Run until SIGTERM or SIGINT, or SIGHUP if the log does not go to a file.
 
@@ -195,6 +220,7 @@ def run_node(
         is_severable: signals cut it off and reconnect it (``pegel_broker.node.isolation``).
         is_clock_breakable: tests may set its wall clock wrong, and break nothing else.
         service: learns when the node serves, stops, or hangs.
+        on_progress: called every few seconds while a long start makes progress.
     """
     import uvloop
 
@@ -217,6 +243,7 @@ def run_node(
                     is_severable,
                     is_clock_breakable,
                     service,
+                    on_progress,
                 )
             )
     except NodeError as error:

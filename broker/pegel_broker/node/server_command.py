@@ -170,6 +170,10 @@ def server(
         if as_json:
             click.echo(json.dumps(node_line(node)))
 
+    def on_progress(words: str) -> None:
+        if log_file:  # otherwise the log has said it there
+            click.echo(f"pegel server: node {config.node_id} is {words}", err=True)
+
     lifeline = sys.stdin.fileno() if until_eof else None
     sys.exit(
         run_node(
@@ -179,6 +183,7 @@ def server(
             is_breakable=breakable,
             is_clock_breakable=breakable_clock,
             service=service_manager(os.environ),
+            on_progress=on_progress,
         )
     )
 

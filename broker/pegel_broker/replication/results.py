@@ -10,7 +10,7 @@ from uuid import UUID
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.schema import Buffer, Stored
 from pegel_broker.log.errors import LogError, RejectedRecordsError
-from pegel_broker.log.results import AppendResult, ReadResult
+from pegel_broker.log.results import AppendResult, FindAborted, ReadResult
 
 CONSUMER_ID = -1
 ACKS_NONE = 0
@@ -93,7 +93,7 @@ class PartitionFetchResult:
     """``diverging`` is the largest epoch common to both logs and its end offset here (KIP-595).
 
     ``aborted`` lists the producer id and first offset of each aborted transaction in these records,
-    for ``read_committed`` consumers.
+    for ``read_committed`` consumers. It comes from ``find_aborted``.
     """
 
     error: ErrorCode = ErrorCode.NONE
@@ -104,6 +104,7 @@ class PartitionFetchResult:
     size: int = 0
     next_offset: int = -1
     aborted: Sequence[tuple[int, int]] = ()
+    find_aborted: FindAborted | None = None
     diverging: tuple[int, int] | None = None
     preferred_read_replica: int = -1
     leader_id: int = -1
@@ -113,9 +114,9 @@ class PartitionFetchResult:
         """Fill in the records that were read."""
         self.records = found.records if found.stored is None else (found.stored,)
         self.size = found.size
-        self.next_offset = end = found.next_offset
-        if self.aborted:
-            self.aborted = [one for one in self.aborted if one[1] < end]
+        self.next_offset = found.next_offset
+        if self.find_aborted is not None and found.size:
+            self.aborted = self.find_aborted(found.next_offset)
 
 
 class OffsetResult(NamedTuple):

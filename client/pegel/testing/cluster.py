@@ -395,14 +395,22 @@ def spawn(
 
 
 def _ready_line(process: subprocess.Popen[str]) -> dict[str, Any]:
+    """A start that takes long reports its progress on standard error, which renews the timeout."""
     assert process.stdout is not None
     assert process.stderr is not None
-    readable, _, _ = select.select([process.stdout], [], [], READY_TIMEOUT)
-    line = process.stdout.readline() if readable else ""
+    watched, line, heard = [process.stdout, process.stderr], "", b""
+    while readable := select.select(watched, [], [], READY_TIMEOUT)[0]:
+        if process.stdout in readable:
+            line = process.stdout.readline()
+            break
+        more = os.read(process.stderr.fileno(), 1 << 16)
+        heard += more
+        if not more:
+            watched.remove(process.stderr)
     if not line:
         process.kill()
         process.wait()
-        said = process.stderr.read().strip() or "nothing"
+        said = (heard.decode(errors="replace") + process.stderr.read()).strip() or "nothing"
         raise ClusterError(f"the cluster did not get ready; it said: {said}")
     found: dict[str, Any] = json.loads(line)
     return found

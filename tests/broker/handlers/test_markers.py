@@ -58,7 +58,7 @@ def test_each_partition_gets_its_marker_and_its_own_result(version: int) -> None
         _begin(first, 3)
         nowhere = [ErrorCode.UNKNOWN_TOPIC_OR_PARTITION] * 2
         assert await ask(_mark(4, commit=False)) == [[0, 0, *nowhere]]
-        assert first.aborted_transactions(0, 9) == [(7, 0)]
+        assert first.aborted_from(0)(9) == [(7, 0)]
         assert (first.high_watermark, second.high_watermark) == (2, 1)
         assert first.last_stable_offset(2) == 2
         old = [ErrorCode.INVALID_PRODUCER_EPOCH] * 2

@@ -51,9 +51,9 @@ def test_truncated_transactions_are_forgotten() -> None:
         await manager.close()
         harness.disk.write_file(INDEX, entry(7, 0, 1, 2) + entry(8, 2, 3, 4))
         manager, log = await reopen(harness.disk)
-        assert log.aborted_transactions(0, 4) == [(7, 0), (8, 2)]
+        assert log.aborted_from(0)(4) == [(7, 0), (8, 2)]
         await log.truncate_to(3)
-        assert log.aborted_transactions(0, 4) == [(7, 0)]
+        assert log.aborted_from(0)(4) == [(7, 0)]
         await manager.close()
         assert harness.disk.read_file(INDEX) == entry(7, 0, 1, 2)
 

@@ -78,7 +78,9 @@ def test_a_follower_keeps_a_single_copy_of_a_response_appended_in_parts() -> Non
         while left:
             left = left[log.append_as_follower(left, 10).bytes :]
         assert await read_all(log) == batches
-        kept = {id(piece.obj): len(piece.obj) for piece in map(memoryview, log._tail.batches())}
+        kept = {
+            id(piece.obj): len(piece.obj) for piece in map(memoryview, log._tail.batches_from(0))
+        }
         assert sum(kept.values()) == len(batches)
         await manager.close()
 

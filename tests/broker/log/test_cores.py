@@ -11,7 +11,8 @@ from pegel.protocol.errors import ErrorCode
 from pegel.protocol.record_batch.batch import BatchHeader
 from pegel_broker.log import LogError, checkpoint_files
 from pegel_broker.log.leader_epochs import LeaderEpochs
-from pegel_broker.log.producers.producer_state import ProducerTable, SnapshotError
+from pegel_broker.log.producers.producer_state import ProducerTable
+from pegel_broker.log.producers.snapshot import Snapshot, SnapshotError
 from pegel_broker.log.segments.index import SegmentIndex, find_position, find_time
 from pegel_broker.log.segments.retention import SegmentFacts, expired_segments
 
@@ -73,7 +74,7 @@ def test_sequence_numbers_wrap_around(first: int) -> None:
     table.update(_header(first, 3), 10)
     following = (first + 3) & LAST
     assert table.check(_header(following)) is None
-    again = ProducerTable.decode_snapshot(table.encode_snapshot())
+    again = ProducerTable(Snapshot.decode(table.store.freeze().packed().snapshot.data))
     assert again == table
     assert again.check(_header(first, 3)) is not None
 
@@ -81,20 +82,21 @@ def test_sequence_numbers_wrap_around(first: int) -> None:
 def test_a_corrupt_or_truncated_snapshot_is_rejected() -> None:
     table = ProducerTable()
     table.update(_header(5, 3), 10)
-    data = table.encode_snapshot()
+    data = table.store.freeze().packed().snapshot.data
     for position in range(len(data)):
         broken = bytearray(data)
         broken[position] ^= 0x10
         for bad in (bytes(broken), data[:position]):
             with pytest.raises(SnapshotError):
-                ProducerTable.decode_snapshot(bad)
+                Snapshot.decode(bad)
 
 
 def test_inactive_producers_expire() -> None:
     table = ProducerTable()
     table.update(_header(0), 0)
-    assert table.expire(1999, 1000) == 0
-    assert table.expire(2000, 1000) == 1
+    for until_ms, left in ((999, 1), (1000, 0)):
+        table.store.adopt(table.store.freeze().packed(expire_until_ms=until_ms))
+        assert len(table) == left
     assert table.check(_header(77)) is None
 
 

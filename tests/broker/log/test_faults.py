@@ -325,8 +325,8 @@ def test_a_corrupt_log_does_not_keep_other_batches_in_memory() -> None:
         for _ in range(12):
             good.append_as_leader(batch(size=1_000_000), 0, NOW)
             await settle(good)
-        assert sum(map(len, good._tail.batches())) <= log_directory.TAIL_CACHE_BYTES
-        assert not bad._tail.batches()
+        assert sum(map(len, good._tail.batches_from(0))) <= log_directory.TAIL_CACHE_BYTES
+        assert not bad._tail.batches_from(0)
         assert manager.directories[0].unwritten_bytes == 0
         await manager.close()
 

@@ -246,7 +246,7 @@ def test_writes_by_a_coordinator_for_a_producer_have_no_sequences() -> None:
 def test_a_producer_that_never_writes_after_verification_is_forgotten() -> None:
     p = Partition()
     verification = p.ask(0)
-    p.table.expire(1999, 1000)
+    p.table.expire_verifications(999)
     assert p.ask(0) is verification
-    p.table.expire(2000, 1000)
+    p.table.expire_verifications(1000)
     assert p.ask(0) is not verification

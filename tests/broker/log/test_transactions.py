@@ -152,7 +152,7 @@ class Life:
         assert model.stable(mark) <= found <= model.stable(mark, self.resumed_at)
         start = self.random.randint(log.log_start_offset, log.log_end_offset)
         end = self.random.randint(start, log.log_end_offset)
-        told = set(log.aborted_transactions(start, end))
+        told = set(log.aborted_from(start)(end))
         aborted = model.aborted(start, end)
         if log.segments[0].base_offset:  # the first record of a transaction may be deleted
             assert {p for p, _ in told} <= {p for p, _ in aborted}

@@ -221,7 +221,7 @@ def test_a_segment_deleted_while_it_is_sent_arrives_complete() -> None:
         await _begin(node, client)
         first = log.segments[0]
         log.roll(0)
-        await _until(lambda: not log._writer.sealing)
+        await _until(lambda: not log._writer.saver.unwritten)
         log.delete_records_before(BATCHES)
         await _until(lambda: first.path() not in node.disk.files)
         assert await _rest(client) == expected

@@ -186,9 +186,9 @@ _TABLE: list[tuple[str, str, str, str]] = [
     ),
     (
         "a restarted replica knows the sequence numbers of producers",
-        "pegel_broker.log.producers.loading:load_producers",
-        "return ",
-        "return LoadedProducers(type(table)(), good, log_end_offset, b'')\n    return ",
+        "pegel_broker.log.producers.replay:ProducerReplay.finish",
+        "return self._table",
+        "return ProducerTable()",
     ),
     # -- in-sync replicas
     (
@@ -531,8 +531,8 @@ _TABLE: list[tuple[str, str, str, str]] = [
     (
         "a reopened log keeps its start offset",
         "pegel_broker.log.loading.load:_Loader.load",
-        "loaded.high_watermark = max(",
-        "loaded.log_start_offset = loaded.high_watermark = max(",
+        "log_start_offset=start,",
+        "log_start_offset=max(start, min(options.high_watermark, end)),",
     ),
     (
         "a new coordinator loads what was committed",
@@ -556,8 +556,8 @@ _TABLE: list[tuple[str, str, str, str]] = [
     (
         "a transaction has ended only when its marker is committed",
         "pegel_broker.log.producers.last_stable_offset:OpenTransactions.end",
-        "self._is_open[first_offset] = False",
-        "self._is_open.pop(first_offset); return",
+        "del self._open[first_offset]",
+        "del self._open[first_offset], self._unstable[first_offset]; return",
     ),
     (
         "the first batch of a transaction is verified with its coordinator (KIP-890)",
@@ -586,7 +586,7 @@ _TABLE: list[tuple[str, str, str, str]] = [
     (
         "a reopened log knows which transactions were aborted",
         "pegel_broker.log.loading.load:_Loader._load_aborted",
-        "entries_below(entries_from(producers.aborted, segment.base_offset), end)",
+        "entries_between(replay.aborted, base, end)",
         'b""',
     ),
     (

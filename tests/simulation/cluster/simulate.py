@@ -23,6 +23,7 @@ from tests.simulation.cluster.health import compare_files, out_of_reach, unhealt
 from tests.simulation.cluster.jobs import Jobs, has_jobs
 from tests.simulation.cluster.kernel import SpinningError, Trace, running_loops_are_known
 from tests.simulation.cluster.locks import Locks, has_locks
+from tests.simulation.cluster.logged_exceptions import logged_exceptions
 from tests.simulation.cluster.plan import (
     BREAKAGES,
     FAULTS_FOR,
@@ -41,6 +42,7 @@ from tests.simulation.cluster.progress import (
     readers_behind,
     write_one,
 )
+from tests.simulation.cluster.thresholds import small_thresholds
 from tests.simulation.cluster.transactions import Copying, copies
 from tests.simulation.cluster.workload import (
     GROUP,
@@ -334,9 +336,10 @@ def _simulate(seed: int, only: Sequence[int] | None, trace: Trace) -> Report:
     # If full rounds never occur, a missed notification leaves a follower waiting; with one every
     # second, most missed notifications are detected.
     full_round = patch.object(follower_fetch, "FULL_ROUND_SECONDS", 1.0 if seed % 2 else 1e9)
-    with running_loops_are_known(), run.observer.installed(), full_round:
+    with running_loops_are_known(), run.observer.installed(), full_round, small_thresholds(seed):
         try:
-            run.run()
+            with logged_exceptions(cluster.fail):
+                run.run()
         except (SpinningError, TimeoutError) as error:
             cluster.fail(f"{type(error).__name__}: {error}")
         cluster.violations += [f"unhandled: {problem}" for problem in cluster.problems()]

@@ -27,7 +27,7 @@ from pegel_broker.coordinator.share.persister import Persisted
 from pegel_broker.coordinator.share.stock import Stock, stocked
 from pegel_broker.coordinator.share_state.records import SharePartitionKey
 from pegel_broker.log.errors import LogError
-from pegel_broker.log.results import ReadResult
+from pegel_broker.log.results import FindAborted, ReadResult
 from pegel_broker.replication.manager import ReplicaManager
 from pegel_broker.replication.partition.delayed_operations import FetchWaiter, Wake
 from pegel_broker.replication.partition.partition import Leader
@@ -286,7 +286,7 @@ class ShareLeader:
             limit = log.last_stable_offset(limit)
         if offset >= limit or self._reading is not None:
             return False
-        aborted = log.aborted_transactions(offset, limit) if options.read_committed else []
+        aborted = log.aborted_from(offset) if options.read_committed else None
         try:
             read = log.read(offset, STOCK_BYTES, limit_offset=limit)
         except LogError as error:
@@ -299,7 +299,7 @@ class ShareLeader:
         return self._stock.covers(offset)
 
     async def _read(
-        self, offset: int, read: asyncio.Future[ReadResult], aborted: Sequence[tuple[int, int]]
+        self, offset: int, read: asyncio.Future[ReadResult], aborted: FindAborted | None
     ) -> None:
         try:
             self._put(offset, await read, aborted)
@@ -308,9 +308,10 @@ class ShareLeader:
         self._reading = None
         self.serve()
 
-    def _put(self, offset: int, read: ReadResult, aborted: Sequence[tuple[int, int]]) -> None:
+    def _put(self, offset: int, read: ReadResult, aborted: FindAborted | None) -> None:
         pieces = [memoryview(piece) for piece in read.records]
-        self._stock = stocked(offset, read.next_offset, pieces, aborted)
+        end = read.next_offset
+        self._stock = stocked(offset, end, pieces, aborted(end) if aborted else ())
 
     def _on_read_error(self, error: LogError) -> None:
         for fetch in list(self._queue):

@@ -7,22 +7,29 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Iterable, Mapping
+from functools import partial
 from itertools import chain, islice
 from random import Random
 
+from pegel.runtime.disk import Disk
 from pegel_broker.log.checkpoint_files import (
     CLEANER_FILE,
+    FEW_EPOCHS,
     HIGH_WATERMARK_FILE,
+    LEADER_EPOCH_CHECKSUM_FILE,
     LEADER_EPOCH_FILE,
     LOG_START_FILE,
     PARTITION_METADATA_FILE,
     RECOVERY_POINT_FILE,
+    encode_checksum,
     encode_epochs,
     encode_offsets,
     encode_partition_metadata,
 )
 from pegel_broker.log.directory.flush_timer import FlushTimer
 from pegel_broker.log.directory.log_directory import LogDirectory
+from pegel_broker.log.directory.save_turns import SaveTurns
+from pegel_broker.log.segments.segment import write_tail
 from pegel_broker.log.state import LogState
 
 # Kafka: replica.high.watermark.checkpoint.interval.ms.
@@ -54,6 +61,7 @@ class DirectoryCheckpoints:
     def __init__(self, directory: LogDirectory, random: Random) -> None:
         self.directory = directory
         self.syncs = FlushTimer()
+        self.saves = SaveTurns(directory)
         self._random = random
         self.logs: dict[tuple[str, int], LogState] = {}
         # Checkpoint lines, by file, of logs that could not be loaded. They are preserved.
@@ -164,6 +172,15 @@ class DirectoryCheckpoints:
         self._dirty_epochs[log] = None
         self._schedule_files()
 
+    def write_epochs(self, log: LogState) -> None:
+        """Queue the log's ``leader-epoch-checkpoint`` now, if it has changed."""
+        if log.ready and log.epochs.dirty:
+            self._queue_files([(log, self._take_epochs(log))], None)
+
+    def _take_epochs(self, log: LogState) -> Callable[[], None]:
+        log.epochs.dirty = False
+        return partial(write_epoch_files, self.directory.disk, log.folder, log.epochs.entries())
+
     def mark_id(self, log: LogState) -> None:
         """Write and sync the log's ``partition.metadata`` soon, like ``mark_epochs``."""
         self._dirty_ids[log] = None
@@ -210,7 +227,7 @@ class DirectoryCheckpoints:
 
         Returns whether there are any.
         """
-        contents: list[tuple[LogState, str, bytes]] = []
+        contents: list[tuple[LogState, Callable[[], None]]] = []
         for marked in (self._dirty_epochs, self._dirty_ids):
             taken: list[LogState] = []
             for log in marked:
@@ -223,23 +240,25 @@ class DirectoryCheckpoints:
                     continue
                 if marked is self._dirty_ids:
                     data = encode_partition_metadata(log.topic_id)
-                    contents.append((log, PARTITION_METADATA_FILE, data))
+                    path = f"{log.folder}/{PARTITION_METADATA_FILE}"
+                    contents.append((log, partial(self.directory.disk.write_file, path, data)))
                 elif log.epochs.dirty:
-                    log.epochs.dirty = False
-                    contents.append((log, LEADER_EPOCH_FILE, encode_epochs(log.epochs.entries())))
+                    contents.append((log, self._take_epochs(log)))
             for log in taken:
                 del marked[log]
-        if not contents:
-            return False
-        disk = self.directory.disk
+        if contents:
+            self._queue_files(contents, done)
+        return bool(contents)
 
-        def write() -> None:
-            for log, name, data in contents:
+    def _queue_files(
+        self, writes: list[tuple[LogState, Callable[[], None]]], done: Callable[[None], None] | None
+    ) -> None:
+        def write_all() -> None:
+            for log, write in writes:
                 if not log.deleted:
-                    disk.write_file(f"{log.folder}/{name}", data)
+                    write()
 
-        self.directory.run("background", write, done)
-        return True
+        self.directory.run("background", write_all, done)
 
     # --- directories that are going ---
 
@@ -293,7 +312,17 @@ class DirectoryCheckpoints:
     def stop(self) -> None:
         """Cancel the timers."""
         self.syncs.stop()
+        self.saves.stop()
         for timer in (self._timer, self._files_handle, self._awaited_handle):
             if timer is not None:
                 timer.cancel()
         self._timer = self._files_handle = self._awaited_handle = None
+
+
+def write_epoch_files(disk: Disk, folder: str, entries: list[tuple[int, int]]) -> None:
+    """The checksum needs no sync: without it, the next start merely compares all entries."""
+    data = encode_epochs(entries)
+    disk.write_file(f"{folder}/{LEADER_EPOCH_FILE}", data)
+    if len(entries) > FEW_EPOCHS:
+        path = f"{folder}/{LEADER_EPOCH_CHECKSUM_FILE}"
+        write_tail(disk, path, 0, encode_checksum(data), sync=False)

@@ -5,17 +5,23 @@ after a crash the file may be older than the log. With a wrong entry, a leader w
 followers that their logs diverge where they do not, and they would truncate committed records
 (KIP-101). Each entry refers to a batch, and each batch contains its epoch, so the two can be
 compared.
+
+A long list gets a checksum in a file of its own. If that matches, only the newest entries can be
+wrong: logs that agree on a batch and its epoch agree on everything before it.
 """
 
 from __future__ import annotations
 
 from bisect import bisect_right
 from collections.abc import Sequence
+from operator import attrgetter
 
 from pegel.protocol.record_batch.batch import HEADER_SIZE, BatchHeader, read_header
 from pegel.runtime import Disk
+from pegel_broker.log.checkpoint_files import FEW_EPOCHS
 from pegel_broker.log.errors import CorruptLogError
 from pegel_broker.log.leader_epochs import NO_EPOCH, LeaderEpochs
+from pegel_broker.log.progress import LoadProgress
 from pegel_broker.log.segments import recovery
 from pegel_broker.log.segments.reading import find_batch_end
 from pegel_broker.log.segments.segment import Segment, indexed_position, open_batches
@@ -29,11 +35,12 @@ def epochs_are_of_log(
     log_end_offset: int,
     *,
     gaps: bool,
+    intact: bool,
 ) -> bool:
     """Compare ``entries`` (epoch, start offset; all below the log end) with the log's batches.
 
-    ``gaps``: compaction may have removed the batch in which an epoch started. This takes two
-    lookups per entry.
+    ``gaps``: compaction may have removed the batch in which an epoch started. ``intact``: the
+    entries are as they were written. This takes two lookups for each entry that is compared.
 
     Raises:
         CorruptLogError: the log is damaged there.
@@ -46,8 +53,9 @@ def epochs_are_of_log(
         header = _batch_at(disk, segments, offset)
         return None if header is None else (header.partition_leader_epoch, header.base_offset)
 
-    before = NO_EPOCH
-    for number, (epoch, start) in enumerate(entries):
+    first = max(0, len(entries) - FEW_EPOCHS) if intact else 0
+    before = entries[first - 1][0] if first else NO_EPOCH
+    for number, (epoch, start) in enumerate(entries[first:], first):
         following = entries[number + 1][1] if number + 1 < len(entries) else log_end_offset
         at = max(start, log_start_offset)
         found = epoch_at(at) if at < following else None  # otherwise all of its records are deleted
@@ -65,7 +73,7 @@ def epochs_are_of_log(
     return found is None or found[0] == before
 
 
-def epochs_of_log(disk: Disk, segments: Sequence[Segment]) -> LeaderEpochs:
+def epochs_of_log(disk: Disk, segments: Sequence[Segment], progress: LoadProgress) -> LeaderEpochs:
     """The leader epochs according to the headers of all batches.
 
     Raises:
@@ -84,7 +92,7 @@ def epochs_of_log(disk: Disk, segments: Sequence[Segment]) -> LeaderEpochs:
         file = disk.open(segment.path())
         try:
             end = recovery.scan_batches(
-                file.read, segment.size, 0, segment.base_offset, on_batch,
+                progress.counting(file.read), segment.size, 0, segment.base_offset, on_batch,
                 gaps=True, checksums=False,
             )  # fmt: skip
         finally:
@@ -106,8 +114,9 @@ def check_epoch_order(segment: Segment, at: int, header: BatchHeader, newest: in
 
 def _batch_at(disk: Disk, segments: Sequence[Segment], offset: int) -> BatchHeader | None:
     """Header of the first batch that extends to ``offset``, in its segment or a later one."""
-    first = max(0, bisect_right([s.base_offset for s in segments], offset) - 1)
-    for segment in segments[first:]:
+    first = max(0, bisect_right(segments, offset, key=attrgetter("base_offset")) - 1)
+    for number in range(first, len(segments)):
+        segment = segments[number]
         if not segment.size:
             continue
         position = indexed_position(disk, segment, offset)

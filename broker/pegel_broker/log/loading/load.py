@@ -1,19 +1,22 @@
 """Loads a log from its directory, and recovers it unless it was shut down cleanly.
 
-Blocking: runs in a disk queue before the log is used, and again after a truncation.
+Blocking: runs in a disk queue before the log is used. It reads only the tail of the log; see
+``write/saving.py``.
 """
 
 from __future__ import annotations
 
 import uuid
+from collections import defaultdict
+from collections.abc import Sequence
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
 from pegel.protocol.record_batch.batch import HEADER_SIZE, BatchHeader, read_header
-from pegel.protocol.record_batch.compression import CorruptBatchError
 from pegel.runtime.disk import Disk, File
 from pegel_broker.log.checkpoint_files import (
     COMPACTED_FILE,
+    LEADER_EPOCH_CHECKSUM_FILE,
     LEADER_EPOCH_FILE,
     LOG_START_FILE,
     LOG_SUFFIX,
@@ -25,32 +28,37 @@ from pegel_broker.log.checkpoint_files import (
     CheckpointError,
     decode_epochs,
     decode_partition_metadata,
+    encode_checksum,
     parse_segment_name,
 )
 from pegel_broker.log.errors import CorruptLogError
 from pegel_broker.log.leader_epochs import NO_EPOCH, LeaderEpochs
 from pegel_broker.log.loading.epoch_check import check_epoch_order, epochs_are_of_log, epochs_of_log
-from pegel_broker.log.producers.aborted_transactions import entries_below, entries_from
-from pegel_broker.log.producers.loading import LoadedProducers, load_producers
+from pegel_broker.log.producers.aborted_transactions import (
+    entries_below,
+    entries_between,
+    intact_entries,
+)
 from pegel_broker.log.producers.producer_state import ProducerTable
+from pegel_broker.log.producers.replay import ProducerReplay
+from pegel_broker.log.progress import LoadProgress
 from pegel_broker.log.segments import recovery
 from pegel_broker.log.segments.index import (
     OFFSET_ENTRY,
     OFFSET_ENTRY_SIZE,
     TIME_ENTRY_SIZE,
-    IndexDamageError,
     SegmentIndex,
-    check_offset_index,
-    check_time_index,
+    last_time_entry,
 )
+from pegel_broker.log.segments.indexing import index_rest, resume, saved_index
 from pegel_broker.log.segments.segment import (
     CLEANED_SUFFIX,
     SWAP_SUFFIX,
-    IndexFile,
     Segment,
     read_if_there,
     remove_segment_files,
-    save_index,
+    save_unsaved,
+    take_unsaved,
     write_tail,
 )
 
@@ -78,28 +86,35 @@ class LoadOptions(NamedTuple):
 
 
 @dataclass(slots=True)
-class LoadedLog:
-    """The result of ``load_log``. ``segments`` is never empty; the last one is active.
+class Contents:
+    """What the files of a log contain. ``segments`` is never empty; the last one is active.
 
-    ``snapshots`` are the offsets of the producer snapshot files. ``aborted``: aborted transactions,
-    as in ``LogState``.
+    ``snapshots`` are the offsets of the producer snapshot files. The rest is as in ``LogState``.
     """
 
-    topic_id: uuid.UUID
-    log_start_offset: int
+    segments: list[Segment]
     log_end_offset: int
-    recovery_point: int
-    high_watermark: int
-    segments: list[Segment] = field(default_factory=list)
-    epochs: LeaderEpochs = field(default_factory=LeaderEpochs)
-    producers: ProducerTable = field(default_factory=ProducerTable)
     snapshots: list[int] = field(default_factory=list)
-    cleaned_offset: int = 0
+    producers: ProducerTable = field(default_factory=ProducerTable)
     aborted: bytes = b""
+    tail_cost: int = 0
+
+
+@dataclass(slots=True)
+class LoadedLog:
+    """The result of ``load_log``; the attributes are as in ``LogState``."""
+
+    topic_id: uuid.UUID
+    contents: Contents
+    log_start_offset: int = 0
+    recovery_point: int = 0
+    high_watermark: int = 0
+    cleaned_offset: int = 0
+    epochs: LeaderEpochs = field(default_factory=LeaderEpochs)
     transactions_known_from: int | None = None
 
 
-def load_log(disk: Disk, folder: str, options: LoadOptions) -> LoadedLog:
+def load_log(disk: Disk, folder: str, options: LoadOptions, progress: LoadProgress) -> LoadedLog:
     """Load the log in ``folder``.
 
     Raises:
@@ -109,7 +124,7 @@ def load_log(disk: Disk, folder: str, options: LoadOptions) -> LoadedLog:
     mark = read_if_there(disk, f"{folder}/{COMPACTED_FILE}")
     if mark is not None:
         options = options._replace(gaps=True)
-    loaded = _Loader(disk, folder, options).load()
+    loaded = _Loader(disk, folder, options, progress).load()
     loaded.transactions_known_from = int(mark) if mark and mark.isdigit() else None
     return loaded
 
@@ -123,6 +138,25 @@ def read_topic_id(disk: Disk, folder: str) -> uuid.UUID:
         except CheckpointError:
             pass
     return uuid.UUID(int=0)
+
+
+def start_empty(disk: Disk, segments: Sequence[Segment], offset: int, now_ms: int) -> Contents:
+    """Remove these segments, which are all of a log, and continue at ``offset``.
+
+    The producers go too. What they wrote up to ``offset`` is unknown, and a transaction whose
+    marker is among that would stay open forever.
+    """
+    folder = segments[0].folder
+    for name in disk.list_directory(folder):
+        if name.endswith(SNAPSHOT_SUFFIX):
+            disk.remove(f"{folder}/{name}")
+    for segment in reversed(segments):
+        remove_segment_files(disk, segment)
+    fresh = Segment(folder, offset, now_ms)
+    # The file name says where the log starts, even if nothing is ever written to it.
+    disk.open(fresh.path(), create=True).close()
+    disk.sync_directory(folder)
+    return Contents([fresh], offset)
 
 
 def finish_swaps(disk: Disk, folder: str) -> None:
@@ -175,120 +209,155 @@ def finish_swaps(disk: Disk, folder: str) -> None:
 
 
 class _Loader:
-    def __init__(self, disk: Disk, folder: str, options: LoadOptions) -> None:
+    def __init__(
+        self, disk: Disk, folder: str, options: LoadOptions, progress: LoadProgress
+    ) -> None:
         self._disk = disk
         self._folder = folder
         self._options = options
-        self._has_aborted: set[int] = set()  # base offsets of ``.txnindex`` files
-        self._loaded = LoadedLog(
-            topic_id=uuid.UUID(int=0),
-            log_start_offset=options.log_start_offset,
-            log_end_offset=0,
-            recovery_point=options.recovery_point,
-            high_watermark=options.high_watermark,
-            cleaned_offset=options.cleaned_offset,
-        )
+        self._progress = progress
+        files = self._tidy_directory()
+        bases = files[LOG_SUFFIX] or [options.log_start_offset]
+        self._segments = [Segment(folder, base, options.now_ms) for base in bases]
+        self._snapshots = files[SNAPSHOT_SUFFIX]
+        self._has_aborted = set(files[TRANSACTION_INDEX_SUFFIX])
+        self._log_start_offset = max(options.log_start_offset, bases[0])
+        self._log_end_offset = 0
+        self._indexed_bytes = 0  # of the last segment, whose index files lack these
+        self._epochs, self._epochs_are_intact = self._read_epochs()
+        self._replay = self._replay_from(at_most=2**63 - 1)
 
     def load(self) -> LoadedLog:
-        loaded, options = self._loaded, self._options
-        bases = self._tidy_directory()
-        loaded.topic_id = read_topic_id(self._disk, self._folder)
-        loaded.epochs = self._read_epochs()
-        stored = loaded.epochs.entries()
-        now_ms = options.now_ms
-        loaded.segments = [Segment(self._folder, base, now_ms) for base in bases]
-        if not loaded.segments:
-            loaded.segments = [Segment(self._folder, options.log_start_offset, now_ms)]
-        first = loaded.segments[0].base_offset
-        loaded.log_start_offset = max(options.log_start_offset, first)
+        options, start = self._options, self._log_start_offset
+        stored_epochs = self._epochs.entries()
+        first = self._segments[0].base_offset
         self._load_segments()
-        end = loaded.log_end_offset
+        end = self._log_end_offset
         if end == first:  # it may start within a batch, and without that batch nothing is missing
-            end = loaded.log_start_offset
+            end = start
         if end < options.recovery_point:
-            last = loaded.segments[-1]
+            last = self._segments[-1]
             raise CorruptLogError(
                 last.path(),
                 last.size,
-                f"the log ends at offset {loaded.log_end_offset}, but was synced up to "
+                f"the log ends at offset {self._log_end_offset}, but was synced up to "
                 f"{options.recovery_point}",
             )
         if options.log_start_offset > first:
             self._check_start()
-        if loaded.log_end_offset < loaded.log_start_offset:
-            self._start_again()
-        end = loaded.log_end_offset
-        loaded.high_watermark = max(loaded.log_start_offset, min(options.high_watermark, end))
-        loaded.recovery_point = (
-            end if options.clean else max(min(options.recovery_point, end), loaded.log_start_offset)
+        if self._log_end_offset < start:  # the leader had deleted all of it meanwhile
+            contents = start_empty(self._disk, self._segments, start, options.now_ms)
+            self._epochs.clear()
+        else:
+            self._check_epochs()
+            contents = self._contents()
+        end = contents.log_end_offset
+        self._epochs.dirty = self._epochs.entries() != stored_epochs
+        return LoadedLog(
+            topic_id=read_topic_id(self._disk, self._folder),
+            contents=contents,
+            log_start_offset=start,
+            recovery_point=end if options.clean else max(min(options.recovery_point, end), start),
+            high_watermark=max(start, min(options.high_watermark, end)),
+            cleaned_offset=options.cleaned_offset,
+            epochs=self._epochs,
         )
-        self._check_epochs(stored)
-        producers = load_producers(self._disk, self._folder, loaded.segments, loaded.snapshots, end)
-        loaded.producers, loaded.snapshots = producers.table, producers.snapshots
-        loaded.aborted = self._load_aborted(producers)
-        return loaded
 
     # --- the directory ---
 
-    def _tidy_directory(self) -> list[int]:
-        bases = []
+    def _tidy_directory(self) -> defaultdict[str, list[int]]:
+        """Returns the offsets in the names of the segments' files, by suffix."""
+        files = defaultdict[str, list[int]](list)
         finish_swaps(self._disk, self._folder)
         for name in self._disk.list_directory(self._folder):
             if name.endswith(_LEFTOVERS):
                 self._disk.remove(f"{self._folder}/{name}")
             elif parsed := parse_segment_name(name):
-                base, suffix = parsed
-                if suffix == LOG_SUFFIX:
-                    bases.append(base)
-                elif suffix == SNAPSHOT_SUFFIX:
-                    self._loaded.snapshots.append(base)
-                elif suffix == TRANSACTION_INDEX_SUFFIX:
-                    self._has_aborted.add(base)
-        return bases
+                offset, suffix = parsed
+                files[suffix].append(offset)
+        return files
 
-    def _load_aborted(self, producers: LoadedProducers) -> bytes:
+    # --- producers and transactions ---
+
+    def _replay_from(self, *, at_most: int) -> ProducerReplay:
+        return ProducerReplay(
+            self._disk,
+            self._segments,
+            self._snapshots,
+            at_most=at_most,
+            high_watermark=self._options.high_watermark,
+            progress=self._progress,
+        )
+
+    def _contents(self) -> Contents:
+        end, replay = self._log_end_offset, self._replay
+        if replay.start > end:  # the snapshot belongs to a longer log
+            replay = self._replay_from(at_most=end)
+        producers = replay.finish(end)
+        replay.remove_unusable()
+        return Contents(
+            segments=self._segments,
+            log_end_offset=end,
+            snapshots=replay.snapshots,
+            producers=producers,
+            aborted=self._load_aborted(replay),
+            tail_cost=max(replay.cost, self._indexed_bytes),
+        )
+
+    def _load_aborted(self, replay: ProducerReplay) -> bytes:
         """The aborted transactions of the log; also corrects the files if necessary.
 
         Up to the last producer snapshot, which was written after them, the files are right. The
         rest is taken from the log, which has just been read.
         """
         pieces: list[bytes] = []
-        segments, start = self._loaded.segments, producers.replayed_from
-        ends = [segment.base_offset for segment in segments[1:]] + [self._loaded.log_end_offset]
+        segments = self._segments
+        ends = [segment.base_offset for segment in segments[1:]] + [self._log_end_offset]
         for segment, end in zip(segments, ends, strict=True):
-            path = segment.path(TRANSACTION_INDEX_SUFFIX)
-            data = b""
-            if segment.base_offset in self._has_aborted:
+            path, base = segment.path(TRANSACTION_INDEX_SUFFIX), segment.base_offset
+            data = kept = b""
+            if base in self._has_aborted:
                 data = read_if_there(self._disk, path) or b""
-            kept = entries_below(data, min(start, end))
-            again = entries_below(entries_from(producers.aborted, segment.base_offset), end)
+                kept = entries_below(intact_entries(data, base), min(replay.start, end))
+            again = entries_between(replay.aborted, base, end)
             if kept + again != data:
                 write_tail(self._disk, path, len(kept), again, sync=True)
             pieces += kept, again
         return b"".join(pieces)
 
-    def _read_epochs(self) -> LeaderEpochs:
-        data = read_if_there(self._disk, f"{self._folder}/{LEADER_EPOCH_FILE}")
-        if data is None:
-            return LeaderEpochs()
-        try:
-            return LeaderEpochs(decode_epochs(data))
-        except CheckpointError as error:
-            path = f"{self._folder}/{LEADER_EPOCH_FILE}"
-            raise CorruptLogError(path, 0, str(error)) from error
+    # --- leader epochs ---
 
-    def _check_epochs(self, stored: list[tuple[int, int]]) -> None:
-        """Rebuild the epochs if they do not match the log; ``stored`` is what the file contains."""
-        loaded, disk = self._loaded, self._disk
-        start, end = loaded.log_start_offset, loaded.log_end_offset
-        loaded.epochs.truncate_from_end(end)
-        entries = loaded.epochs.entries()
+    def _read_epochs(self) -> tuple[LeaderEpochs, bool]:
+        """The content of the file, and whether a checksum shows that it is as it was written."""
+        path = f"{self._folder}/{LEADER_EPOCH_FILE}"
+        data = read_if_there(self._disk, path)
+        if data is None:
+            return LeaderEpochs(), False
+        try:
+            epochs = LeaderEpochs(decode_epochs(data))
+        except CheckpointError as error:
+            raise CorruptLogError(path, 0, str(error)) from error
+        checksum = read_if_there(self._disk, f"{self._folder}/{LEADER_EPOCH_CHECKSUM_FILE}")
+        return epochs, checksum == encode_checksum(data)
+
+    def _check_epochs(self) -> None:
+        """Rebuild the epochs if they do not match the log."""
+        disk, segments = self._disk, self._segments
+        start, end = self._log_start_offset, self._log_end_offset
+        self._epochs.truncate_from_end(end)
         if not epochs_are_of_log(
-            disk, loaded.segments, entries, start, end, gaps=self._options.gaps
+            disk,
+            segments,
+            self._epochs.entries(),
+            start,
+            end,
+            gaps=self._options.gaps,
+            intact=self._epochs_are_intact,
         ):
-            loaded.epochs = epochs_of_log(disk, loaded.segments)
-        loaded.epochs.truncate_from_start(start)
-        loaded.epochs.dirty = loaded.epochs.entries() != stored
+            self._epochs = epochs_of_log(disk, segments, self._progress)
+        self._epochs.truncate_from_start(start)
+
+    # --- the segments ---
 
     def _check_start(self) -> None:
         """Reject a log start offset that cannot be right: the checkpoint file has no checksum.
@@ -297,8 +366,8 @@ class _Loader:
         same moment. A process that was killed leaves a log end above the log start, except during a
         truncation, which first lowers the other two checkpoints to 0.
         """
-        options, end = self._options, self._loaded.log_end_offset
-        if end == self._loaded.segments[0].base_offset:
+        options, end = self._options, self._log_end_offset
+        if end == self._segments[0].base_offset:
             return  # there is no batch that it could hide
         start, mark = options.log_start_offset, options.high_watermark
         torn = options.page_cache_lost or not (options.recovery_point or mark)
@@ -307,32 +376,16 @@ class _Loader:
             why = f"the log should begin at offset {start} and is committed up to {mark}"
             raise CorruptLogError(file, 0, f"{why}, but ends at {end}")
 
-    def _start_again(self) -> None:
-        """Everything is below the log start: remove it. (The leader had deleted it meanwhile.)"""
-        loaded = self._loaded
-        for segment in reversed(loaded.segments):
-            remove_segment_files(self._disk, segment)
-        fresh = Segment(self._folder, loaded.log_start_offset, self._options.now_ms)
-        fresh.index = SegmentIndex()
-        # The file name says where the log starts, even if nothing is ever written to it.
-        self._disk.open(fresh.path(), create=True).close()
-        self._disk.sync_directory(self._folder)
-        loaded.segments = [fresh]
-        loaded.log_end_offset = loaded.log_start_offset
-        loaded.epochs.clear()
-
-    # --- the segments ---
-
     def _load_segments(self) -> None:
-        loaded, options = self._loaded, self._options
-        segments = loaded.segments
+        options = self._options
+        segments = self._segments
         for number, segment in enumerate(segments):
             following = segments[number + 1] if number + 1 < len(segments) else None
             try:
                 file = self._disk.open(segment.path())
             except FileNotFoundError:  # a new, empty log
                 segment.index = SegmentIndex()
-                loaded.log_end_offset = segment.base_offset
+                self._log_end_offset = segment.base_offset
                 return
             try:
                 segment.size = segment.written = file.size()
@@ -353,69 +406,67 @@ class _Loader:
 
         False if it has to be scanned.
         """
-        if segment.size >= 61:
-            segment.first_timestamp = read_header(file.read(0, 61)).newest_ms
-        for suffix, entry_size in (
-            (OFFSET_INDEX_SUFFIX, OFFSET_ENTRY_SIZE),
-            (TIME_INDEX_SUFFIX, TIME_ENTRY_SIZE),
-        ):
-            try:
-                index_file = self._disk.open(segment.path(suffix))
-            except FileNotFoundError:
+        if segment.size >= HEADER_SIZE:
+            segment.first_timestamp = read_header(file.read(0, HEADER_SIZE)).newest_ms
+        offsets = self._last_entry(segment.path(OFFSET_INDEX_SUFFIX), OFFSET_ENTRY_SIZE)
+        times = self._last_entry(segment.path(TIME_INDEX_SUFFIX), TIME_ENTRY_SIZE)
+        if offsets is None or times is None:
+            return False
+        if offsets:
+            offset, position = OFFSET_ENTRY.unpack(offsets)
+            if offset < 0 or not 0 <= position < segment.size:
                 return False
-            try:
-                size = index_file.size()
-                if size % entry_size:
-                    return False
-                if suffix == OFFSET_INDEX_SUFFIX and size:
-                    last = index_file.read(size - entry_size, entry_size)
-                    offset, position = OFFSET_ENTRY.unpack(last)
-                    if offset < 0 or not 0 <= position < segment.size:
-                        return False
-            finally:
-                index_file.close()
-        times = IndexFile(self._disk, segment.path(TIME_INDEX_SUFFIX))
-        segment.max_timestamp = times.last_time_entry()[0]
+        segment.max_timestamp = last_time_entry(times)[0]
         return segment.max_timestamp >= 0 or segment.size == 0
+
+    def _last_entry(self, path: str, entry_size: int) -> bytes | None:
+        """Of an index file; empty if it has none, None if the file is missing or torn."""
+        try:
+            file = self._disk.open(path)
+        except FileNotFoundError:
+            return None
+        try:
+            size = file.size()
+            return None if size % entry_size else file.read(max(0, size - entry_size), entry_size)
+        finally:
+            file.close()
 
     def _scan_segment(
         self, number: int, segment: Segment, following: Segment | None, file: File
     ) -> bool:
         """Scan the part after the recovery point. True if the next segment has to be loaded too."""
-        loaded, options = self._loaded, self._options
-        index = self._saved_index(segment)
+        options, replay, epochs = self._options, self._replay, self._epochs
+        read = self._progress.counting(file.read)
+        index = saved_index(self._disk, segment)
         keep_below = 2**31 - 1
         if not options.clean:
             keep_below = max(0, options.recovery_point - segment.base_offset)
         index.truncate(keep_below)
-        position, expected = self._resume_at(index, segment, file)
-        if position == 0:
-            index.truncate(0)
-        segment.index = index
-        if segment.size >= 61:
-            segment.first_timestamp = read_header(file.read(0, 61)).newest_ms
-
+        resumed = resume(segment, index, read)
+        if segment.size >= HEADER_SIZE:
+            segment.first_timestamp = read_header(read(0, HEADER_SIZE)).newest_ms
+        replay.catch_up(resumed.offset)
         newest = NO_EPOCH
 
         def on_batch(at: int, header: BatchHeader) -> None:
             nonlocal newest
-            check_epoch_order(segment, at, header, newest)
-            newest = header.partition_leader_epoch
-            index.add(
-                header.last_offset - segment.base_offset,
-                at,
-                header.size,
-                header.newest_ms,
-                options.index_interval_bytes,
-            )
-            loaded.epochs.assign(header.partition_leader_epoch, header.base_offset)
+            if header.partition_leader_epoch != newest:
+                check_epoch_order(segment, at, header, newest)
+                newest = header.partition_leader_epoch
+                epochs.assign(newest, header.base_offset)
+            replay.take(segment, read, at, header)
 
-        end = recovery.scan_batches(
-            file.read, segment.size, position, expected, on_batch,
-            gaps=options.gaps, checksums=not options.clean,
-        )  # fmt: skip
-        loaded.log_end_offset = end.next_offset
-        segment.max_timestamp = index.max_timestamp
+        end = index_rest(
+            segment,
+            read,
+            resumed,
+            on_batch,
+            interval_bytes=options.index_interval_bytes,
+            gaps=options.gaps,
+            checksums=not options.clean,
+        )
+        self._log_end_offset = end.next_offset
+        self._indexed_bytes = end.position - resumed.position
         cut = self._check_end(number, segment, following, file, end)
         if following is None or cut:
             return False
@@ -423,7 +474,7 @@ class _Loader:
         # If the process was killed, the segment may not be synced, and nothing will be written to
         # it again. The next sync, of the active segment, will move the recovery point past it.
         file.sync()
-        save_index(self._disk, segment, index, sync=True)
+        save_unsaved(self._disk, segment, take_unsaved(index))
         segment.index = None
         return True
 
@@ -439,7 +490,7 @@ class _Loader:
 
         Raises CorruptLogError for damage.
         """
-        loaded, options = self._loaded, self._options
+        options = self._options
         problem = end.problem
         if problem is None:
             if following is None or end.next_offset == following.base_offset:
@@ -456,10 +507,10 @@ class _Loader:
             )
         valid_after = recovery.find_valid_batch(
             file.read, segment.size, end.position, end.next_offset
-        ) is not None or self._has_batches(loaded.segments[number + 1 :], end.next_offset)
+        ) is not None or self._has_batches(self._segments[number + 1 :], end.next_offset)
         next_offset = end.next_offset
         if number == 0 and end.position == 0:  # nothing below the log start is missed
-            next_offset = max(next_offset, loaded.log_start_offset)
+            next_offset = max(next_offset, self._log_start_offset)
         if recovery.is_damage(
             next_offset=next_offset,
             recovery_point=2**63 - 1 if options.clean else options.recovery_point,
@@ -475,9 +526,9 @@ class _Loader:
                 valid_after=valid_after,
             )
             raise CorruptLogError(segment.path(), end.position, f"{problem}; {why}")
-        for later in reversed(loaded.segments[number + 1 :]):
+        for later in reversed(self._segments[number + 1 :]):
             remove_segment_files(self._disk, later)
-        del loaded.segments[number + 1 :]
+        del self._segments[number + 1 :]
         file.truncate(end.position)
         file.sync()
         segment.size = segment.written = end.position
@@ -493,30 +544,3 @@ class _Loader:
             if found is not None:
                 return True
         return False
-
-    def _saved_index(self, segment: Segment) -> SegmentIndex:
-        """The content of the index files, or an empty index if they do not match the segment."""
-        offsets = read_if_there(self._disk, segment.path(OFFSET_INDEX_SUFFIX))
-        times = read_if_there(self._disk, segment.path(TIME_INDEX_SUFFIX))
-        if offsets is None or times is None:  # they are always written and rebuilt together
-            return SegmentIndex()
-        try:
-            check_offset_index(offsets, segment.size)
-            check_time_index(times)
-        except IndexDamageError:
-            return SegmentIndex()
-        return SegmentIndex(bytearray(offsets), bytearray(times))
-
-    def _resume_at(self, index: SegmentIndex, segment: Segment, file: File) -> tuple[int, int]:
-        """Byte position and base offset of the last indexed batch, or the start of the segment."""
-        if index.offsets:
-            relative, position = OFFSET_ENTRY.unpack_from(
-                index.offsets, len(index.offsets) - OFFSET_ENTRY_SIZE
-            )
-            try:
-                header = read_header(file.read(position, 61))
-            except CorruptBatchError:
-                return 0, segment.base_offset
-            if header.magic == 2 and header.last_offset == segment.base_offset + relative:
-                return position, header.base_offset
-        return 0, segment.base_offset

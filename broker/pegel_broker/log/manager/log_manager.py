@@ -21,12 +21,13 @@ from pegel_broker.log.config import LogConfig
 from pegel_broker.log.directory.checkpointing import DirectoryCheckpoints
 from pegel_broker.log.directory.log_directory import LogDirectory
 from pegel_broker.log.errors import LogDirectoryError, LogError
-from pegel_broker.log.loading.load import LoadedLog
+from pegel_broker.log.loading.load import Contents, LoadedLog
 from pegel_broker.log.manager import open_directory
 from pegel_broker.log.manager.close_directory import close_directory
 from pegel_broker.log.manager.refused_log import OfflineLog
 from pegel_broker.log.open_files import UNLIMITED_FILES, OpenFiles
 from pegel_broker.log.partition_log import PartitionLog
+from pegel_broker.log.progress import LoadProgress
 from pegel_broker.log.segments.segment import Segment
 
 _NO_ID = uuid.UUID(int=0)
@@ -63,6 +64,7 @@ class LogManager:
         self._files = files
         self._reserve = reserve
         self._paths = list(dict.fromkeys(path.rstrip("/") or "/" for path in directories))
+        self._progress = {path: LoadProgress() for path in self._paths}
         self._opened: list[open_directory.OpenedDirectory] = []
         self._checkpoints: list[DirectoryCheckpoints] = []
         self._logs: dict[tuple[str, int], PartitionLog] = {}
@@ -101,6 +103,7 @@ class LogManager:
                 index_interval=self.config.index_interval_bytes,
                 page_cache_lost=page_cache_lost,
                 now_ms=now_ms,
+                progress=self._progress[directory.path],
             )
             call = partial(
                 open_directory.open_with_held_room, directory.held_room,
@@ -130,6 +133,16 @@ class LogManager:
             for path in opened.to_remove:
                 remove = partial(checkpoints.directory.disk.remove_tree, path)
                 checkpoints.directory.run("background", remove, makes_room=True)
+
+    @property
+    def loading(self) -> str:
+        """How far ``start`` has got, in words that change with every step; "" once it is done."""
+        if self._opened:
+            return ""
+        found = self._progress.values()
+        loaded, logs = sum(p.logs_loaded for p in found), sum(p.logs for p in found)
+        megabytes = sum(p.bytes_read for p in found) // 1_000_000
+        return f"loading its logs: {loaded:,} of {logs:,} are done, {megabytes:,} MB read"
 
     def _directory(self, path: str) -> LogDirectory:
         return LogDirectory(
@@ -234,7 +247,7 @@ class LogManager:
         checkpoints = min(online, key=lambda k: len(k.logs))
         folder = f"{checkpoints.directory.path}/{directory_name(topic, partition)}"
         now_ms = self._world.clock.wall_ms()
-        loaded = LoadedLog(topic_id, 0, 0, 0, 0, [Segment(folder, 0, now_ms)])
+        loaded = LoadedLog(topic_id, Contents([Segment(folder, 0, now_ms)], log_end_offset=0))
         log = PartitionLog(
             checkpoints, topic, partition, folder, config or self.config, loaded, ready=False
         )

@@ -38,6 +38,7 @@ from pegel_broker.log.loading.load import (
     load_log,
     read_topic_id,
 )
+from pegel_broker.log.progress import LoadProgress
 from pegel_broker.log.segments.segment import read_if_there
 
 
@@ -58,6 +59,7 @@ class OpenOptions:
     index_interval: int
     page_cache_lost: bool
     now_ms: int
+    progress: LoadProgress
 
 
 @dataclass(frozen=True, slots=True)
@@ -145,7 +147,9 @@ def _open_locked(disk: Disk, path: str, options: OpenOptions, lock: Lock) -> Ope
         for name in (RECOVERY_POINT_FILE, HIGH_WATERMARK_FILE, LOG_START_FILE, CLEANER_FILE)
     }
     opened.checkpointed.update(*checkpoints.values())
-    for name in disk.list_directory(path):
+    names, progress = disk.list_directory(path), options.progress
+    progress.logs = sum(parse_directory_name(name) is not None for name in names)
+    for name in names:
         folder = f"{path}/{name}"
         if name.endswith(DELETED_DIRECTORY_SUFFIX):
             opened.to_remove.append(folder)
@@ -168,10 +172,11 @@ def _open_locked(disk: Disk, path: str, options: OpenOptions, lock: Lock) -> Ope
         )
         loaded: LoadedLog | DamagedLog
         try:
-            loaded = load_log(disk, folder, load_options)
+            loaded = load_log(disk, folder, load_options, progress)
         except CorruptLogError as error:
             loaded = DamagedLog(error, read_topic_id(disk, folder), named)
         opened.logs.append(FoundLog(*parsed, folder, loaded))
+        progress.logs_loaded = len(opened.logs)
     _lower_high_watermarks(disk, path, checkpoints[HIGH_WATERMARK_FILE], opened.logs)
     _doubt_old_segments(disk, path, opened.logs)
     if mark is not None:
@@ -250,18 +255,22 @@ def _doubt_old_segments(disk: Disk, path: str, logs: list[FoundLog]) -> None:
     too. So a directory without the file is from an earlier release.
     """
     data = read_if_there(disk, f"{path}/{UNCHECKED_FILE}")
-    found = [(log.topic, log.partition, log.loaded) for log in logs]
-    ends = {(t, p): at.log_end_offset for t, p, at in found if isinstance(at, LoadedLog)}
+    found = {
+        (log.topic, log.partition): log.loaded.contents
+        for log in logs
+        if isinstance(log.loaded, LoadedLog)
+    }
+    ends = {key: contents.log_end_offset for key, contents in found.items()}
     rows = None
     if data is not None:
         with contextlib.suppress(CheckpointError):  # torn: all segments are in doubt again
             rows = decode_offsets(data)
     unchecked = {}
-    for topic, partition, loaded in found:
-        end = (ends if rows is None else rows).get((topic, partition), 0)
-        if isinstance(loaded, LoadedLog) and loaded.segments[0].base_offset < end:
-            unchecked[topic, partition] = end
-            for segment in loaded.segments:
+    for key, contents in found.items():
+        end = (ends if rows is None else rows).get(key, 0)
+        if contents.segments[0].base_offset < end:
+            unchecked[key] = end
+            for segment in contents.segments:
                 segment.doubtful = segment.base_offset < end
     if unchecked != rows:
         content = encode_offsets([(*key, end) for key, end in sorted(unchecked.items())])

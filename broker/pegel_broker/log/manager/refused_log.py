@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from pegel_broker.log.config import LogConfig
 from pegel_broker.log.directory.checkpointing import DirectoryCheckpoints
-from pegel_broker.log.loading.load import LoadedLog
+from pegel_broker.log.loading.load import Contents, LoadedLog
 from pegel_broker.log.manager.open_directory import DamagedLog
 from pegel_broker.log.partition_log import PartitionLog
 from pegel_broker.log.segments.segment import Segment
@@ -29,6 +29,6 @@ class OfflineLog(PartitionLog):
         config: LogConfig,
         refusal: DamagedLog,
     ) -> None:
-        loaded = LoadedLog(refusal.topic_id, 0, 0, 0, 0, [Segment(folder, 0, 0)])
+        loaded = LoadedLog(refusal.topic_id, Contents([Segment(folder, 0, 0)], log_end_offset=0))
         super().__init__(checkpoints, *key, folder, config, loaded)
         self.fail(str(refusal.problem))

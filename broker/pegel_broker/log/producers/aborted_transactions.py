@@ -2,14 +2,19 @@
 
 Each has an entry of 34 bytes. Entries are stored in the ``.txnindex`` file of the segment that
 contains the transaction's marker, in Apache Kafka's format. A log has all of them in memory.
+
+The functions that remove entries return a copy. So a read that began before still has those for the
+batches that it returns.
 """
 
 from __future__ import annotations
 
+import operator
 from collections.abc import Collection, Iterator
 from struct import Struct
 from typing import NamedTuple
 
+from pegel_broker.log.columns import column, ordered_prefix
 from pegel_broker.log.segments.index import last_at_most
 
 Entries = bytes | bytearray
@@ -17,6 +22,7 @@ Entries = bytes | bytearray
 # Version (0), producer id, first offset, offset of the marker, last stable offset at the time of
 # the marker. Sorted by marker.
 _ENTRY = Struct(">hqqqq")
+_MARKER_AT = 18
 
 
 class AbortedTransaction(NamedTuple):
@@ -31,9 +37,23 @@ class AbortedTransaction(NamedTuple):
         return _ENTRY.pack(0, *self)
 
 
-def entries_below(data: Entries, end_offset: int) -> bytes:
+def intact_entries(data: bytes, base_offset: int) -> bytes:
+    """The content of a segment's file, without an end that a power failure has torn."""
+    markers = column(data, _MARKER_AT, _ENTRY.size, len(data) // _ENTRY.size, "q")
+    if markers and markers[0] < max(base_offset, 1):
+        return b""
+    return data[: _ENTRY.size * ordered_prefix(markers, operator.ge)]
+
+
+def entries_below(entries: Entries, end_offset: int) -> bytes:
     """Entries with markers below ``end_offset``, without an incomplete one at the end."""
-    return bytes(data[: _ENTRY.size * _count_below(data, end_offset)])
+    return entries_between(entries, 0, end_offset)
+
+
+def entries_between(entries: Entries, start: int, end: int) -> bytes:
+    """Entries whose markers are from ``start`` to before ``end``."""
+    first, last = _count_below(entries, start), _count_below(entries, end)
+    return bytes(entries[_ENTRY.size * first : _ENTRY.size * last])
 
 
 def entries_from(entries: Entries, start_offset: int) -> bytes:
@@ -54,15 +74,10 @@ def without_markers(entries: Entries, removed: Collection[int]) -> bytes:
     )
 
 
-def replace_between(entries: bytearray, start: int, end: int, others: bytes) -> None:
-    """Replace the entries whose markers are from ``start`` to before ``end``."""
+def replaced_between(entries: bytearray, start: int, end: int, others: bytes) -> bytearray:
+    """With ``others`` in place of ``entries_between(entries, start, end)``."""
     first, last = _count_below(entries, start), _count_below(entries, end)
-    entries[_ENTRY.size * first : _ENTRY.size * last] = others
-
-
-def forget_below(entries: bytearray, start_offset: int) -> None:
-    """Remove entries with markers below ``start_offset``: their records cannot be read any more."""
-    del entries[: _ENTRY.size * _count_below(entries, start_offset)]
+    return entries[: _ENTRY.size * first] + others + entries[_ENTRY.size * last :]
 
 
 def aborted_within(entries: Entries, start: int, end: int) -> list[tuple[int, int]]:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable
 from functools import partial
+from itertools import islice
 
 from pegel.runtime.disk import File
 from pegel_broker.log.checkpoint_files import OFFSET_INDEX_SUFFIX
@@ -98,11 +99,11 @@ class FileReader:
         state, directory = self._state, self._reads.directory
         disk = directory.disk
         end = segments[0].written
-        ends = [s.base_offset for s in segments[1:]]
 
         def read() -> tuple[Segment, FileRead, File | None]:
             at, room = position, slack
-            later, later_ends = iter(segments), iter(ends)
+            later = iter(segments)
+            later_ends = (s.base_offset for s in islice(segments, 1, None))
             current, until = next(later), end
             while True:
                 file = current.reader
@@ -135,7 +136,7 @@ class FileReader:
             current, found, opened = result
             if opened is not None:
                 is_cut = state.truncation is not None
-                if state.deleted or is_cut or current not in state.segments.all:
+                if state.deleted or is_cut or not state.segments.has(current):
                     directory.close_file(opened)
                 else:
                     directory.keep_reader(current, opened)

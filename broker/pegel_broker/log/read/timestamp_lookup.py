@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import asyncio
+from functools import partial
 
+from pegel.protocol.record_batch.batch import HEADER_SIZE
 from pegel.runtime.disk import Disk
 from pegel_broker.log.checkpoint_files import OFFSET_INDEX_SUFFIX, TIME_INDEX_SUFFIX
 from pegel_broker.log.read.read_queue import ReadQueue
@@ -26,40 +28,54 @@ from pegel_broker.log.segments.segment import (
 from pegel_broker.log.state import LogState
 
 _UNKNOWN = -1
+# What one call in the read queue looks at. If timestamps are out of order, the time index does not
+# help, and a search may have to read a whole segment. Other reads must not wait for all of that.
+STEP_BYTES, STEP_BATCHES = 1 << 20, 5_000
 
 
-def find_time(
+async def find_time(
     state: LogState, tail: RecentBatches, reads: ReadQueue, timestamp: int
-) -> asyncio.Future[TimestampOffset | None]:
+) -> TimestampOffset | None:
     """The first record from the log start on whose timestamp is at least ``timestamp`` (ms).
 
     Binary search in the time index, then in the offset index, then a short scan; the batch that is
     found is decoded. Batches that are not in the files yet are searched in memory.
+
+    Raises:
+        LogError: as ``ReadQueue.run``.
     """
+    found: TimestampOffset | int | None = 0
+    while isinstance(found, int):
+        found = await _search_from(state, tail, reads, timestamp, found)
+    return found
+
+
+def _search_from(
+    state: LogState, tail: RecentBatches, reads: ReadQueue, timestamp: int, offset: int
+) -> asyncio.Future[TimestampOffset | int | None]:
+    """One step of ``find_time``. An offset as the result says where the next one begins."""
     if state.offline is not None:
-        done: asyncio.Future[TimestampOffset | None] = asyncio.get_running_loop().create_future()
-        done.set_exception(state.refusal())
-        return done
-    disk = reads.directory.disk
-    start_offset = state.log_start_offset
+        raise state.refusal()
+    disk, segments = reads.directory.disk, state.segments
+    offset = max(offset, state.log_start_offset)
     plans = [
-        (segment, _time_position(segment, timestamp), segment.written)
-        for segment in state.segments.all
+        (segment, _time_position(segment, timestamp, offset), segment.written)
+        for segment in segments.all[segments.number_of(offset) :]
         if segment.max_timestamp >= timestamp and segment.written
     ]
-    batches = tail.batches()
+    unwritten = tail.batches_from(state.written_offset)
 
-    def search() -> TimestampOffset | None:
+    def search() -> TimestampOffset | int | None:
         for segment, position, end in plans:
-            found = _search_segment(disk, segment, position, end, timestamp, start_offset)
+            found = _search_segment(disk, segment, position, end, timestamp, offset)
             if found is not None:
                 return found
-        return find_timestamp_in(batches, timestamp, start_offset)
+        return find_timestamp_in(unwritten, timestamp, offset)
 
     return reads.run(search, lambda found: found)
 
 
-def _time_position(segment: Segment, timestamp: int) -> int:
+def _time_position(segment: Segment, timestamp: int, offset: int) -> int:
     """For an active segment, the byte position to search from.
 
     Its index belongs to the event loop.
@@ -67,17 +83,18 @@ def _time_position(segment: Segment, timestamp: int) -> int:
     if segment.index is None:
         return _UNKNOWN
     relative = find_time_entry(segment.index.times, timestamp)
-    return find_position(segment.index.offsets, relative)
+    return find_position(segment.index.offsets, max(relative, offset - segment.base_offset))
 
 
 def _search_segment(
-    disk: Disk, segment: Segment, position: int, end: int, timestamp: int, start_offset: int
-) -> TimestampOffset | None:
+    disk: Disk, segment: Segment, position: int, end: int, timestamp: int, offset: int
+) -> TimestampOffset | int | None:
     if position == _UNKNOWN:
         relative = IndexFile(disk, segment.path(TIME_INDEX_SUFFIX)).find_time(timestamp)
+        relative = max(relative, offset - segment.base_offset)
         position = IndexFile(disk, segment.path(OFFSET_INDEX_SUFFIX)).find_position(relative)
     with open_batches(disk, segment) as file:
-        return find_timestamp(file.read, position, end, timestamp, start_offset)
+        return find_timestamp(file.read, position, end, timestamp, offset, STEP_BYTES)
 
 
 async def find_newest(
@@ -101,17 +118,21 @@ async def find_newest(
     return found
 
 
-def _largest_left(state: LogState, tail: RecentBatches, reads: ReadQueue) -> asyncio.Future[int]:
-    disk, start = reads.directory.disk, state.log_start_offset
-    first, *others = state.segments.all
-    batches = tail.batches()
-    written = first.written
+async def _largest_left(state: LogState, tail: RecentBatches, reads: ReadQueue) -> int:
+    disk, start, segments = reads.directory.disk, state.log_start_offset, state.segments
+    first, *others = segments.all[segments.number_of(start) :]
+    unwritten = newest_in(tail.batches_from(state.written_offset), start)
+    largest, end = max([unwritten, *(s.max_timestamp for s in others)]), first.written
     position = indexed_position(disk, first, start) if first.index is not None else _UNKNOWN
 
-    def look() -> int:
-        at = indexed_position(disk, first, start) if position == _UNKNOWN else position
+    def look(at: int) -> tuple[int, int]:
+        at = indexed_position(disk, first, start) if at == _UNKNOWN else at
         with open_batches(disk, first) as file:
-            left, _ = newest_in_file(file.read, at, written, start)
-        return max(left, newest_in(batches, start), *(s.max_timestamp for s in others), -1)
+            return newest_in_file(file.read, at, end, start, STEP_BATCHES)
 
-    return reads.run(look, lambda found: found)
+    while position == _UNKNOWN or end - position >= HEADER_SIZE:
+        if not segments.has(first):  # its positions mean nothing any more
+            return await _largest_left(state, tail, reads)
+        newest, position = await reads.run(partial(look, position), lambda found: found)
+        largest = max(largest, newest)
+    return largest

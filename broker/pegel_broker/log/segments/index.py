@@ -7,8 +7,13 @@ so far to the offset that reached it (int64, int32). Both are strictly increasin
 
 from __future__ import annotations
 
+import copy
+import operator
 import struct
+from bisect import bisect_left
 from collections.abc import Callable
+
+from pegel_broker.log.columns import column, ordered_prefix
 
 Buffer = bytes | bytearray | memoryview
 
@@ -17,10 +22,6 @@ TIME_ENTRY = struct.Struct(">qi")
 OFFSET_ENTRY_SIZE = 8
 TIME_ENTRY_SIZE = 12
 MAX_RELATIVE_OFFSET = 2**31 - 1
-
-
-class IndexDamageError(ValueError):
-    """The index does not match its segment, and has to be rebuilt."""
 
 
 def last_at_most(count: int, key: Callable[[int], int], target: int) -> int:
@@ -82,26 +83,25 @@ def last_time_entry(entries: Buffer) -> tuple[int, int]:
     return timestamp, offset
 
 
-def check_offset_index(entries: Buffer, segment_size: int) -> None:
-    """Raises IndexDamageError if the entries cannot belong to a segment of that size."""
-    if len(entries) % OFFSET_ENTRY_SIZE:
-        raise IndexDamageError(f"{len(entries)} bytes are not a whole number of entries")
-    last_offset, last_position = -1, -1
-    for offset, position in OFFSET_ENTRY.iter_unpack(entries):
-        if offset <= last_offset or position <= last_position or position >= segment_size:
-            raise IndexDamageError(f"entry ({offset}, {position}) is out of order")
-        last_offset, last_position = offset, position
+def _valid_offset_entries(data: bytes, segment_size: int) -> int:
+    """How many entries are in order and within a segment of that size, from the first on."""
+    count = len(data) // OFFSET_ENTRY_SIZE
+    offsets = column(data, 0, OFFSET_ENTRY_SIZE, count, "i")
+    positions = column(data, 4, OFFSET_ENTRY_SIZE, count, "i")
+    if count and min(offsets[0], positions[0]) < 0:
+        return 0
+    count = min(ordered_prefix(offsets, operator.ge), ordered_prefix(positions, operator.ge))
+    return bisect_left(positions, segment_size, hi=count)
 
 
-def check_time_index(entries: Buffer) -> None:
-    """Raises IndexDamageError unless timestamps increase and offsets never decrease."""
-    if len(entries) % TIME_ENTRY_SIZE:
-        raise IndexDamageError(f"{len(entries)} bytes are not a whole number of entries")
-    last_timestamp, last_offset = -1, -1
-    for timestamp, offset in TIME_ENTRY.iter_unpack(entries):
-        if timestamp <= last_timestamp or offset < last_offset:
-            raise IndexDamageError(f"entry ({timestamp}, {offset}) is out of order")
-        last_timestamp, last_offset = timestamp, offset
+def _valid_time_entries(data: bytes) -> int:
+    """For how many entries timestamps increase and offsets do not decrease, from the first on."""
+    count = len(data) // TIME_ENTRY_SIZE
+    timestamps = column(data, 0, TIME_ENTRY_SIZE, count, "q")
+    offsets = column(data, 8, TIME_ENTRY_SIZE, count, "i")
+    if count and min(timestamps[0], offsets[0]) < 0:
+        return 0
+    return min(ordered_prefix(timestamps, operator.ge), ordered_prefix(offsets, operator.gt))
 
 
 def offset_entries_below(entries: Buffer, relative_offset: int) -> int:
@@ -145,6 +145,24 @@ class SegmentIndex:
         self.bytes_since_entry = 0
         self.max_timestamp, self.max_timestamp_offset = last_time_entry(self.times)
 
+    @classmethod
+    def decode(cls, offsets: bytes, times: bytes, segment_size: int) -> SegmentIndex:
+        """From the files, up to their first invalid entry: a power failure may tear their ends."""
+        index = cls(
+            bytearray(offsets[: OFFSET_ENTRY_SIZE * _valid_offset_entries(offsets, segment_size)]),
+            bytearray(times[: TIME_ENTRY_SIZE * _valid_time_entries(times)]),
+        )
+        if len(index.times) < len(times):
+            # The largest timestamp is known only up to here. The last entry may be the damaged one.
+            del index.times[-TIME_ENTRY_SIZE:]
+            index.truncate(last_time_entry(index.times)[1])
+        return index
+
+    def copy(self) -> SegmentIndex:
+        other = copy.copy(self)
+        other.offsets, other.times = self.offsets.copy(), self.times.copy()
+        return other
+
     def add(
         self, relative_last_offset: int, position: int, size: int, timestamp: int, interval: int
     ) -> None:
@@ -183,6 +201,10 @@ class SegmentIndex:
         self.saved_times = min(self.saved_times, len(self.times))
         self.max_timestamp, self.max_timestamp_offset = last_time_entry(self.times)
         self.bytes_since_entry = 0
+
+    @property
+    def is_saved(self) -> bool:
+        return self.saved_offsets == len(self.offsets) and self.saved_times == len(self.times)
 
     def is_full(self, max_index_bytes: int) -> bool:
         return (

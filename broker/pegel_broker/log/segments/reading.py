@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import struct
 from collections.abc import Callable, Sequence
-from itertools import count
 from typing import NamedTuple
 
 from pegel.protocol.record_batch.batch import HEADER_SIZE, BatchHeader, read_header
@@ -197,9 +196,12 @@ def _gather(
 
 
 def find_timestamp(
-    read: Reader, position: int, end: int, timestamp: int, start_offset: int
-) -> TimestampOffset | None:
-    """The first record at or after ``start_offset`` with at least ``timestamp``, in file order."""
+    read: Reader, position: int, end: int, timestamp: int, start_offset: int, most_bytes: int
+) -> TimestampOffset | int | None:
+    """The first record at or after ``start_offset`` with at least ``timestamp``, in file order.
+
+    After ``most_bytes`` of later batches without one, returns the offset at which to continue.
+    """
     chunk: Buffer = b""
     chunk_at = position
     while end - position >= HEADER_SIZE:
@@ -214,6 +216,10 @@ def find_timestamp(
             if found is not None:
                 return found
         position += size
+        if next_offset > start_offset:
+            most_bytes -= min(size, _TIME_CHUNK_BYTES)  # no more of it was read
+            if most_bytes <= 0:
+                return next_offset
     return None
 
 
@@ -255,15 +261,15 @@ def _find_in_batch(
 
 
 def newest_in_file(
-    read: Reader, position: int, end: int, start_offset: int, most: int | None = None
+    read: Reader, position: int, end: int, start_offset: int, most: int
 ) -> tuple[int, int]:
     """The largest timestamp at or after ``start_offset``, or -1.
 
-    Only the batch that contains that offset is decoded; for the others the headers are enough. Also
-    returns the byte position after the last batch that was read: with ``most`` there may be more.
+    Only the batch that contains that offset is decoded; for the others the header is enough. Reads
+    ``most`` batches at most, and also returns the byte position after the last one.
     """
     newest = -1
-    for _ in count() if most is None else range(most):
+    for _ in range(most):
         if end - position < HEADER_SIZE:
             break
         head = _read_header_at(read, position)

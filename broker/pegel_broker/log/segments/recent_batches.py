@@ -65,8 +65,10 @@ class RecentBatches:
         self._buffers.clear()
         self._head = 0
 
-    def batches(self) -> list[Buffer]:
-        return self._buffers[self._head :]
+    def batches_from(self, offset: int) -> list[Buffer]:
+        """The batches that begin at ``offset`` or later, and the one before them."""
+        start = bisect_right(self._offsets, offset, self._head) - 1
+        return self._buffers[max(start, self._head) :]
 
     def read(
         self, offset: int, max_bytes: int, limit_offset: int, end_offset: int, min_one: bool

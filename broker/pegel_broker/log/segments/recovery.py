@@ -19,6 +19,9 @@ Buffer = bytes | bytearray | memoryview
 Reader = Callable[[int, int], Buffer]
 """Reads up to ``size`` bytes from a byte position; shorter only at the end of the file."""
 
+# The cost of recovering batches is counted in bytes: their size, and this much for each of them.
+BATCH_COST = 16 << 10
+
 SCAN_CHUNK_BYTES = 1 << 20
 HEADER_SCAN_CHUNK_BYTES = 64 << 10  # larger batches are skipped
 # The search for valid batches after an invalid one computes checksums over at most this many bytes.
@@ -49,11 +52,13 @@ def scan_batches(
     *,
     gaps: bool = False,
     checksums: bool = True,
+    end_offset: int = 2**63,
 ) -> ScanEnd:
     """Read the batches of a segment of ``size`` bytes, starting at ``position``.
 
     ``next_offset`` is the expected offset of the first one. With ``gaps`` it may be higher, as
-    after compaction. Without ``checksums`` only the headers are checked.
+    after compaction. Without ``checksums`` only the headers are checked. The scan ends before
+    the first batch that begins at ``end_offset`` or later.
     """
     chunk_size = SCAN_CHUNK_BYTES if checksums else HEADER_SCAN_CHUNK_BYTES
     chunk: Buffer = b""
@@ -66,6 +71,8 @@ def scan_batches(
                 few = f"{size - position} bytes are too few for a header"
                 return ScanEnd(position, next_offset, few, cut_short=True)
         header = read_header(chunk, at)
+        if header.base_offset >= end_offset:
+            break
         problem = _header_problem(header, next_offset, gaps)
         cut_short = problem is None and header.size > size - position
         if cut_short:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import copy
 from collections.abc import Iterable, Iterator
 from struct import Struct
 
@@ -29,6 +30,7 @@ from pegel_broker.log.segments.reading import MisreadError
 # replace others.
 CLEANED_SUFFIX = ".cleaned"
 SWAP_SUFFIX = ".swap"
+_NOT_CUT = 2**63 - 1
 
 
 class Segment:
@@ -58,7 +60,7 @@ class Segment:
         self.looked_at = False  # whether that has been checked, before it expires
         self.size = 0
         self.written = 0
-        self.cut_at = 2**63 - 1
+        self.cut_at = _NOT_CUT
         self.entry_synced = False  # whether its directory entry is known to be on stable storage
         self.index: SegmentIndex | None = None
         self.first_timestamp = -1  # the largest timestamp of the first batch
@@ -69,6 +71,16 @@ class Segment:
 
     def path(self, suffix: str = LOG_SUFFIX) -> str:
         return f"{self.folder}/{segment_name(self.base_offset, suffix)}"
+
+    def renewed(self) -> Segment:
+        """The same state in a new object, without open files, to continue after a truncation."""
+        other = copy.copy(self)
+        other.cut_at = _NOT_CUT
+        other.looked_at = False
+        other.writer = other.reader = None
+        if self.index is not None:
+            other.index = self.index.copy()
+        return other
 
     def close_writer(self) -> None:
         """Call this in the write queue, which owns the handle."""
@@ -126,6 +138,20 @@ def write_tail(disk: Disk, path: str, saved: int, data: bytes, *, sync: bool) ->
         file.close()
 
 
+def cut_file(disk: Disk, path: str, size: int) -> None:
+    """Truncate the file durably, if it exists and is longer than ``size``."""
+    try:
+        file = disk.open(path)
+    except FileNotFoundError:
+        return
+    try:
+        if file.size() > size:
+            file.truncate(size)
+            file.sync()
+    finally:
+        file.close()
+
+
 @contextlib.contextmanager
 def open_batches(disk: Disk, segment: Segment) -> Iterator[File]:
     """Open the file of the segment to read batches from it.
@@ -141,11 +167,6 @@ def open_batches(disk: Disk, segment: Segment) -> Iterator[File]:
         raise CorruptLogError(segment.path(), error.position, error.problem) from None
     finally:
         file.close()
-
-
-def save_index(disk: Disk, segment: Segment, index: SegmentIndex, *, sync: bool) -> None:
-    """Write what the index files lack. Runs in a disk queue; the index must not grow meanwhile."""
-    _save(disk, segment, *take_unsaved(index), sync=sync)
 
 
 Unsaved = tuple[int, bytes, int, bytes]
@@ -164,34 +185,30 @@ def take_unsaved(index: SegmentIndex) -> Unsaved:
     return taken
 
 
-def _save(
-    disk: Disk,
-    segment: Segment,
-    saved_offsets: int,
-    offsets: bytes,
-    saved_times: int,
-    times: bytes,
-    *,
-    sync: bool,
-) -> None:
-    write_tail(disk, segment.path(OFFSET_INDEX_SUFFIX), saved_offsets, offsets, sync=sync)
-    write_tail(disk, segment.path(TIME_INDEX_SUFFIX), saved_times, times, sync=sync)
+def save_unsaved(disk: Disk, segment: Segment, unsaved: Unsaved) -> None:
+    """Write and sync what ``take_unsaved`` returned, in a disk queue.
 
-
-def save_unsaved(disk: Disk, segment: Segment, unsaved: Unsaved, *, sync: bool) -> None:
-    """Write what ``take_unsaved`` returned, in a disk queue."""
-    _save(disk, segment, *unsaved, sync=sync)
+    The time index must never be behind the offset index. Recovery continues at the last offset
+    entry, and takes the largest timestamp up to there from the time index.
+    """
+    saved_offsets, offsets, saved_times, times = unsaved
+    cut_file(disk, segment.path(OFFSET_INDEX_SUFFIX), saved_offsets)
+    write_tail(disk, segment.path(TIME_INDEX_SUFFIX), saved_times, times, sync=True)
+    write_tail(disk, segment.path(OFFSET_INDEX_SUFFIX), saved_offsets, offsets, sync=True)
 
 
 def save_aborted(disk: Disk, segment: Segment, entries: bytes) -> None:
-    """Add the segment's aborted transactions that the ``.txnindex`` file lacks."""
+    """Add the segment's aborted transactions that the ``.txnindex`` file lacks, and sync it."""
     if not entries:
         return
-    path = segment.path(TRANSACTION_INDEX_SUFFIX)
-    held = len(read_if_there(disk, path) or b"")
-    if held < len(entries):
-        write_tail(disk, path, held, entries[held:], sync=True)
-        disk.sync_directory(segment.folder)  # before the snapshot that relies on it
+    file = disk.open(segment.path(TRANSACTION_INDEX_SUFFIX), create=True)
+    try:
+        held = file.size()
+        file.write_at(held, entries[held:])
+        file.sync()
+    finally:
+        file.close()
+    disk.sync_directory(segment.folder)  # before the snapshot that relies on it
 
 
 def remove_segment_files(disk: Disk, segment: Segment) -> None:
@@ -203,10 +220,14 @@ def remove_segment_files(disk: Disk, segment: Segment) -> None:
         remove_if_there(disk, segment.path(suffix))
 
 
+def snapshot_path(folder: str, offset: int) -> str:
+    return f"{folder}/{segment_name(offset, SNAPSHOT_SUFFIX)}"
+
+
 def remove_snapshots(disk: Disk, folder: str, offsets: Iterable[int]) -> None:
     """Remove the producer snapshots with these offsets."""
     for offset in offsets:
-        remove_if_there(disk, f"{folder}/{segment_name(offset, SNAPSHOT_SUFFIX)}")
+        remove_if_there(disk, snapshot_path(folder, offset))
 
 
 class IndexFile:
@@ -233,10 +254,6 @@ class IndexFile:
         """As ``index.find_time``."""
         entry = self._find(TIME_ENTRY, 0, timestamp - 1)
         return entry[1] if entry else 0
-
-    def last_time_entry(self) -> tuple[int, int]:
-        """As ``index.last_time_entry``."""
-        return self._find(TIME_ENTRY, 0, 2**63 - 1) or (-1, 0)
 
     def _find(self, entry: Struct, key: int, target: int) -> tuple[int, int] | None:
         """The last entry whose field number ``key`` is <= ``target``."""

@@ -18,7 +18,7 @@ class SegmentList:
     Attributes:
         all: never empty. A truncation replaces all ``Segment`` objects, so a segment that is still
             in the list has not been truncated.
-        snapshots: offsets of the producer snapshot files.
+        snapshots: offsets of the producer snapshot files, in ascending order.
     """
 
     __slots__ = ("all", "snapshots")
@@ -50,6 +50,31 @@ class SegmentList:
     def has(self, segment: Segment) -> bool:
         """Whether it has been neither removed, replaced nor truncated."""
         return self.all[self.number_of(segment.base_offset)] is segment
+
+    def saved_up_to(self, offset: int) -> int:
+        """The offset of the newest snapshot at or below ``offset``; 0 if there is none."""
+        count = bisect_right(self.snapshots, offset)
+        return self.snapshots[count - 1] if count else 0
+
+    def add_snapshot(self, offset: int) -> None:
+        if offset not in self.snapshots[-1:]:
+            self.snapshots.append(offset)
+
+    def take_superseded_snapshots(self, high_watermark: int) -> list[int]:
+        """Remove the snapshots within the last segments that newer ones have made unnecessary.
+
+        Those at the start of a segment stay, and so does the newest. A truncation needs one below
+        its offset, which is above the high watermark unless the new leader has lost records. For
+        that case two stay there.
+        """
+        snapshots, last = self.snapshots, self.all[-3:]
+        first = bisect_right(snapshots, last[0].base_offset)
+        committed = bisect_right(snapshots, high_watermark)
+        needed = {*snapshots[max(0, committed - 2) : committed], *snapshots[-1:]}
+        needed.update(segment.base_offset for segment in last)
+        stale = [offset for offset in snapshots[first:] if offset not in needed]
+        snapshots[first:] = [offset for offset in snapshots[first:] if offset in needed]
+        return stale
 
     def take_oldest(self, count: int) -> tuple[list[Segment], list[int]]:
         """Remove the ``count`` oldest segments.

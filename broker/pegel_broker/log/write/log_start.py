@@ -8,7 +8,7 @@ from pegel.protocol.record_batch.batch import HEADER_SIZE
 from pegel_broker.log.checkpoint_files import LOG_START_FILE
 from pegel_broker.log.directory.checkpointing import DirectoryCheckpoints
 from pegel_broker.log.errors import CorruptLogError
-from pegel_broker.log.producers.aborted_transactions import forget_below
+from pegel_broker.log.producers.aborted_transactions import replaced_between
 from pegel_broker.log.segments.reading import newest_in_file
 from pegel_broker.log.segments.retention import SegmentFacts, expired_segments
 from pegel_broker.log.segments.segment import (
@@ -173,7 +173,7 @@ class LogStart:
         gone, stale = state.segments.take_oldest(count)
         kept = state.segments.all[0]
         if state.aborted:
-            forget_below(state.aborted, kept.base_offset)
+            state.aborted = replaced_between(state.aborted, 0, kept.base_offset, b"")
         self._writer.forget(gone)
         disk = directory.disk
         for segment in gone:

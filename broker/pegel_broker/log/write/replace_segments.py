@@ -9,7 +9,7 @@ from functools import partial
 from pegel.runtime.disk import Outcome
 from pegel.runtime.shortage import passes
 from pegel_broker.log.directory.log_directory import LogDirectory
-from pegel_broker.log.producers.aborted_transactions import replace_between
+from pegel_broker.log.producers.aborted_transactions import replaced_between
 from pegel_broker.log.segments.recent_batches import RecentBatches
 from pegel_broker.log.segments.rewriting import SegmentWriter
 from pegel_broker.log.segments.segment import Segment
@@ -33,7 +33,7 @@ def replace_segments(
     next_base = segments.all[segments.all.index(old[-1]) + 1].base_offset
     stale = segments.replace(old, compacted.segment)
     if aborted is not None:
-        replace_between(state.aborted, old[0].base_offset, next_base, aborted)
+        state.aborted = replaced_between(state.aborted, old[0].base_offset, next_base, aborted)
     tail.drop_below(next_base)  # the batches in the files have changed
     for segment in old:
         directory.drop_reader(segment)

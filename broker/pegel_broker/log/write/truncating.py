@@ -5,32 +5,18 @@ Read ``LogTruncation`` from top to bottom: each step ends by calling the next.
 
 from __future__ import annotations
 
-from pegel.runtime.disk import Disk
+from functools import partial
+
 from pegel_broker.log.checkpoint_files import (
     CLEANER_FILE,
     HIGH_WATERMARK_FILE,
     LOG_START_FILE,
-    OFFSET_INDEX_SUFFIX,
     RECOVERY_POINT_FILE,
-    SNAPSHOT_SUFFIX,
-    TIME_INDEX_SUFFIX,
 )
 from pegel_broker.log.directory.checkpointing import DirectoryCheckpoints
-from pegel_broker.log.loading.load import LoadedLog, LoadOptions, load_log
-from pegel_broker.log.segments.index import offset_entries_below, time_entries_below
-from pegel_broker.log.segments.reading import find_batch_end
-from pegel_broker.log.segments.segment import (
-    Segment,
-    Unsaved,
-    indexed_position,
-    open_batches,
-    read_if_there,
-    remove_segment_files,
-    save_unsaved,
-    take_unsaved,
-    write_tail,
-)
+from pegel_broker.log.loading.load import Contents, start_empty
 from pegel_broker.log.state import LogState, Truncation
+from pegel_broker.log.write.cutting import Cut
 from pegel_broker.log.write.writing import LogWriter
 
 
@@ -73,11 +59,13 @@ class LogTruncation:
         if state.truncation is not truncation:  # deleted or failed meanwhile
             return
         segments = state.segments
-        floor = 0
+        # The new end is not known yet: the offset may be within a batch. These two are below it.
+        floor = saved = 0
         if not truncation.fully and truncation.offset > segments.first_offset:
             floor = segments.all[segments.number_of(truncation.offset)].base_offset
-        if state.recovery_point > floor:
-            state.recovery_point = floor
+            saved = max(floor, segments.saved_up_to(truncation.offset))
+        if state.recovery_point > saved:
+            state.recovery_point = saved
             checkpoints.mark(RECOVERY_POINT_FILE)
         if state.cleaned_offset > floor:
             # What is appended in place of the truncated records has not been compacted.
@@ -90,110 +78,61 @@ class LogTruncation:
         for segment in segments.all:
             segment.cut_at = -1 if truncation.fully else truncation.offset
             self._directory.drop_reader(segment)
-        checkpoints.when_written(self._cut)
+        checkpoints.when_written(self._close_files)
 
-    def _cut(self) -> None:
+    def _close_files(self) -> None:
+        segments = list(self._state.segments.all)
+
+        def close() -> None:
+            for segment in segments:
+                segment.close_writer()
+
+        self._directory.run("write", close, self._cut)
+
+    def _cut(self, _closed: None) -> None:
+        """In the background queue: appends to other logs must not wait for the syncs."""
         state, truncation = self._state, self._truncation
         if state.truncation is not truncation:  # as above; damaged files stay as they are
             return
-        disk, folder = self._directory.disk, state.folder
+        disk, now_ms = self._directory.disk, self._directory.clock.wall_ms()
         segments = list(state.segments.all)
-        active = segments[-1]
-        assert active.index is not None
-        unsaved: Unsaved | None = take_unsaved(active.index)
-        offset, fully = truncation.offset, truncation.fully
-        options = LoadOptions(
-            clean=True,
-            log_start_offset=offset if fully else state.log_start_offset,
-            high_watermark=offset if fully else state.high_watermark,
-            gaps=state.has_gaps,
-            index_interval_bytes=state.config.index_interval_bytes,
-            now_ms=self._directory.clock.wall_ms(),
+        if truncation.fully:
+            apply = partial(start_empty, disk, segments, truncation.offset, now_ms)
+        else:
+            cut = Cut(
+                offset=truncation.offset,
+                segments=segments,
+                snapshots=list(state.segments.snapshots),
+                aborted=bytes(state.aborted),
+                log_start_offset=state.log_start_offset,
+                high_watermark=state.high_watermark,
+                index_interval_bytes=state.config.index_interval_bytes,
+                now_ms=now_ms,
+            )
+            apply = partial(cut.apply, disk)
+        self._directory.run(
+            "background", lambda: None if state.deleted else apply(), self._take_over, self._writer
         )
 
-        def cut() -> LoadedLog | None:
-            nonlocal unsaved
-            if state.deleted:
-                return None
-            for segment in segments:
-                segment.close_writer()
-            if fully:
-                _empty(disk, folder, segments, offset)
-            else:
-                if unsaved is not None:  # on a retry the indexes may already be truncated
-                    if disk.exists(active.path()):
-                        save_unsaved(disk, active, unsaved, sync=False)
-                    unsaved = None
-                _cut_files(disk, segments, offset)
-            return load_log(disk, folder, options)
-
-        self._directory.run("write", cut, self._take_over, self._writer)
-
-    def _take_over(self, loaded: LoadedLog | None) -> None:
+    def _take_over(self, contents: Contents | None) -> None:
         """Continue with what is left."""
         state, truncation = self._state, self._truncation
-        if state.truncation is not truncation or loaded is None:  # deleted or failed meanwhile
+        if state.truncation is not truncation or contents is None:  # deleted or failed meanwhile
             return
-        end = loaded.log_end_offset
-        loaded.recovery_point = min(state.recovery_point, end)
-        loaded.high_watermark = max(loaded.log_start_offset, min(state.high_watermark, end))
-        loaded.epochs = state.epochs
-        loaded.epochs.truncate_from_end(end)
+        end = contents.log_end_offset
         if truncation.fully:
-            loaded.epochs.clear()
-            loaded.recovery_point = loaded.high_watermark = end
-        doubtful = {segment.base_offset for segment in state.segments.all if segment.doubtful}
-        for segment in loaded.segments:
-            segment.doubtful = segment.base_offset in doubtful
+            state.epochs.clear()
+            state.log_start_offset = state.recovery_point = state.high_watermark = end
+        else:
+            state.epochs.truncate_from_end(end)
+            state.recovery_point = min(state.recovery_point, end)
+            state.high_watermark = max(state.log_start_offset, min(state.high_watermark, end))
         state.truncation = None
         state.cuts += 1
-        state.adopt(loaded)
+        state.adopt(contents)
         self._writer.begin_anew()
         self._checkpoints.mark_epochs(state)
         for name in (HIGH_WATERMARK_FILE, RECOVERY_POINT_FILE, LOG_START_FILE):
             self._checkpoints.mark(name)
         if not truncation.done.done():
             truncation.done.set_result(None)
-
-
-def _empty(disk: Disk, folder: str, segments: list[Segment], offset: int) -> None:
-    """Leave only one empty segment that starts at ``offset``."""
-    for segment in reversed(segments):
-        remove_segment_files(disk, segment)
-    for name in disk.list_directory(folder):
-        if name.endswith(SNAPSHOT_SUFFIX):
-            disk.remove(f"{folder}/{name}")
-    disk.open(Segment(folder, offset, 0).path(), create=True).close()
-    disk.sync_directory(folder)
-
-
-def _cut_files(disk: Disk, segments: list[Segment], offset: int) -> None:
-    """Remove batches that extend to ``offset`` or beyond, from the end backwards."""
-    keep = max((n for n, s in enumerate(segments) if s.base_offset <= offset), default=0)
-    for segment in reversed(segments[keep + 1 :]):
-        remove_segment_files(disk, segment)
-    segment = segments[keep]
-    if not disk.exists(segment.path()):
-        return
-    position = indexed_position(disk, segment, offset)
-    with open_batches(disk, segment) as file:
-        at, _base = find_batch_end(file.read, position, file.size(), offset)
-        file.truncate(at)
-        file.sync()
-    _cut_indexes(disk, segment, offset)
-
-
-def _cut_indexes(disk: Disk, segment: Segment, offset: int) -> None:
-    """Remove index entries of truncated records.
-
-    An index with more entries than its segment would be rebuilt from the whole segment, and all
-    writes of the directory would wait for that.
-    """
-    relative = max(0, offset - segment.base_offset)
-    for suffix, size_below in (
-        (OFFSET_INDEX_SUFFIX, offset_entries_below),
-        (TIME_INDEX_SUFFIX, time_entries_below),
-    ):
-        entries = read_if_there(disk, segment.path(suffix))
-        if entries is not None:
-            write_tail(disk, segment.path(suffix), size_below(entries, relative), b"", sync=False)

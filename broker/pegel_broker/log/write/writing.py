@@ -12,14 +12,13 @@ from pegel_broker.log.checkpoint_files import RECOVERY_POINT_FILE
 from pegel_broker.log.config import LONG_MAX
 from pegel_broker.log.directory.checkpointing import DirectoryCheckpoints
 from pegel_broker.log.directory.log_directory import AT_ONCE_BYTES, WriteBatch
-from pegel_broker.log.producers.aborted_transactions import entries_from
 from pegel_broker.log.results import Buffer
 from pegel_broker.log.segments.index import SegmentIndex
 from pegel_broker.log.segments.recent_batches import RecentBatches
-from pegel_broker.log.segments.roll import RolledSegment, complete_files, seal
 from pegel_broker.log.segments.segment import Segment
 from pegel_broker.log.state import LogState
 from pegel_broker.log.write.gaps import note_gaps
+from pegel_broker.log.write.saving import LogSaver, SavePoint
 
 
 class LogWriter:
@@ -30,13 +29,13 @@ class LogWriter:
 
     Attributes:
         tail: the newest batches, including all that are not in the files yet.
-        sealing: full segments whose files are not complete yet, in order.
+        saver: completes the files of full segments, and keeps the part short that recovery reads.
     """
 
     __slots__ = (
         "_checkpoints", "_directory", "_flush_waiters", "_flushed_offset", "_in_flight", "_on_idle",
         "_on_offline", "_on_stable", "_pending", "_pending_bytes", "_segments", "_state",
-        "_sync_due", "_unsynced", "sealing", "tail",
+        "_sync_due", "_unsynced", "saver", "tail",
     )  # fmt: skip
 
     def __init__(
@@ -54,7 +53,7 @@ class LogWriter:
         self._on_offline = on_offline
         self._on_idle: Callable[[], None] | None = None
         self.tail = RecentBatches()
-        self.sealing: list[RolledSegment] = []
+        self.saver = LogSaver(state, checkpoints, self._on_saved)
         self._pending: list[tuple[Segment, list[Buffer]]] = []
         self._pending_bytes = 0
         self._in_flight = False
@@ -71,6 +70,7 @@ class LogWriter:
         is_synced = state.recovery_point == state.log_end_offset
         self._unsynced = [] if is_synced else [self._segments.all[-1]]
         self.tail.clear()
+        self.saver.consider()
         end = state.log_end_offset  # do not wait for records that were truncated
         self._flush_waiters = [(min(target, end), future) for target, future in self._flush_waiters]
         if self._flush_waiters or self._sync_due:
@@ -91,6 +91,7 @@ class LogWriter:
         else:
             pending.append((segment, [batch]))
         self._pending_bytes += size
+        self.saver.on_appended(size)
 
     def write_at_once(self) -> None:
         """Write pending appends now if that takes no time, because a client is waiting."""
@@ -103,40 +104,20 @@ class LogWriter:
         active = segments.all[-1]
         if not active.size:
             return
-        end = state.log_end_offset
-        aborted = entries_from(state.aborted, active.base_offset)
-        self.sealing.append(seal(active, end, state.producers.encode_snapshot(), aborted))
-        fresh = Segment(state.folder, end, now_ms)
+        assert active.index is not None
+        active.index.add_time_entry()
+        self.saver.save(closes=True)
+        fresh = Segment(state.folder, state.log_end_offset, now_ms)
         fresh.index = SegmentIndex()
         segments.all.append(fresh)
         self._directory.stats.rolled += 1
-        self._complete_sealed()  # if everything has been written already
 
-    def _complete_sealed(self) -> None:
-        directory = self._directory
-        disk, state = directory.disk, self._state
-        while self.sealing and self.sealing[0].is_written:
-            sealing = self.sealing.pop(0)
-            directory.run("write", sealing.segment.close_writer)
-
-            def complete(sealing: RolledSegment = sealing) -> bool:
-                return not state.deleted and complete_files(disk, sealing)
-
-            def completed(is_complete: bool, sealing: RolledSegment = sealing) -> None:
-                if is_complete and not state.deleted:
-                    self._on_sealed(sealing)
-
-            directory.run("background", complete, completed, self)
-
-    def _on_sealed(self, sealing: RolledSegment) -> None:
-        """The segment's files are complete.
-
-        Retention may have removed it from the log meanwhile.
-        """
-        sealing.segment.index = None
-        self._segments.snapshots.append(sealing.next_base)
-        self.forget((sealing.segment,))
-        self._advance_recovery_point(sealing.next_base)
+    def _on_saved(self, point: SavePoint) -> None:
+        """Retention may have removed the segment from the log meanwhile."""
+        if point.closes:
+            point.segment.index = None
+            self.forget((point.segment,))
+        self._advance_recovery_point(point.offset)
 
     # --- writing (see directory.WritableLog) ---
 
@@ -183,8 +164,8 @@ class LogWriter:
         state.written_offset = end
         if batch.synced:
             self._on_synced(end)
-        if self.sealing:
-            self._complete_sealed()
+        if self.saver.unwritten:
+            self.saver.on_written()
         if self._pending or self._flush_waiters:
             self._directory.enqueue(self)
         if end > state.stable_offset:
@@ -284,9 +265,9 @@ class LogWriter:
 
         Others must not be removed, because a queued write would create their files again.
         """
-        sealing = [sealing.segment for sealing in self.sealing]
+        unsaved = [point.segment for point in self.saver.unwritten]
         for count, segment in enumerate(self._segments.all):
-            if segment.written != segment.size or segment in sealing:
+            if segment.written != segment.size or segment in unsaved:
                 return count
         return len(self._segments.all)
 
@@ -306,7 +287,7 @@ class LogWriter:
 
     def release(self) -> None:
         """The log is deleted: drop its batches, and fail whoever waits for it."""
-        self.sealing.clear()
+        self.saver.unwritten.clear()
         self._let_go()
         self._checkpoints.syncs.forget(self._sync_soon)
         self._directory.forget(self)
@@ -316,6 +297,7 @@ class LogWriter:
         size, self._pending_bytes = self._pending_bytes, 0
         self._pending.clear()
         self.tail.clear()
+        self.saver.release()
         self._directory.give_back(size)
         self._on_idle = None
         waiting = [future for _target, future in self._flush_waiters]

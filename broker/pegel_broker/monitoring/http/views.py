@@ -50,6 +50,8 @@ def why_not_ready(node: Parts) -> str:
         missing = "it is stopping"
     elif found := node.obstacle:
         missing = found
+    elif node.logs is not None and node.logs.loading:
+        missing = f"it is {node.logs.loading}"
     elif session is not None and not session.caught_up.is_set():
         missing = "it has not caught up with the metadata"
     elif session is not None and session.fenced:

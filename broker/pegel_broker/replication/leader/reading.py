@@ -151,17 +151,15 @@ class Reader:
         if throttled:
             size = room if isinstance(read, asyncio.Future) else read.size
             source.limit.take(source.clock.monotonic(), size)
+        if plan.read_committed:
+            result.find_aborted = log.aborted_from(item.fetch_offset)
         if isinstance(read, asyncio.Future):
             self.pending[number] = read
             self.size += max(room, 1)  # what it may return; later items get the rest
-            if plan.read_committed:  # now, because retention may delete the entries during the read
-                result.aborted = log.aborted_transactions(item.fetch_offset, limit)
         else:
             result.take(read)
             if held and read.next_offset >= limit:
                 self.held.append(replica)
-            if plan.read_committed and read.size:
-                result.aborted = log.aborted_transactions(item.fetch_offset, read.next_offset)
             self.size += read.size
             if read.stored is None:
                 self._memory_bytes -= read.size

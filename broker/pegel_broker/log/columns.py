@@ -1,0 +1,52 @@
+"""Looks at one field of many fixed-size entries at once, without a Python object for each.
+
+Indexes and producer snapshots have up to millions of entries. A loop over them in Python takes
+seconds, and these functions take milliseconds. They work in slices, because the interpreter lets
+no other thread run during a single call, and the event loop is such a thread.
+"""
+
+from __future__ import annotations
+
+import sys
+from array import array
+from collections.abc import Callable, Iterator, Sequence
+from itertools import compress, count
+from typing import Literal
+
+_SLICE = 1 << 16
+
+
+def column(
+    data: bytes | bytearray, first: int, entry_size: int, entries: int, kind: Literal["i", "q"]
+) -> array[int]:
+    """The big-endian int32 (``"i"``) or int64 at byte ``first``, and every ``entry_size`` after."""
+    values = array(kind)
+    width = values.itemsize
+    for start in range(0, entries, _SLICE):
+        number = min(_SLICE, entries - start)
+        at = first + start * entry_size
+        gathered = bytearray(number * width)
+        for byte in range(width):
+            gathered[byte::width] = data[at + byte : at + number * entry_size : entry_size]
+        values.frombytes(gathered)
+    if sys.byteorder == "little":
+        values.byteswap()
+    return values
+
+
+def positions_where(values: Sequence[int], holds: Callable[[int], bool]) -> Iterator[int]:
+    """The positions of the values for which ``holds`` is true, in order."""
+    for start in range(0, len(values), _SLICE):
+        yield from compress(count(start), map(holds, values[start : start + _SLICE]))
+
+
+def positions_after(values: Sequence[int], holds: Callable[[int, int], bool]) -> Iterator[int]:
+    """The positions for which ``holds(the value before, the value)`` is true, in order."""
+    for start in range(1, len(values), _SLICE):
+        before, these = values[start - 1 : start + _SLICE], values[start : start + _SLICE]
+        yield from compress(count(start), map(holds, before, these))
+
+
+def ordered_prefix(values: Sequence[int], is_wrong: Callable[[int, int], bool]) -> int:
+    """How many values come before the first for which ``is_wrong(the value before, it)``."""
+    return next(positions_after(values, is_wrong), len(values))

@@ -1,0 +1,67 @@
+"""Decides which log of a directory saves its tail next (see ``write/saving.py``).
+
+A save takes about five syncs, and other writes to the device wait for them. So the logs take turns,
+the longest tail first, and the number of syncs does not grow with the number of logs.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from operator import attrgetter
+from typing import Protocol
+
+from pegel_broker.log.directory.log_directory import LogDirectory
+
+# Seconds between two saves.
+INTERVAL = 2.0
+# While a tail is this many times as long as it should be, the next save follows sooner.
+URGENT, URGENT_INTERVAL = 8, 0.1
+
+
+class Tail(Protocol):
+    """What a log has appended since its last save."""
+
+    @property
+    def urgency(self) -> float:
+        """Its length, as a multiple of the length at which a save is worth its cost."""
+        ...
+
+    def save(self) -> None: ...
+
+
+class SaveTurns:
+    """There is no timer while no log is waiting."""
+
+    def __init__(self, directory: LogDirectory) -> None:
+        self._directory = directory
+        self._waiting: dict[Tail, None] = {}
+        self._timer: asyncio.TimerHandle | None = None
+        self._stopped = False
+        self._loop = asyncio.get_running_loop()
+
+    def request(self, tail: Tail) -> None:
+        self._waiting[tail] = None
+        if self._timer is None and not self._stopped:
+            self._timer = self._loop.call_later(INTERVAL, self._on_turn)
+
+    def forget(self, tail: Tail) -> None:
+        self._waiting.pop(tail, None)
+
+    def _on_turn(self) -> None:
+        directory, waiting = self._directory, self._waiting
+        # A save can wait: for a slow disk to finish the last one, and for a full one to have room.
+        if waiting and directory.background.is_idle and not directory.room.refuses_clients:
+            longest = max(waiting, key=attrgetter("urgency"))
+            del waiting[longest]
+            longest.save()
+        self._timer = None
+        if waiting:
+            is_urgent = any(tail.urgency >= URGENT for tail in waiting)
+            delay = URGENT_INTERVAL if is_urgent else INTERVAL
+            self._timer = self._loop.call_later(delay, self._on_turn)
+
+    def stop(self) -> None:
+        self._stopped = True
+        if self._timer is not None:
+            self._timer.cancel()
+            self._timer = None

@@ -1,0 +1,43 @@
+"""What a log remembers of one producer id."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from typing import NamedTuple
+
+KEPT_BATCHES = 5
+NO_SEQUENCE = -1
+LAST_SEQUENCE = 2**31 - 1
+
+
+class ProducedBatch(NamedTuple):
+    """What is needed of a batch to recognize duplicates."""
+
+    first_sequence: int
+    last_sequence: int
+    first_offset: int
+    last_offset: int
+    timestamp: int
+
+
+@dataclass(slots=True)
+class Producer:
+    """One producer id: its epoch and last batches, oldest first (at most ``KEPT_BATCHES``).
+
+    ``transaction_first_offset`` is -1 if it has no open transaction in this log.
+    """
+
+    epoch: int
+    batches: list[ProducedBatch] = field(default_factory=list)
+    last_timestamp: int = -1
+    coordinator_epoch: int = -1
+    transaction_first_offset: int = -1
+
+    def copy(self) -> Producer:
+        return Producer(
+            self.epoch,
+            self.batches.copy(),
+            self.last_timestamp,
+            self.coordinator_epoch,
+            self.transaction_first_offset,
+        )

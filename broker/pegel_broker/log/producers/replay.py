@@ -1,0 +1,183 @@
+"""Rebuilds the producer state of a log from a snapshot and the batches after it."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+
+from pegel.protocol.record_batch.batch import HEADER_SIZE, BatchHeader, read_header
+from pegel.protocol.record_batch.compression import CorruptBatchError
+from pegel.protocol.record_batch.control import read_marker
+from pegel.runtime.disk import Disk
+from pegel_broker.log.checkpoint_files import OFFSET_INDEX_SUFFIX
+from pegel_broker.log.errors import CorruptLogError
+from pegel_broker.log.producers.producer_state import ProducerTable
+from pegel_broker.log.producers.snapshot import EMPTY_SNAPSHOT, Snapshot, SnapshotError
+from pegel_broker.log.progress import LoadProgress
+from pegel_broker.log.segments import recovery
+from pegel_broker.log.segments.index import find_indexed_byte
+from pegel_broker.log.segments.segment import (
+    IndexFile,
+    Segment,
+    indexed_position,
+    read_if_there,
+    remove_snapshots,
+    snapshot_path,
+)
+
+# Snapshots of Kafka and of format 3 have only one batch of each producer. The others, which
+# distinguish a retry from a gap, are read again from this many bytes before the snapshot.
+REFILL_BYTES = 512 << 10
+# A long replay packs the producers after this many of their batches, to bound its memory.
+PACK_AFTER = 100_000
+
+OnBatch = Callable[[Segment, recovery.Reader, int, BatchHeader], None]
+
+
+class ProducerReplay:
+    """Starts from the newest valid snapshot at or below ``at_most``. All methods block.
+
+    Recovery passes it the batches that it reads anyway (``take``), so that none is read twice. It
+    reads the others itself (``catch_up``).
+
+    Attributes:
+        start: the offset up to which the snapshot describes the log.
+        snapshots: offsets of that snapshot and the older ones.
+        unusable: offsets of the newer ones, which are invalid or do not describe this log.
+        aborted: the transactions whose abort markers are at or after ``start``.
+        cost: of the batches after ``start``; see ``recovery.BATCH_COST``.
+    """
+
+    def __init__(
+        self,
+        disk: Disk,
+        segments: Sequence[Segment],
+        snapshots: Sequence[int],
+        *,
+        at_most: int,
+        high_watermark: int,
+        progress: LoadProgress,
+    ) -> None:
+        self._disk = disk
+        self._segments = segments
+        self._high_watermark = high_watermark
+        self._progress = progress
+        self.snapshots = sorted(snapshots)
+        self.unusable: list[int] = []
+        snapshot = self._load_snapshot(at_most)
+        self._table = ProducerTable(snapshot)
+        self._has_snapshot = len(snapshot) > 0
+        self.start = self._next_offset = max([segments[0].base_offset, *self.snapshots[-1:]])
+        self.aborted = bytearray()
+        self.cost = 0
+        self._unpacked = 0
+
+    def _load_snapshot(self, at_most: int) -> Snapshot:
+        while self.snapshots:
+            offset = self.snapshots[-1]
+            if offset <= at_most:
+                data = read_if_there(self._disk, snapshot_path(self._segments[0].folder, offset))
+                try:
+                    return Snapshot.decode(data or b"")
+                except SnapshotError:
+                    pass
+            self.unusable.append(self.snapshots.pop())
+        return EMPTY_SNAPSHOT
+
+    def take(self, segment: Segment, read: recovery.Reader, at: int, header: BatchHeader) -> None:
+        """Apply the batch at byte ``at``. All earlier ones must be applied; a repeat is ignored.
+
+        Raises:
+            CorruptLogError: it is an unreadable marker, which must not be skipped.
+        """
+        offset = header.base_offset
+        if offset < self._next_offset:
+            return
+        self._next_offset = offset + header.last_offset_delta + 1
+        self.cost += header.batch_length + recovery.BATCH_COST
+        if header.producer_id < 0:
+            return
+        table = self._table
+        if header.is_control:
+            try:
+                marker = read_marker(read(at, header.size)) if header.record_count else None
+            except CorruptBatchError as error:
+                raise CorruptLogError(segment.path(), at, str(error)) from None
+            aborted = table.end_transaction(header, marker, offset)
+            if aborted is not None:
+                self.aborted += aborted.encode()
+        else:
+            table.update(header, offset)
+        self._unpacked += 1
+        if self._unpacked == PACK_AFTER:
+            self._unpacked = 0
+            table.unstable.on_committed(self._high_watermark)
+            table.store.adopt(table.store.freeze().packed())
+
+    def catch_up(self, end_offset: int) -> None:
+        """Read and apply the batches below ``end_offset`` that have not been applied yet."""
+        start, segments = self._next_offset, self._segments
+        if start >= end_offset:
+            return
+        for number, segment in enumerate(segments):
+            following = segments[number + 1].base_offset if number + 1 < len(segments) else None
+            if segment.base_offset < end_offset and (following is None or following > start):
+                position = indexed_position(self._disk, segment, start - 1)
+                self._scan(segment, position, end_offset, self.take)
+        self._next_offset = end_offset
+
+    def finish(self, log_end_offset: int) -> ProducerTable:
+        """The producers at the end of the log."""
+        self.catch_up(log_end_offset)
+        if self._has_snapshot:
+            self._refill()
+        return self._table
+
+    def remove_unusable(self) -> None:
+        """Remove the files of ``unusable``, for good: the log will grow past their offsets."""
+        if self.unusable:
+            folder = self._segments[0].folder
+            remove_snapshots(self._disk, folder, self.unusable)
+            self._disk.sync_directory(folder)
+
+    def _refill(self) -> None:
+        """Read the headers in the last ``REFILL_BYTES`` before the snapshot, within one segment."""
+        before = [s for s in self._segments if s.base_offset < self.start]
+        if not before:
+            return
+        segment = before[-1]
+        position = indexed_position(self._disk, segment, self.start - 1) - REFILL_BYTES
+        if position > 0:
+            if segment.index is not None:
+                position = find_indexed_byte(segment.index.offsets, position)
+            else:
+                index = IndexFile(self._disk, segment.path(OFFSET_INDEX_SUFFIX))
+                position = index.find_indexed_byte(position)
+        headers: dict[int, list[BatchHeader]] = {}
+
+        def collect(_: Segment, _read: recovery.Reader, _at: int, header: BatchHeader) -> None:
+            headers.setdefault(header.producer_id, []).append(header)
+
+        self._scan(segment, max(position, 0), self.start, collect)
+        for producer_id, of_one in headers.items():
+            self._table.refill(producer_id, of_one)
+
+    def _scan(self, segment: Segment, position: int, end_offset: int, take: OnBatch) -> None:
+        """Pass on the headers from byte ``position``, up to ``end_offset``."""
+        if segment.size - position < HEADER_SIZE:
+            return
+        file = self._disk.open(segment.path())
+        read = self._progress.counting(file.read)
+        try:
+            first = read_header(read(position, HEADER_SIZE))
+            recovery.scan_batches(
+                read,
+                segment.size,
+                position,
+                first.base_offset,
+                lambda at, header: take(segment, read, at, header),
+                gaps=True,
+                checksums=False,
+                end_offset=end_offset,
+            )
+        finally:
+            file.close()

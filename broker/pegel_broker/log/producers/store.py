@@ -1,0 +1,109 @@
+"""Stores the producers of a log: a snapshot, and on top of it those that have changed since.
+
+The event loop never walks all producers. It freezes the store, which takes constant time. Another
+thread packs the frozen store into a new snapshot, and the event loop then adopts that.
+"""
+
+from __future__ import annotations
+
+import heapq
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass
+from itertools import groupby
+
+from pegel_broker.log.producers.producer import Producer
+from pegel_broker.log.producers.snapshot import EMPTY_SNAPSHOT, Snapshot
+
+
+@dataclass(frozen=True, slots=True)
+class FrozenProducers:
+    """The producers at one moment. It never changes, so any thread may read it.
+
+    Attributes:
+        changes: the producers that changed between one freeze and the next, oldest first.
+        version: the number of freezes that found changes, up to this one.
+    """
+
+    snapshot: Snapshot
+    changes: tuple[Mapping[int, Producer], ...] = ()
+    version: int = 0
+
+    def get(self, producer_id: int) -> Producer | None:
+        for changed in reversed(self.changes):
+            if producer_id in changed:
+                return changed[producer_id]
+        return self.snapshot.get(producer_id)
+
+    def items(self) -> Iterator[tuple[int, Producer]]:
+        """Sorted by producer id."""
+        for producer_id, _ in groupby(heapq.merge(self.snapshot.ids(), *map(sorted, self.changes))):
+            producer = self.get(producer_id)
+            assert producer is not None
+            yield producer_id, producer
+
+    def packed(self, *, expire_until_ms: int | None = None) -> FrozenProducers:
+        """The same producers in one snapshot. This takes time; do it in a disk queue.
+
+        Args:
+            expire_until_ms: leave out producers that wrote nothing after this time.
+        """
+        changed: dict[int, Producer] = {}
+        for one in self.changes:
+            changed.update(one)
+        snapshot = self.snapshot.updated(changed)
+        if expire_until_ms is not None:
+            snapshot = snapshot.without(snapshot.silent_since(expire_until_ms))
+        return FrozenProducers(snapshot, (), self.version)
+
+
+class ProducerStore:
+    """Producers by id. Only the thread that changes it may call anything but ``get``."""
+
+    __slots__ = ("_changed", "_count", "_frozen")
+
+    def __init__(self, snapshot: Snapshot = EMPTY_SNAPSHOT) -> None:
+        self._frozen = FrozenProducers(snapshot)
+        self._changed: dict[int, Producer] = {}
+        self._count = len(snapshot)
+
+    def __len__(self) -> int:
+        return self._count
+
+    @property
+    def snapshot_bytes(self) -> int:
+        """The size of the last snapshot."""
+        return len(self._frozen.snapshot.data)
+
+    def get(self, producer_id: int) -> Producer | None:
+        """The result must not be changed."""
+        return self._changed.get(producer_id) or self._frozen.get(producer_id)
+
+    def to_change(self, producer_id: int, epoch: int) -> Producer:
+        """The producer, to be changed before the next freeze; a new one has ``epoch``."""
+        producer = self._changed.get(producer_id)
+        if producer is None:
+            frozen = self._frozen.get(producer_id)
+            producer = Producer(epoch) if frozen is None else frozen.copy()
+            self._changed[producer_id] = producer
+            self._count += frozen is None
+        return producer
+
+    def freeze(self) -> FrozenProducers:
+        if self._changed:
+            before = self._frozen
+            changes = (*before.changes, self._changed)
+            self._frozen = FrozenProducers(before.snapshot, changes, before.version + 1)
+            self._changed = {}
+        return self._frozen
+
+    def adopt(self, packed: FrozenProducers) -> None:
+        """Replace what ``packed`` was made from, unless a later one has done so already."""
+        assert not packed.changes
+        frozen = self._frozen
+        later = frozen.version - packed.version
+        if later > len(frozen.changes):
+            return
+        changes = frozen.changes[len(frozen.changes) - later :]
+        self._frozen = FrozenProducers(packed.snapshot, changes, frozen.version)
+        changed = set(self._changed).union(*changes)
+        self._count = len(packed.snapshot) + sum(one not in packed.snapshot for one in changed)

@@ -1,0 +1,110 @@
+"""The file operations of a truncation. Everything here blocks, and can be repeated.
+
+The files that describe batches go first, and durably. If a power failure brought back a snapshot or
+an index entry after the log has grown again, recovery would trust it for other batches.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+
+from pegel.runtime.disk import Disk
+from pegel_broker.log.checkpoint_files import (
+    OFFSET_INDEX_SUFFIX,
+    TIME_INDEX_SUFFIX,
+    TRANSACTION_INDEX_SUFFIX,
+)
+from pegel_broker.log.errors import CorruptLogError
+from pegel_broker.log.loading.load import Contents, start_empty
+from pegel_broker.log.producers.aborted_transactions import entries_below, entries_from
+from pegel_broker.log.producers.replay import ProducerReplay
+from pegel_broker.log.progress import LoadProgress
+from pegel_broker.log.segments.indexing import index_rest, resume, saved_index
+from pegel_broker.log.segments.reading import find_batch_end
+from pegel_broker.log.segments.segment import (
+    Segment,
+    cut_file,
+    open_batches,
+    remove_segment_files,
+    remove_snapshots,
+)
+
+
+@dataclass(frozen=True, slots=True)
+class Cut:
+    """Removes the batches that extend to ``offset`` or beyond from a log that nobody changes.
+
+    The other attributes describe that log, as in ``LogState``.
+    """
+
+    offset: int
+    segments: Sequence[Segment]
+    snapshots: Sequence[int]
+    aborted: bytes
+    log_start_offset: int
+    high_watermark: int
+    index_interval_bytes: int
+    now_ms: int
+
+    def apply(self, disk: Disk) -> Contents:
+        """Returns what is left, in new ``Segment`` objects.
+
+        Raises:
+            CorruptLogError: the log is damaged near the cut.
+        """
+        *whole, last = (s.renewed() for s in self.segments if s.base_offset <= self.offset)
+        later = self.segments[len(whole) + 1 :]
+        stale = [offset for offset in self.snapshots if offset > self.offset]
+        remove_snapshots(disk, last.folder, stale)
+        for segment in reversed(later):
+            remove_segment_files(disk, segment)
+        if stale or later:
+            disk.sync_directory(last.folder)
+        aborted = entries_below(self.aborted, self.offset)
+        end = self._cut_segment(disk, last, len(entries_from(aborted, last.base_offset)))
+        segments = [*whole, last]
+        if end < self.log_start_offset:  # the log started within the first batch that was removed
+            return start_empty(disk, segments, self.log_start_offset, self.now_ms)
+        replay = ProducerReplay(
+            disk,
+            segments,
+            self.snapshots,
+            at_most=end,
+            high_watermark=self.high_watermark,
+            progress=LoadProgress(),
+        )
+        replay.remove_unusable()
+        producers = replay.finish(end)
+        return Contents(segments, end, replay.snapshots, producers, aborted, replay.cost)
+
+    def _cut_segment(self, disk: Disk, segment: Segment, aborted_bytes: int) -> int:
+        """Make ``segment`` the active one. Returns the new log end offset."""
+        index = saved_index(disk, segment) if segment.index is None else segment.index
+        index.truncate(self.offset - segment.base_offset)
+        segment.index = index
+        if not disk.exists(segment.path()):  # nothing has been written to it
+            return segment.base_offset
+        with open_batches(disk, segment) as file:
+            resumed = resume(segment, index, file.read)
+            size, _ = find_batch_end(file.read, resumed.position, file.size(), self.offset)
+            cut_file(disk, segment.path(OFFSET_INDEX_SUFFIX), index.saved_offsets)
+            cut_file(disk, segment.path(TIME_INDEX_SUFFIX), index.saved_times)
+            cut_file(disk, segment.path(TRANSACTION_INDEX_SUFFIX), aborted_bytes)
+            file.truncate(size)
+            file.sync()
+            segment.size = segment.written = size
+            end = index_rest(
+                segment,
+                file.read,
+                resumed,
+                lambda _at, _header: None,
+                interval_bytes=self.index_interval_bytes,
+                gaps=True,
+                checksums=False,
+            )
+        if end.problem is not None:
+            raise CorruptLogError(segment.path(), end.position, end.problem)
+        if not size:
+            segment.first_timestamp = -1
+        return end.next_offset

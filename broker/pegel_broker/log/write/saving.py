@@ -1,0 +1,193 @@
+"""Saves what recovery would otherwise have to rebuild by reading the log.
+
+A save syncs the active segment, and writes its indexes, its aborted transactions and a producer
+snapshot. Then the recovery point moves there. Recovery and truncation read only the *tail*: what
+was appended since. A log saves when it rolls a segment, when it is closed, and whenever its tail
+has grown long.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import dataclass
+from functools import partial
+
+from pegel.runtime.disk import Disk
+from pegel_broker.log.directory.checkpointing import DirectoryCheckpoints
+from pegel_broker.log.producers.aborted_transactions import entries_from
+from pegel_broker.log.producers.store import FrozenProducers, ProducerStore
+from pegel_broker.log.segments.recovery import BATCH_COST
+from pegel_broker.log.segments.segment import (
+    Segment,
+    Unsaved,
+    remove_snapshots,
+    save_aborted,
+    save_unsaved,
+    snapshot_path,
+    sync_path,
+    take_unsaved,
+)
+from pegel_broker.log.state import LogState
+
+# A tail is saved from this cost on (see ``BATCH_COST``): 32 MiB, or 2,000 small batches.
+TAIL_COST = 32 << 20
+# Each save writes all producers. If there are very many, the tail may cost this much for each byte
+# of their snapshot, so that the bytes written stay in proportion to what is appended.
+COST_PER_SNAPSHOT_BYTE = 16
+
+
+@dataclass(frozen=True, slots=True)
+class SavePoint:
+    """A log as it was when it ended at ``offset``, and its active segment had ``size`` bytes.
+
+    Attributes:
+        unsaved: what the segment's index files lack.
+        aborted: the aborted transactions whose markers are in the segment.
+        closes: the segment is full, and nothing more is appended to it.
+    """
+
+    segment: Segment
+    size: int
+    offset: int
+    unsaved: Unsaved
+    producers: FrozenProducers
+    aborted: bytes
+    closes: bool
+
+    @classmethod
+    def of(cls, state: LogState, *, closes: bool = False) -> SavePoint:
+        """It has to be written, after all earlier ones: its index entries count as saved now."""
+        active = state.segments.all[-1]
+        assert active.index is not None
+        return cls(
+            segment=active,
+            size=active.size,
+            offset=state.log_end_offset,
+            unsaved=take_unsaved(active.index),
+            producers=state.producers.store.freeze(),
+            aborted=entries_from(state.aborted, active.base_offset),
+            closes=closes,
+        )
+
+    def write(self, disk: Disk) -> FrozenProducers | None:
+        """Runs in a disk queue, once the batches are in the file. Returns the packed producers.
+
+        Each file is synced before the next is written, because it vouches for those before it: an
+        index entry for its batch, and the snapshot for the aborted transactions below its offset.
+
+        Returns None if retention has removed the segment meanwhile.
+        """
+        segment = self.segment
+        if not disk.exists(segment.path()):
+            return None
+        if self.size:
+            sync_path(disk, segment.path())
+            save_unsaved(disk, segment, self.unsaved)
+            save_aborted(disk, segment, self.aborted)
+        packed = self.producers.packed()
+        disk.write_file(snapshot_path(segment.folder, self.offset), packed.snapshot.data)
+        return packed
+
+
+class LogSaver:
+    """Saves one log. ``on_saved(point)`` is called when everything below its offset is synced.
+
+    Attributes:
+        unwritten: save points that wait for their batches to be written, in order.
+    """
+
+    __slots__ = ("_checkpoints", "_due_at", "_on_saved", "_state", "unwritten")
+
+    def __init__(
+        self,
+        state: LogState,
+        checkpoints: DirectoryCheckpoints,
+        on_saved: Callable[[SavePoint], None],
+    ) -> None:
+        self._state = state
+        self._checkpoints = checkpoints
+        self._on_saved = on_saved
+        self._due_at = 0  # the cost of the tail at which to consider a save again
+        self.unwritten: list[SavePoint] = []
+
+    # --- when ---
+
+    def on_appended(self, size: int) -> None:
+        self._state.tail_cost = cost = self._state.tail_cost + size + BATCH_COST
+        if cost >= self._due_at:
+            self.consider()
+
+    def consider(self) -> None:
+        """Ask for a turn if the tail is long."""
+        self._due_at = self._worthwhile_cost()
+        if self._state.tail_cost >= self._due_at:
+            self._due_at += self._state.tail_cost  # asking once is enough
+            self._checkpoints.saves.request(self)
+        else:
+            self._checkpoints.saves.forget(self)
+
+    def _worthwhile_cost(self) -> int:
+        return max(TAIL_COST, COST_PER_SNAPSHOT_BYTE * self._state.producers.store.snapshot_bytes)
+
+    @property
+    def urgency(self) -> float:
+        return self._state.tail_cost / self._worthwhile_cost()
+
+    # --- saving ---
+
+    def save(self, *, closes: bool = False) -> None:
+        """Save the log as it is now. A truncation in progress calls ``consider`` when it ends."""
+        state = self._state
+        if state.truncation is not None or state.offline is not None or state.deleted:
+            return
+        self.unwritten.append(SavePoint.of(state, closes=closes))
+        state.tail_cost = 0
+        self.consider()
+        self.on_written()  # if everything has been written already
+
+    def on_written(self) -> None:
+        """Begin the saves whose batches are in the files."""
+        state, directory = self._state, self._checkpoints.directory
+        while self.unwritten and self.unwritten[0].segment.written >= self.unwritten[0].size:
+            point = self.unwritten.pop(0)
+            if point.closes:
+                directory.run("write", point.segment.close_writer)
+            # Recovery finds only those leader epochs in the log that begin in its tail.
+            self._checkpoints.write_epochs(state)
+            directory.run("background", partial(self._write, point), partial(self._saved, point))
+
+    def _write(self, point: SavePoint) -> FrozenProducers | None:
+        return None if self._state.deleted else point.write(self._checkpoints.directory.disk)
+
+    def _saved(self, point: SavePoint, packed: FrozenProducers | None) -> None:
+        state = self._state
+        if packed is None or state.deleted:
+            return
+        state.producers.store.adopt(packed)
+        state.segments.add_snapshot(point.offset)
+        self._on_saved(point)
+        if state.truncation is None:  # otherwise it may be about to load one of them
+            self._remove(state.segments.take_superseded_snapshots(state.high_watermark))
+
+    def _remove(self, snapshots: list[int]) -> None:
+        state, directory = self._state, self._checkpoints.directory
+
+        def remove() -> None:
+            if not state.deleted:
+                remove_snapshots(directory.disk, state.folder, snapshots)
+
+        if snapshots:
+            directory.run("background", remove)
+
+    def expire_producers(self, until_ms: int) -> None:
+        """Forget the producers that wrote nothing after this time, in the background."""
+        producers = self._state.producers
+        producers.expire_verifications(until_ms)
+        store: ProducerStore = producers.store  # a truncation may replace the log's meanwhile
+        if len(store):
+            pack = partial(store.freeze().packed, expire_until_ms=until_ms)
+            self._checkpoints.directory.run("background", pack, store.adopt)
+
+    def release(self) -> None:
+        """The log is deleted or has failed."""
+        self._checkpoints.saves.forget(self)

@@ -1,0 +1,36 @@
+"""Makes thresholds small that a real cluster crosses only with age, so that faults hit them."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager
+from random import Random
+from unittest.mock import patch
+
+from pegel_broker.log.directory import checkpointing, save_turns
+from pegel_broker.log.loading import epoch_check
+from pegel_broker.log.producers import replay
+from pegel_broker.log.read import timestamp_lookup
+from pegel_broker.log.segments.recovery import BATCH_COST
+from pegel_broker.log.write import saving
+
+
+@contextmanager
+def small_thresholds(seed: int) -> Iterator[None]:
+    """A quarter of the seeds keep the real ones, and so have long tails to recover."""
+    random = Random(f"{seed}-thresholds")
+    epochs = random.choice((1, 2))
+    values = (
+        (saving, "TAIL_COST", random.choice((1, 5, 30)) * BATCH_COST),
+        (save_turns, "INTERVAL", random.choice((0.3, 1.0))),
+        (save_turns, "URGENT_INTERVAL", 0.2),
+        (replay, "PACK_AFTER", random.choice((1, 7))),
+        (replay, "REFILL_BYTES", 0),  # a snapshot must be enough
+        (checkpointing, "FEW_EPOCHS", epochs),
+        (epoch_check, "FEW_EPOCHS", epochs),
+        (timestamp_lookup, "STEP_BYTES", 200),
+    )
+    with ExitStack() as patched:
+        for module, name, value in values if random.random() < 0.75 else ():
+            patched.enter_context(patch.object(module, name, value))
+        yield
