@@ -64,6 +64,13 @@ def _group_options(node: NodeUnderTest) -> object:
     return node.node.coordinators.group_settings.consumer("g")
 
 
+def _dead_letter_settings(node: NodeUnderTest) -> object:
+    """The writer reads them for each batch; ``test_dead_letters.py`` shows their effects."""
+    assert node.node.broker is not None
+    writer = node.node.broker.share_groups._dead_letters
+    return [writer._setting(name) for name in SETTINGS if "deadletterqueue" in name]
+
+
 def _offset_metadata_limit(node: NodeUnderTest) -> int:
     assert node.node.coordinators is not None
     return node.node.coordinators.group_settings.offset_metadata_max_bytes()
@@ -110,6 +117,8 @@ SETTINGS: dict[str, tuple[str, Callable[[NodeUnderTest], object]]] = {
     "compression.type": ("lz4", lambda n: _log(n).config),
     "compression.zstd.level": ("4", lambda n: _log(n).config),
     "connections.max.idle.ms": ("7", lambda n: _listener(n)._idle_max()),
+    "errors.deadletterqueue.auto.create.topics.enable": ("true", _dead_letter_settings),
+    "errors.deadletterqueue.topic.name.prefix": ("failed-", _dead_letter_settings),
     "follower.replication.throttled.rate": ("7", lambda n: _replicas(n)._fetchers.limit.rate),
     "group.consumer.assignment.interval.ms": ("7", _group_options),
     "group.initial.rebalance.delay.ms": ("7", _initial_rebalance_delay),

@@ -212,6 +212,15 @@ Additional settings:
     "settings/DescribeConfigs/* of a topic": ["DescribeConfigs: *(only here)"]
     "topics/*": ["CreateTopics: *.fencing.lock (only here)"]
 
+Dead letters:
+  group: otherwise
+  text: >-
+    Brokers write [dead letters](queues.md#dead-letters) as Kafka 4.4 does; 4.3 has none, nor their settings. If a letter
+    cannot be written, Kafka gives the job up without one; Pegel keeps trying. Below `share.version` 2, Kafka accepts a
+    group's dead-letter topic and ignores it; Pegel rejects it.
+  where:
+    "*": ["*.errors.deadletterqueue.* (only here)"]
+
 Settings that need no restart:
   group: otherwise
   text: >-

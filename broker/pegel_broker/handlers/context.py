@@ -14,6 +14,7 @@ from pegel_broker.coordinator.group.sessions import MemberConnections
 from pegel_broker.coordinator.inter_broker_client import InterBrokerClient
 from pegel_broker.coordinator.manager import CoordinatorManager
 from pegel_broker.coordinator.producer_ids import ProducerIds
+from pegel_broker.coordinator.share.dead_letters import DeadLetterWriter
 from pegel_broker.coordinator.share.groups import ShareGroups
 from pegel_broker.coordinator.share.persister import Persister
 from pegel_broker.coordinator.state.access import StateAccess
@@ -94,6 +95,9 @@ class Broker:
         self.share_groups = ShareGroups(
             self.replicas,
             Persister(self.coordinators, self.peers),
+            DeadLetterWriter(
+                self.node_id, self.static_configs, self.replicas, self.peers, self.controllers.call
+            ),
             lambda group_id: self.coordinators.group_settings.of(group_id).own,
         )
 

@@ -63,6 +63,9 @@ def _partition(broker: Broker, key: SharePartitionKey) -> SharePartition:
         max_deliveries=found.limits.max_deliveries,
         held_back=found.held_back,
         skipped=found.failures.skipped,
+        dead_letter_topic=broker.share_groups.options(key.group_id).dead_letters.topic,
+        archiving=found.archiving,
+        archiving_problem=found.archiving_problem,
         holders=[
             Holder(
                 member_id=member_id,

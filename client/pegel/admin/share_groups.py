@@ -49,5 +49,6 @@ async def share_progress(
                     {h.member_id: (h.longest_offset, h.longest_ms / 1000) for h in one.holders},
                     one.failing_offset, one.failed_deliveries, one.max_deliveries, one.held_back,
                     None if one.skipped < 0 else one.skipped,
+                    one.dead_letter_topic, one.archiving, one.archiving_problem,
                 )  # fmt: skip
     return found

@@ -260,6 +260,9 @@ class ShareProgress:
             transaction.
         skipped: records that were there when the group began at the end of the partition, if that
             was since the broker was started; ``None`` if the broker does not count them.
+        dead_letter_topic: where brokers write the group's dead letters; "" if they write none.
+        archiving: records that were given up or rejected, and wait for their dead letters.
+        archiving_problem: why these cannot be written; "" if nothing has failed.
     """
 
     held: Mapping[str, int]
@@ -277,6 +280,9 @@ class ShareProgress:
     max_deliveries: int = 0
     held_back: int = 0
     skipped: int | None = None
+    dead_letter_topic: str = ""
+    archiving: int = 0
+    archiving_problem: str = ""
 
     @property
     def in_progress(self) -> int:

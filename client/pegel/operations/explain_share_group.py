@@ -55,14 +55,20 @@ def explain_share_group(
                 f"`pegel groups reset-offsets {group.group} --to-earliest` lets it do earlier ones"
             )
         if rejected:
+            topic = max(lag.progress.dead_letter_topic for lag in lags if lag.progress is not None)
+            look = _list(topic) if topic else "look in the topic for dead letters, if they have one"
             how += (
                 f"; workers have rejected {counted(rejected, 'job')} since the brokers were "
-                "started: look in the topic for dead letters, if they have one"
+                f"started: {look}"
             )
         found = [Finding(f"nothing holds the group up; {how}", is_problem=False)]
     if skipped:
         found.append(Finding(describe_skipped(group.group, skipped), is_problem=False))
     return found
+
+
+def _list(dead_letter_topic: str) -> str:
+    return f"`pegel dead-letters {dead_letter_topic}` lists the dead letters"
 
 
 def _is_untouched(lag: PartitionLag) -> bool:
@@ -179,6 +185,7 @@ class _Causes:
             yield self._full(tp, progress)
         elif (
             lag.records and (lag.seconds or 0.0) > FRESH
+            and lag.records > (0 if progress is None else progress.archiving)
             and tp not in self._orphans() and not self._owners(tp, self._members.unheard)
         ):  # fmt: skip
             age = span(lag.seconds or 0.0)
@@ -258,6 +265,11 @@ def _expired(progress: ShareProgress) -> str:
 def _failures(tp: TopicPartition, progress: ShareProgress) -> Iterable[str]:
     look = "look at the workers' logs, and at the job"
     why = f". {_expired(progress)}" if progress.lock_timeouts else ""
+    if progress.archiving and progress.archiving_problem:
+        yield (
+            f"the dead letters for {counted(progress.archiving, 'job')} of {tp} cannot be written: "
+            f"{progress.archiving_problem}. Brokers keep trying, and the jobs count as left"
+        )
     if progress.failed_deliveries >= _FAILS:
         yield (
             f"the job at offset {progress.failing} of {tp} was delivered "
@@ -265,6 +277,8 @@ def _failures(tp: TopicPartition, progress: ShareProgress) -> Iterable[str]:
             f"{progress.max_deliveries}; {look}: {show_record(tp, progress.failing)}{why}"
         )
     if progress.given_up:
+        if progress.dead_letter_topic:
+            why += f". {_list(progress.dead_letter_topic)}"
         yield (
             f"{counted(progress.given_up, 'job')} of {tp} given up, the last one at offset "
             f"{progress.last_given_up}: delivered as often as the group's "

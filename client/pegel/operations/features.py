@@ -6,6 +6,7 @@ from collections.abc import Awaitable, Callable, Mapping
 
 from pegel.admin.admin import Admin
 from pegel.admin.types import OPEN_STATES
+from pegel.protocol import dead_letters
 from pegel.runtime.plurals import counted
 
 _WITHOUT_MEMBERS = ("Empty", "Dead")
@@ -41,6 +42,22 @@ def _groups(kind: str, otherwise: str) -> Callable[[Admin, float], Awaitable[str
     return ask
 
 
+async def _dead_letters(admin: Admin, timeout: float) -> str:
+    found = [
+        one.group
+        for one in await admin.list_groups(timeout=timeout)
+        if one.type.lower() == "share"
+        for entry in await admin.describe_config("group", one.group, timeout=timeout)
+        if entry.name == dead_letters.TOPIC_SETTING and entry.value
+    ]
+    if not found:
+        return ""
+    return (
+        f"brokers write dead letters for {counted(len(found), 'group')}, {found[0]!r} first: jobs "
+        f"would be given up without a trace. Remove the setting {dead_letters.TOPIC_SETTING}"
+    )
+
+
 # By feature: asks the cluster what is in the way of a lower level; "" if nothing is. Levels of
 # other features can be lowered at any time.
 _IN_THE_WAY: Mapping[str, Callable[[Admin, float], Awaitable[str]]] = {
@@ -54,7 +71,9 @@ _IN_THE_WAY: Mapping[str, Callable[[Admin, float], Awaitable[str]]] = {
 }
 
 
-async def why_not_lower(admin: Admin, feature: str, timeout: float) -> str:
-    """What would be lost with a lower level of this feature, and how to avoid it; "": nothing."""
+async def why_not_lower(admin: Admin, feature: str, timeout: float, level: int = 0) -> str:
+    """What would be lost with this lower level of a feature, and how to avoid it; "": nothing."""
+    if feature == "share.version" and level > 0:
+        return await _dead_letters(admin, timeout)
     ask = _IN_THE_WAY.get(feature)
     return "" if ask is None else await ask(admin, timeout)

@@ -8,7 +8,7 @@ from __future__ import annotations
 import re
 from collections.abc import Mapping
 
-from pegel_controller.config.keys import ConfigKey, InvalidConfigError, parse, table
+from pegel_controller.config.keys import ConfigKey, Effect, InvalidConfigError, parse, table
 from pegel_controller.config.kinds import ConfigType, Value
 
 _T = ConfigType
@@ -54,13 +54,43 @@ def _wrong_beginning(value: Value) -> str:
     return ""
 
 
+def _wrong_dead_letter_topic(value: Value) -> str:
+    return "DLQ topic name must not start with '__'" if str(value).startswith("__") else ""
+
+
+def _offload(kind: str) -> ConfigKey:
+    return ConfigKey(
+        f"{kind}.assignor.offload.enable",
+        _T.BOOLEAN,
+        "true",
+        "Whether partitions are assigned on a thread of their own.",
+        "group",
+        dynamic=True,
+        listed=False,
+        effect=Effect.IDLE,
+        why="the coordinator assigns partitions itself",
+    )
+
+
 GROUP_CONFIGS = table([
     _group("consumer.assignment.interval.ms", 1_000,
            "Least time between two assignments of the group's partitions.", 0),
+    _offload("consumer"),
     _group("consumer.heartbeat.interval.ms", 5_000,
            "How often the group's members send heartbeats.", 1),
     _group("consumer.session.timeout.ms", 45_000,
            "A member that sends no heartbeat for this long loses its partitions.", 1),
+    ConfigKey("errors.deadletterqueue.copy.record.enable", _T.BOOLEAN, "false",
+              "Whether a dead letter has the key and value of its record, or only says where that "
+              "is.", "group", dynamic=True),
+    ConfigKey("errors.deadletterqueue.topic.name", _T.STRING, "",
+              "The topic to which brokers write a dead letter for each record that the share group "
+              "rejects or gives up.", "group", dynamic=True, check=_wrong_dead_letter_topic),
+    ConfigKey("share.assignment.interval.ms", _T.INT, "1000",
+              "Least time between two assignments of the share group's partitions.", "group",
+              "group.share.assignment.interval.ms", dynamic=True, minimum=0, effect=Effect.IDLE,
+              why="members of share groups get their partitions at once"),
+    _offload("share"),
     ConfigKey("share.auto.offset.reset", _T.STRING, LATEST,
               "Where a share group begins in a partition: earliest, latest, or, for example, one "
               "hour ago (by_duration:PT1H).", "group", dynamic=True, check=_wrong_beginning),
@@ -75,6 +105,8 @@ GROUP_CONFIGS = table([
            "Records of a partition that the group may have received and not completed.", 100),
     _group("share.record.lock.duration.ms", 30_000,
            "How long a member may work on a record before others get it.", 1_000),
+    ConfigKey("share.renew.acknowledge.enable", _T.BOOLEAN, "true",
+              "Whether members may renew the locks of their records.", "group", dynamic=True),
     _group("share.session.timeout.ms", 45_000,
            "A member of the share group that sends no heartbeat for this long is removed.", 1),
 ])  # fmt: skip

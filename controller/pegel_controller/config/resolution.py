@@ -233,6 +233,8 @@ def _described(
 ) -> dict[str, ConfigEntry]:
     entries = {}
     for name, key in table.items():
+        if not key.listed and name not in overrides:
+            continue
         text = write(_own_value(places, overrides, key))
         layers = _synonyms(places, key.broker_synonym) if key.broker_synonym else []
         if name in overrides:

@@ -52,6 +52,8 @@ TOPIC_CONFIGS = table([
     _topic("delete.retention.ms", _T.LONG, 86_400_000,
            "How long tombstones are kept after compaction.",
            "log.cleaner.delete.retention.ms", 0),
+    _topic("errors.deadletterqueue.group.enable", _T.BOOLEAN, "false",
+           "Whether brokers may write the dead letters of share groups to this topic."),
     _topic("fencing.lock", _T.STRING, "",
            "Name of a lock. Records are accepted only with the token of its owner, in the header "
            "fencing-token."),

@@ -7,6 +7,7 @@ from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
 from functools import partial
 
+from pegel.protocol import dead_letters
 from pegel.protocol.errors import ErrorCode
 from pegel_controller.config import (
     BROKER_CONFIGS,
@@ -25,6 +26,7 @@ from pegel_controller.config.group_keys import limits
 from pegel_controller.config.kinds import trim
 from pegel_controller.control.proposed_state import ProposedState
 from pegel_controller.control.topics import MIN_ISR, TopicError, check_fencing, check_name
+from pegel_controller.metadata.features import SHARE_GROUPS, level_of
 from pegel_controller.metadata.group_configs import record_of
 from pegel_controller.metadata.image import RESOURCE_BROKER, RESOURCE_GROUP, RESOURCE_TOPIC
 from pegel_controller.metadata.records import ConfigRecord, Record
@@ -158,12 +160,23 @@ def _check_group(
 ) -> None:
     if not name:
         raise _refused("Default group resources are not allowed.")
+    _check_dead_letters(proposed, _changed(old, new).get(dead_letters.TOPIC_SETTING, ""))
     brokers = {limit: proposed.value_now(limit) for key in GROUP_CONFIGS for limit in limits(key)}
     every = group_configs(proposed.image, new, proposed.static)
     try:
         validate_group_configs(_changed(old, new), every, brokers)
     except InvalidConfigError as error:
         raise _refused(str(error), ErrorCode.INVALID_CONFIG) from None
+
+
+def _check_dead_letters(proposed: ProposedState, topic: str) -> None:
+    """Kafka accepts the setting at any level, and then gives jobs up without a letter."""
+    if topic and level_of(proposed.image, SHARE_GROUPS) < dead_letters.SHARE_VERSION:
+        raise _refused(
+            f"Dead letters need {SHARE_GROUPS} {dead_letters.SHARE_VERSION}. Once all brokers "
+            f"support it: `pegel cluster features upgrade {SHARE_GROUPS}`",
+            ErrorCode.INVALID_CONFIG,
+        )
 
 
 def _operate(

@@ -4,18 +4,26 @@ For a feature with records of its own, all controllers must support it too. The 
 once; after that, only an operator changes it. A broker that does not support the level in use
 cannot join, because it would respond as if the feature did not exist. At level 0 it can join, as
 with Apache Kafka. That is how to go back to an older release; the feature is then no longer
-offered.
+offered. A level that nothing uses yet does not keep a broker out: it is lowered when one joins.
 """
 
 from __future__ import annotations
 
 from collections.abc import Mapping
 
+from pegel.protocol import dead_letters
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.shared_state import ELECTIONS, LOCKS, resource_of
 from pegel.runtime.plurals import counted
 from pegel_controller.control.proposed_state import ProposedState
-from pegel_controller.metadata.features import NOT_OFFERED, OF_CONTROLLERS, SUPPORTED, level_of
+from pegel_controller.metadata.features import (
+    NOT_OFFERED,
+    OF_CONTROLLERS,
+    SHARE_GROUPS,
+    SUPPORTED,
+    level_of,
+)
+from pegel_controller.metadata.group_configs import configs_of, groups_with_configs
 from pegel_controller.metadata.image import SHARED_STATE
 from pegel_controller.metadata.locks import FENCING_LOCK
 from pegel_controller.metadata.records import FeatureRecord, Record
@@ -38,14 +46,24 @@ DOWNGRADES = {2, UNSAFE_DOWNGRADE}
 def why_not(proposed: ProposedState, abilities: Abilities) -> str:
     """Why a broker with these abilities cannot join; "" if it can."""
     for name in SUPPORTED:
-        level = level_of(proposed.image, name)
-        if level > max(0, abilities.get(name, NOT_OFFERED)):
+        level, able = level_of(proposed.image, name), max(0, abilities.get(name, NOT_OFFERED))
+        if level > able and _level_in_use(proposed, name) > able:
             return (
                 f"this cluster uses {name} {level}, which the broker's release does not support: "
                 f"start the release of the others, or first lower it with `pegel cluster features "
-                f"downgrade {name} 0`"
+                f"downgrade {name} {able}`"
             )
     return ""
+
+
+def _level_in_use(proposed: ProposedState, name: str) -> int:
+    """The cluster's level, or the one before it if no group has dead letters, which it adds."""
+    image, setting = proposed.image, dead_letters.TOPIC_SETTING
+    level = level_of(image, name)
+    if (name, level) != (SHARE_GROUPS, dead_letters.SHARE_VERSION):
+        return level
+    topics = (configs_of(image, g, [setting]).get(setting) for g in groups_with_configs(image))
+    return level if any(topics) else level - 1
 
 
 def settle(
@@ -56,6 +74,9 @@ def settle(
     for name in SUPPORTED:
         level = level_of(proposed.image, name)
         if level > 0:
+            least = min((each.get(name, level) for each in known.values()), default=level)
+            if least < level and _level_in_use(proposed, name) <= least:
+                records.append(FeatureRecord(name, least))
             continue
         # A broker not heard from since this controller became active may run any release.
         can = [known.get(broker, {}).get(name) for broker in proposed.image.brokers]

@@ -26,7 +26,7 @@ class Levels(NamedTuple):
 SUPPORTED: Mapping[str, Levels] = {
     TRANSACTIONS: Levels(0, 2),
     GROUPS: Levels(0, 1),
-    SHARE_GROUPS: Levels(0, 1),
+    SHARE_GROUPS: Levels(0, 2),
     SHARED_STATE: Levels(0, 1),
 }
 

@@ -5,7 +5,9 @@ from __future__ import annotations
 import pytest
 
 from pegel.protocol.errors import ErrorCode
-from pegel_controller.metadata.features import NOT_OFFERED, TRANSACTIONS, level_of
+from pegel_controller.control.controller import ControllerResult
+from pegel_controller.metadata.features import NOT_OFFERED, SHARE_GROUPS, TRANSACTIONS, level_of
+from pegel_controller.metadata.group_configs import record_of
 from pegel_controller.rpc.feature_messages import FeatureUpdate, UpdateFeaturesRequest
 from pegel_controller.rpc.messages import HeartbeatRequest, RegisterBrokerRequest
 from tests.controller.control.harness import Harness
@@ -147,3 +149,15 @@ def test_messages_of_the_previous_release_are_decoded() -> None:
         assert type(request).from_wire(wire) == request
         old = type(request).from_wire(wire[:fields])
         assert old.features == ()  # type: ignore[union-attr]
+
+
+@pytest.mark.parametrize("topic", ["", "dlq.jobs"])
+def test_a_broker_without_dead_letters_joins_unless_a_group_has_them(topic: str) -> None:
+    h = Harness()
+    h.start(1, features=((SHARE_GROUPS, 2),))
+    record = record_of("workers", "errors.deadletterqueue.topic.name", topic)
+    h.controller.proposed.apply([record])
+    h.commit(ControllerResult((record,)))
+    response = h.register(2, features=((SHARE_GROUPS, 1),))
+    assert ("downgrade share.version 1`" in (response.message or "")) == bool(topic)
+    assert level_of(h.image, SHARE_GROUPS) == (2 if topic else 1)

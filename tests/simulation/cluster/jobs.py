@@ -1,7 +1,8 @@
 """Workers of a share group (KIP-932) under faults: every record of a topic is a job.
 
-No job is lost. None is delivered more often than the limit allows, except that a delivery of which
-the next leader has not heard does not count. What was accepted never comes again.
+No job is lost: it is accepted, or it gets a dead letter (KIP-1191) because it was rejected or has
+failed too often. None is delivered more often than the limit allows, except that a delivery of
+which the next leader has not heard does not count. What was accepted never comes again.
 """
 
 from __future__ import annotations
@@ -18,13 +19,14 @@ import pegel
 from pegel.admin.types import ConfigResourceType
 from pegel.cluster.network.pool import Endpoint
 from pegel.errors import PegelError, broker_error
+from pegel.protocol import dead_letters
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages import share_acknowledge as a
 from pegel.protocol.messages import share_fetch as f
 from pegel.protocol.schema import Message
 from pegel.testing.delivery import Place
 from tests.simulation.cluster.cluster import Cluster
-from tests.simulation.cluster.workload import MAIN, PARTITIONS
+from tests.simulation.cluster.workload import MAIN, PARTITIONS, common_config
 
 GROUP = "jobs"
 WORKERS = 3
@@ -32,7 +34,10 @@ WORKERS = 3
 REMAINDER = 5
 DELIVERIES_MAX = 5
 ANSWER_WITHIN = 2.0
-ACCEPT, RELEASE = 1, 2
+ACCEPT, RELEASE, REJECT = 1, 2, 3
+LETTERS = "dlq.jobs"
+# Jobs whose offsets are multiples of this fail every time.
+HOPELESS = 37
 
 Job = tuple[int, int]  # partition, offset
 M = TypeVar("M", bound=Message)
@@ -53,13 +58,27 @@ class Jobs:
         self.committed = committed
         self.accepted: dict[Job, float] = {}
         self.finished: set[Job] = set()
+        self.rejected: set[Job] = set()
+        # The value in each job's dead letter, and when that was first read.
+        self.letters: dict[Job, bytes | None] = {}
+        self.lettered_at: dict[Job, float] = {}
         self.deliveries: Counter[Job] = Counter()
         self.epochs: Counter[int] = Counter()  # the leader epoch of each partition
         # By partition, for each request without a response: it may have had any job before this.
         self.unheard: dict[int, list[int]] = {number: [] for number in range(PARTITIONS)}
 
     async def prepare(self, client: pegel.AsyncClient) -> None:
-        settings = {"share.auto.offset.reset": "earliest"}
+        config = {
+            "errors.deadletterqueue.group.enable": "true",
+            "min.insync.replicas": 2,
+            **common_config(self.cluster),
+        }
+        await client.create_topic(LETTERS, partitions=1, replication=3, config=config)
+        settings = {
+            "share.auto.offset.reset": "earliest",
+            "errors.deadletterqueue.topic.name": LETTERS,
+            "errors.deadletterqueue.copy.record.enable": "true",
+        }
         await client.admin.alter_config(ConfigResourceType.GROUP, GROUP, settings, timeout=10.0)
         await client.admin.group_offsets(GROUP, timeout=10.0)  # creates the coordinator's topic
 
@@ -68,7 +87,21 @@ class Jobs:
         for number in range(WORKERS):
             loop, client, r = self.cluster.client(f"work-{1 + number % 2}")
             tasks.append(loop.start(self._work(client, f"worker-{number}", r)))
-        return tasks
+        loop, client, _ = self.cluster.client("work-1")
+        return [*tasks, loop.start(self._read_letters(client))]
+
+    async def _read_letters(self, client: pegel.AsyncClient) -> None:
+        while not self.cluster.work_ends:
+            try:
+                async with client.consumer(LETTERS, offset_reset="earliest") as reader:
+                    while not self.cluster.work_ends:
+                        for letter in await reader.next_batch(timeout=0.5) or ():
+                            told = dict(letter.headers)
+                            job = int(told[dead_letters.PARTITION]), int(told[dead_letters.OFFSET])
+                            self.letters[job] = letter.value
+                            self.lettered_at.setdefault(job, self.cluster.now)
+            except PegelError:
+                await asyncio.sleep(0.1)
 
     async def _work(self, client: pegel.AsyncClient, name: str, r: Random) -> None:
         sessions = 0
@@ -92,6 +125,8 @@ class Jobs:
         where = f"job {job[1]} of {MAIN}-{job[0]}"
         if self.accepted.get(job, inf) < asked:
             self.cluster.fail(f"{where} comes again after it was accepted")
+        if self.lettered_at.get(job, inf) < asked:
+            self.cluster.fail(f"{where} comes again after its dead letter")
         self.deliveries[job] += 1
         # After all nodes were killed, no controller may know of the topic yet.
         topic = self.cluster.image().topics_by_name.get(MAIN)
@@ -101,9 +136,23 @@ class Jobs:
             self.cluster.fail(f"{where} is delivered {self.deliveries[job]} times, as {count}")
 
     def is_done(self, job: Job) -> bool:
-        """Whether it is accepted, or may have been given up."""
-        tried = self.deliveries[job] + sum(end > job[1] for end in self.unheard[job[0]])
-        return job in self.finished or tried >= DELIVERIES_MAX
+        return job in self.finished or job in self.letters
+
+    def judge(self) -> None:
+        """Every dead letter has a reason, and the value of its job."""
+        values = {
+            (partition, offset): value
+            for (topic, partition), records in self.cluster.history.final.items()
+            if topic == MAIN
+            for offset, value in records
+        }
+        for job, value in sorted(self.letters.items()):
+            where = f"job {job[1]} of {MAIN}-{job[0]}"
+            tried = self.deliveries[job] + sum(end > job[1] for end in self.unheard[job[0]])
+            if job in self.accepted or (job not in self.rejected and tried < DELIVERIES_MAX):
+                self.cluster.fail(f"{where} has a dead letter, but has not failed")
+            if values.get(job, value) != value:
+                self.cluster.fail(f"the dead letter of {where} has the value {value!r}")
 
     def behind(self, ends: Mapping[Place, int]) -> list[str]:
         return [
@@ -136,7 +185,9 @@ class Worker:
         while loop.time() < until and not self.jobs.cluster.work_ends:
             for first, last in await self._take(leader, topic.topic_id):
                 if self.random.random() < 0.95:
-                    kind = RELEASE if self.random.random() < 0.1 else ACCEPT
+                    (kind,) = self.random.choices([ACCEPT, RELEASE, REJECT], [85, 10, 5])
+                    if any(offset % HOPELESS == 0 for offset in range(first, last + 1)):
+                        kind = RELEASE
                     await self._say(leader, topic.topic_id, first, last, kind)
 
     async def _take(self, leader: Endpoint, topic_id: UUID) -> list[tuple[int, int]]:
@@ -179,6 +230,8 @@ class Worker:
             topics=[a.AcknowledgeTopic(topic_id=topic_id, partitions=[partition])],
         )  # fmt: skip
         about = {(self.partition, offset) for offset in range(first, last + 1)}
+        if kind == REJECT:
+            self.jobs.rejected |= about
         error = int(ErrorCode.REQUEST_TIMED_OUT)
         try:
             response = await self._ask(leader, request, a.ShareAcknowledgeResponse)

@@ -334,6 +334,14 @@ BY_TESTS = {
         "tests/broker/coordinator/share/test_partition.py::"
         "test_no_record_is_lost_and_none_comes_again_once_accepted[0]"
     ),
+    "the next leader of a share partition writes the dead letters that are due (KIP-1191)": (
+        "tests/broker/handlers/test_dead_letters.py::"
+        "test_the_next_leader_writes_the_letters_that_are_due"
+    ),
+    "a dead letter is written only once no leader will deliver its job again (KIP-1191)": (
+        "tests/broker/handlers/test_dead_letters.py::"
+        "test_no_letter_is_written_before_the_persister_knows_of_it"
+    ),
     "a job is delivered no more often than the limit allows (KIP-932)": (
         "tests/broker/coordinator/share/test_partition.py::"
         "test_a_record_is_given_up_after_its_last_delivery"

@@ -662,6 +662,18 @@ _TABLE: list[tuple[str, str, str, str]] = [
         "pass",
     ),
     (
+        "the next leader of a share partition writes the dead letters that are due (KIP-1191)",
+        "pegel_broker.coordinator.share_state.runs:Runs.apply",
+        "in (State.AVAILABLE, State.ARCHIVING)",
+        "== State.AVAILABLE",
+    ),
+    (
+        "a dead letter is written only once no leader will deliver its job again (KIP-1191)",
+        "pegel_broker.coordinator.share.archiver:Archiver._archive",
+        "if error := await self._persisted():",
+        "if error := None:",
+    ),
+    (
         "a job is delivered no more often than the limit allows (KIP-932)",
         "pegel_broker.coordinator.share.partition:SharePartition._release",
         "if run.deliveries >= self.limits.max_deliveries:",

@@ -20,7 +20,7 @@ from tests.simulation.cluster.device_faults import LostDisk, RestoredDisk
 from tests.simulation.cluster.epochs import Group, has_epochs
 from tests.simulation.cluster.faults import Fault
 from tests.simulation.cluster.health import compare_files, out_of_reach, unhealthy
-from tests.simulation.cluster.jobs import Jobs, has_jobs
+from tests.simulation.cluster.jobs import LETTERS, Jobs, has_jobs
 from tests.simulation.cluster.kernel import SpinningError, Trace, running_loops_are_known
 from tests.simulation.cluster.locks import Locks, has_locks
 from tests.simulation.cluster.logged_exceptions import logged_exceptions
@@ -219,7 +219,9 @@ class _Run:
         if epochs is not None and coordinator_of(epochs.name) not in lost:
             self._gets_on("a group with epochs does not get on", READ_WITHIN, epochs.behind)
         jobs = self.jobs
-        if jobs is not None and not any(topic == SHARE_STATES.topic for topic, _ in lost):
+        if jobs is not None and not any(
+            topic in {SHARE_STATES.topic, LETTERS} for topic, _ in lost
+        ):
             self._gets_on("a share group does not get on", READ_WITHIN, lambda: jobs.behind(ends))
         copying = self.copying
         if copying is not None and self._can_copy(lost):
@@ -266,6 +268,8 @@ class _Run:
             if self.locks is not None:
                 cluster.complete(loop, self.locks.finish(client), READ_WITHIN)
                 self.locks.judge()
+            if self.jobs is not None:
+                self.jobs.judge()
         except TimeoutError as error:
             cluster.fail(f"no progress: {error}")
             return

@@ -9,6 +9,8 @@ from functools import partial
 from typing import NamedTuple
 
 from pegel.protocol.errors import ErrorCode
+from pegel_broker.coordinator.abilities import dead_letters_offered
+from pegel_broker.coordinator.share.dead_letters import DeadLetterWriter
 from pegel_broker.coordinator.share.fetch import Delivery, ShareFetch
 from pegel_broker.coordinator.share.leader import ShareLeader
 from pegel_broker.coordinator.share.options import ShareOptions
@@ -45,6 +47,7 @@ class Progress(NamedTuple):
         acquired_at: when a member last got a record, in seconds; None: not since this broker leads.
         most_failed: the record in flight that was delivered in vain most often, and how often.
         held_back: records that members get only once a transaction has ended.
+        archiving: records that wait for their dead letters; ``archiving_problem``: why, or "".
     """
 
     limits: ShareLimits
@@ -54,6 +57,8 @@ class Progress(NamedTuple):
     held: Mapping[str, Holding] = {}
     acquired_at: float | None = None
     most_failed: tuple[int, int] = (-1, 0)
+    archiving: int = 0
+    archiving_problem: str = ""
 
 
 class ShareGroups:
@@ -63,28 +68,31 @@ class ShareGroups:
         self,
         replicas: ReplicaManager,
         persister: Persister,
+        dead_letters: DeadLetterWriter,
         configs: Callable[[str], Mapping[str, Value]],
     ) -> None:
         self.sessions = ShareSessions()
         self.counters = ShareCounters()
         self._replicas = replicas
         self.persister = persister
+        self._dead_letters = dead_letters
         self._configs = configs
-        # By group: the values of its configs, and what they say.
-        self._options: dict[str, tuple[Mapping[str, Value], ShareOptions]] = {}
+        # By group: the values of its configs, whether there are dead letters, and what follows.
+        self._options: dict[str, tuple[Mapping[str, Value], bool, ShareOptions]] = {}
         self._leaders: dict[SharePartitionKey, ShareLeader] = {}
         # Of leaders that are gone, because nobody needed them or they were not leaders any more;
         # with the epoch of the state in which it counts.
         self._failures: dict[SharePartitionKey, tuple[int, Failures]] = {}
 
     def options(self, group_id: str) -> ShareOptions:
-        configs = self._configs(group_id)
+        configs, offered = self._configs(group_id), dead_letters_offered(self._replicas.image)
         known = self._options.get(group_id)
-        if known is None or known[0] is not configs:
+        if known is None or known[0] is not configs or known[1] != offered:
             if len(self._options) >= _OPTIONS_MAX:
                 self._options.clear()
-            known = self._options[group_id] = configs, ShareOptions.of(configs)
-        return known[1]
+            options = ShareOptions.of(configs, dead_letters_offered=offered)
+            known = self._options[group_id] = configs, offered, options
+        return known[2]
 
     def in_flight(self) -> Counter[str]:
         """Records that were delivered and are not complete, by group."""
@@ -94,17 +102,22 @@ class ShareGroups:
                 found[leader.key.group_id] += leader.core.in_flight
         return found
 
+    def archiving(self) -> int:
+        """Records that wait for their dead letters."""
+        return sum(core.archiving for leader in self.leaders() if (core := leader.core) is not None)
+
     def progress(self, key: SharePartitionKey) -> Progress:
         leader = self._leaders.get(key)
         core = None if leader is None else leader.core
         found = Progress(
             self.options(key.group_id).limits, self._failures_in(key, leader), self._held_back(key)
         )
-        if core is None:
+        if leader is None or core is None:
             return found
         return found._replace(
             in_flight=core.in_flight, held=core.held(), acquired_at=core.acquired_at,
-            most_failed=core.most_failed(),
+            most_failed=core.most_failed(), archiving=core.archiving,
+            archiving_problem=leader.archiver.problem,
         )  # fmt: skip
 
     def _held_back(self, key: SharePartitionKey) -> int:
@@ -206,8 +219,8 @@ class ShareGroups:
         if isinstance(replica, ErrorCode):
             return replica
         leader = self._leaders[key] = ShareLeader(
-            key, replica, self._replicas, self.persister, partial(self.options, key.group_id),
-            self.counters, lambda: self._forget(key),
+            key, replica, self._replicas, self.persister, self._dead_letters,
+            partial(self.options, key.group_id), self.counters, lambda: self._forget(key),
         )  # fmt: skip
         return leader
 

@@ -13,13 +13,17 @@ from collections.abc import Callable, Sequence
 from typing import Protocol
 
 from pegel.protocol.errors import ErrorCode
+from pegel_broker.coordinator.share.archiver import Archiver
+from pegel_broker.coordinator.share.dead_letters import DeadLetterWriter
 from pegel_broker.coordinator.share.fetch import Delivery, ShareFetch
+from pegel_broker.coordinator.share.letters import Origin
 from pegel_broker.coordinator.share.options import EARLIEST, LATEST, ShareOptions
 from pegel_broker.coordinator.share.partition import (
     AcknowledgeError,
     Acknowledgement,
     Changes,
     Failures,
+    GivenUp,
     ShareCounters,
     SharePartition,
 )
@@ -82,6 +86,7 @@ class ShareLeader:
         replica: LocalReplica,
         replicas: ReplicaManager,
         persister: StatePersister,
+        dead_letters: DeadLetterWriter,
         options: Callable[[], ShareOptions],
         counters: ShareCounters,
         on_gone: Callable[[], None],
@@ -99,6 +104,7 @@ class ShareLeader:
         self._state = state
         self._replicas = replicas
         self._persister = persister
+        self._dead_letters = dead_letters
         self._options = options
         self._counters = counters
         self._on_gone = on_gone
@@ -114,6 +120,13 @@ class ShareLeader:
         self._timer: asyncio.TimerHandle | None = None
         self._timer_at = float("inf")
         self._is_gone = False
+        self._origin = Origin(key.group_id, *replica.key)
+        self.archiver = Archiver(
+            f"share group {key.group_id!r} in {self._origin.topic}-{key.partition}",
+            self._persisted,
+            self._write_letters,
+            self._serve_soon,
+        )
         self._watcher = _Watcher(self._serve_soon)
         replica.watchers[self._watcher] = 0
         self._loading = asyncio.create_task(self._load(), name=f"load share state of {key}")
@@ -124,9 +137,14 @@ class ShareLeader:
 
     @property
     def is_idle(self) -> bool:
-        """Nobody waits for jobs or works on one, and the persister knows everything."""
+        """Nobody waits for jobs or works on one, and the persister knows everything.
+
+        Dead letters that cannot be written do not count: the next leader tries just as well.
+        """
         core = self.core
-        return core is not None and not (
+        if core is None or (core.archiving and not self.archiver.problem):
+            return False
+        return not (
             core.is_held or core.has_changes or self._queue or self._writing or self._unwritten
         )
 
@@ -191,7 +209,7 @@ class ShareLeader:
             return
         self._is_gone = True
         self._replica.watchers.pop(self._watcher, None)
-        for task in (self._loading, self._reading, self._writing):
+        for task in (self._loading, self._reading, self._writing, self.archiver.task):
             if task is not None and task is not asyncio.current_task():
                 task.cancel()
         if self._timer is not None:
@@ -248,7 +266,8 @@ class ShareLeader:
             self._stock = _EMPTY
         self._arm(core)
         self._write_soon()
-        if self._writing is None and not self.members and not self._queue:
+        self.archiver.start(core)
+        if self._writing is None and not (self.members or self._queue or core.archiving):
             self.end(ErrorCode.NONE)
 
     def _deliver(self, core: SharePartition, fetch: ShareFetch, offset: int) -> None:
@@ -332,6 +351,7 @@ class ShareLeader:
             raise AcknowledgeError(
                 ErrorCode.INVALID_RECORD_STATE, "no records have been delivered by this leader"
             )
+        self.core.limits = self._options().limits
         self.core.acknowledge(member, acknowledgements, self._now())
         done: asyncio.Future[ErrorCode] = self._loop.create_future()
         if self.core.has_changes:
@@ -345,6 +365,7 @@ class ShareLeader:
         """The member's session is over."""
         self.members.discard(member)
         if self.core is not None:
+            self.core.limits = self._options().limits
             self.core.release_all(member)
             self._serve_soon()
 
@@ -358,10 +379,33 @@ class ShareLeader:
     def _on_timer(self) -> None:
         self._timer, self._timer_at = None, float("inf")
         if self.core is not None:
+            self.core.limits = self._options().limits
             self.core.on_time(self._now())
             self.serve()
 
+    # -- dead letters
+
+    async def _write_letters(self, jobs: Sequence[GivenUp]) -> Sequence[GivenUp]:
+        options = self._options().dead_letters
+        if not options.topic:
+            return jobs
+        written = await self._dead_letters.write(options, self._origin, self._replica.log, jobs)
+        self._counters.dead_letters += len(written)
+        return written
+
     # -- the persister
+
+    def _persisted(self) -> asyncio.Future[ErrorCode]:
+        """Completes when the next leader will know all changes so far."""
+        done: asyncio.Future[ErrorCode] = self._loop.create_future()
+        if self.core is not None and self.core.has_changes:
+            self._unwritten.append(done)
+            self._write_soon()
+        elif self._writing is not None:
+            self._sent.append(done)
+        else:
+            done.set_result(ErrorCode.NONE)
+        return done
 
     def _write_soon(self) -> None:
         if self._writing is None and self.core is not None and self.core.has_changes:

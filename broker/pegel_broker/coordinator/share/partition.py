@@ -4,6 +4,8 @@ Its leader is the partition's leader. Records are acquired by a member, which th
 or rejects them, or has their lock renewed. A record that is released, or whose lock has run out, is
 available again, until it has been delivered as often as the limit says. A delivery does not count
 if the member has said that the record was only waiting: it cannot be why the member failed.
+If the group has a dead-letter topic, a record that is rejected or given up is not complete before
+its dead letter is written (KIP-1191).
 
 The core is pure: the caller passes in the time and what the log contains. After each change, it
 writes ``take_changes`` to the group's persister, so that the next leader knows it. Acquisitions are
@@ -17,6 +19,7 @@ from collections import Counter
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
 from enum import IntEnum
+from itertools import islice
 from typing import NamedTuple
 
 from pegel.protocol.errors import ErrorCode
@@ -60,6 +63,14 @@ class Holding(NamedTuple):
     records: int
     longest: int
     since: float
+
+
+class GivenUp(NamedTuple):
+    """A record that waits for its dead letter: it was rejected, or its last delivery has failed."""
+
+    offset: int
+    deliveries: int
+    is_rejected: bool
 
 
 class Changes(NamedTuple):
@@ -116,12 +127,15 @@ class ShareLimits:
     """``lock_seconds``: how long a member may work on a record without renewing its lock.
 
     ``max_locks``: how many records may be delivered and not complete. Records that have been
-    completed do not count, so one slow job does not hold up the others.
+    completed do not count, so one slow job does not hold up the others. Those that wait for their
+    dead letters do, which limits how many can wait.
     """
 
     max_deliveries: int = 5
     lock_seconds: float = 30.0
     max_locks: int = 2_000
+    may_renew: bool = True
+    has_dead_letters: bool = False
 
 
 @dataclass(slots=True)
@@ -133,6 +147,7 @@ class ShareCounters:
     lock_timeouts: int = 0
     # Given up after the last delivery.
     exhausted: int = 0
+    dead_letters: int = 0
     acknowledged: Counter[Acknowledge] = field(default_factory=Counter)
 
 
@@ -164,11 +179,16 @@ class SharePartition:
         self._available = [run.first for run in self._runs if run.state is State.AVAILABLE]
         # By the first offset of an acquired run: when its lock runs out.
         self._locks: Timers[int] = Timers()
+        # Records that wait for their dead letters.
+        self.archiving = sum(run.size for run in self._runs if run.state is State.ARCHIVING)
+        self._log_start = 0
         self._written_start = -1 if is_new else start
         self._changed: list[tuple[int, int]] = []
         for run in list(self._runs):  # one may have been on its last delivery when the leader died
             if run.state is State.AVAILABLE and run.deliveries >= limits.max_deliveries:
                 self._release(run)
+            elif run.state is State.ARCHIVING and run.deliveries < limits.max_deliveries:
+                self._put(run._replace(is_rejected=True))
         self._runs.drop_complete()
 
     # -- what there is
@@ -212,7 +232,11 @@ class SharePartition:
     def most_failed(self) -> tuple[int, int]:
         """The record in flight that was delivered in vain most often, and how often; -1 if none."""
         failed, first = max(
-            ((run.deliveries - (run.state is State.ACQUIRED), -run.first) for run in self._runs),
+            (
+                (run.deliveries - (run.state is State.ACQUIRED), -run.first)
+                for run in self._runs
+                if run.state is not State.ARCHIVING
+            ),
             default=(0, 1),
         )
         return (-first, failed) if failed > 0 else (-1, 0)
@@ -346,7 +370,7 @@ class SharePartition:
 
         Raises:
             AcknowledgeError: INVALID_REQUEST, or INVALID_RECORD_STATE if the member does not hold
-                one of the records (any more).
+                one of the records (any more), or renews a lock although its group may not.
         """
         steps = []
         before: int | None = None
@@ -354,6 +378,11 @@ class SharePartition:
             _validate(each, before)
             before = each.last
             for first, last, kind in _pieces(each):
+                if kind is Acknowledge.RENEW and not self.limits.may_renew:
+                    raise AcknowledgeError(
+                        ErrorCode.INVALID_RECORD_STATE,
+                        "Renewing acquisition locks is not enabled for the group.",
+                    )
                 held = [
                     run._replace(is_waiting=each.is_waiting)
                     for run in self._held(member, first, last)
@@ -368,7 +397,7 @@ class SharePartition:
         self._runs.drop_complete()
 
     def _held(self, member: str, first: int, last: int) -> list[Run]:
-        first = max(first, self.start)
+        first = max(first, self.start, self._log_start)
         if last < first:
             return []
         runs = self._runs.within(first, last)
@@ -387,8 +416,10 @@ class SharePartition:
 
     def _apply(self, run: Run, kind: Acknowledge, now: float) -> None:
         match kind:
-            case Acknowledge.ACCEPT | Acknowledge.REJECT | Acknowledge.GAP:
+            case Acknowledge.ACCEPT | Acknowledge.GAP:
                 self._complete(run.first, run.last)
+            case Acknowledge.REJECT:
+                self._give_up(run, is_rejected=True)
             case Acknowledge.RELEASE:
                 self._release(run)
             case Acknowledge.RENEW:
@@ -421,10 +452,33 @@ class SharePartition:
     # -- the log
 
     def on_log_start(self, log_start: int) -> None:
-        """Records before this offset were deleted from the log."""
-        if log_start <= self.start:
+        """Records before this offset were deleted from the log. Dead letters are still due."""
+        if log_start <= max(self.start, self._log_start):
             return
-        self._complete(self.start, log_start - 1)
+        self._log_start = log_start
+        for run in self._runs.within(self.start, log_start - 1):
+            if run.state is not State.ARCHIVING:
+                self._complete(run.first, run.last)
+        if log_start > self.end:
+            self._complete(self.end, log_start - 1)
+        self._runs.drop_complete()
+
+    # -- dead letters
+
+    def given_up(self, most: int) -> list[GivenUp]:
+        """The first records that wait for their dead letters."""
+        found = (
+            GivenUp(offset, run.deliveries, run.is_rejected)
+            for run in self._runs
+            if run.state is State.ARCHIVING
+            for offset in range(run.first, run.last + 1)
+        )
+        return list(islice(found, most))
+
+    def on_archived(self, records: Iterable[GivenUp]) -> None:
+        """Their dead letters are written, or the group wants none any more."""
+        for first, last in _united([(record.offset, record.offset) for record in records]):
+            self._complete(first, last)
         self._runs.drop_complete()
 
     # -- the persister
@@ -463,9 +517,18 @@ class SharePartition:
         if run.deliveries >= self.limits.max_deliveries:
             self.counters.exhausted += run.size
             self.failures = self.failures.plus(Failures(run.size, run.last))
-            self._complete(run.first, run.last)
+            self._give_up(run, is_rejected=False)
             return
         self._put(Run(run.first, run.last, State.AVAILABLE, run.deliveries))
+        self._changed.append((run.first, run.last))
+
+    def _give_up(self, run: Run, *, is_rejected: bool) -> None:
+        if not self.limits.has_dead_letters:
+            self._complete(run.first, run.last)
+            return
+        self._put(
+            Run(run.first, run.last, State.ARCHIVING, run.deliveries, is_rejected=is_rejected)
+        )
         self._changed.append((run.first, run.last))
 
     def _put(self, new: Run) -> None:
@@ -477,12 +540,16 @@ class SharePartition:
                 self._locks.set(run.first, run.deadline)
             elif run.state is State.AVAILABLE:
                 insort(self._available, run.first)
+            elif run.state is State.ARCHIVING:
+                self.archiving += run.size
 
     def _forget(self, run: Run) -> None:
         if run.state is State.ACQUIRED:
             self._locks.cancel(run.first)
         elif run.state is State.AVAILABLE:
             del self._available[bisect_left(self._available, run.first)]
+        elif run.state is State.ARCHIVING:
+            self.archiving -= run.size
 
 
 def _validate(each: Acknowledgement, before: int | None) -> None:

@@ -18,11 +18,14 @@ class State(IntEnum):
 
     Kafka has another number (4) for records that are complete without having been accepted. What
     follows is the same for both, and with one number they merge.
+
+    ARCHIVING: nobody gets the record any more, but its dead letter is not written yet (KIP-1191).
     """
 
     AVAILABLE = 0
     ACQUIRED = 1
     COMPLETE = 2
+    ARCHIVING = 3
 
 
 class Run(NamedTuple):
@@ -30,7 +33,8 @@ class Run(NamedTuple):
 
     ``member`` holds the records if they are acquired, from ``since`` until ``deadline`` (seconds).
     ``is_waiting``: it has said that it does not work on them now.
-    Complete ones have no further attributes, so they merge with their neighbours.
+    ``is_rejected`` says why they are being archived; it is not persisted. Complete ones have no
+    further attributes, so they merge with their neighbours.
     """
 
     first: int
@@ -41,6 +45,7 @@ class Run(NamedTuple):
     deadline: float = 0.0
     since: float = 0.0
     is_waiting: bool = False
+    is_rejected: bool = False
 
     @property
     def counted(self) -> int:
@@ -157,8 +162,8 @@ class Runs:
             first = max(batch.first, self.start)
             if first > batch.last:
                 continue
-            if batch.state == State.AVAILABLE:
-                self.put(Run(first, batch.last, State.AVAILABLE, batch.deliveries))
+            if batch.state in (State.AVAILABLE, State.ARCHIVING):
+                self.put(Run(first, batch.last, State(batch.state), batch.deliveries))
             else:
                 self.put(Run(first, batch.last, State.COMPLETE))
 

@@ -319,6 +319,8 @@ def _share_groups(shares: ShareGroups) -> Iterator[Reading]:
     yield by_label(d.share_delivered, list(delivered))
     yield one(d.share_lock_timeouts, counters.lock_timeouts)
     yield one(d.share_given_up, counters.exhausted)
+    yield one(d.share_dead_letters, counters.dead_letters)
+    yield one(d.share_archiving, shares.archiving())
 
 
 def _raft(controller: ControllerNode) -> Iterator[Reading]:

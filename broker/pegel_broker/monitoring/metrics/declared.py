@@ -272,6 +272,14 @@ share_given_up = BROKER.counter(
     "share_group_given_up_records_total",
     "Records that no member completed within the delivery limit.",
 )
+share_dead_letters = BROKER.counter(
+    "share_group_dead_letters_total",
+    "Dead letters that this broker has written for share groups.",
+)
+share_archiving = BROKER.gauge(
+    "share_group_archiving_records",
+    "Records that were given up or rejected, and wait until their dead letters can be written.",
+)
 group_lag = BROKER.gauge(
     "group_lag_records",
     "Records that a group has not read yet, or a share group has not completed; exported by its "

@@ -41,6 +41,9 @@ class SharePartition(Struct):
 
     ``skipped``: records that were there when the group began at the end of the partition, if that
     was at this broker since it was started; -1 from brokers that do not count them.
+
+    ``archiving`` records wait until their dead letters are in ``dead_letter_topic`` ("": the group
+    has none). ``archiving_problem`` says why the last attempt to write them has failed.
     """
 
     partition_index: int = int32("0+")
@@ -56,6 +59,9 @@ class SharePartition(Struct):
     failed_deliveries: int = int32("2+")
     max_deliveries: int = int32("2+")
     held_back: int = int64("2+")
+    dead_letter_topic: str = string("3+")
+    archiving: int = int32("3+")
+    archiving_problem: str = string("3+")
     holders: list[Holder] = array(Holder, "0+")
     skipped: int = int64("2+", -1, tag=0)
 

@@ -1,0 +1,24 @@
+"""The headers of dead letters (KIP-1191), and the settings that make brokers write them.
+
+All values are UTF-8 text, numbers too.
+"""
+
+from __future__ import annotations
+
+PREFIX = "__dlq.errors."
+# Where the job is.
+TOPIC = f"{PREFIX}topic"
+PARTITION = f"{PREFIX}partition"
+OFFSET = f"{PREFIX}offset"
+# The share group that gave it up, after how many deliveries, and why.
+GROUP = f"{PREFIX}group"
+DELIVERY_COUNT = f"{PREFIX}delivery.count"
+MESSAGE = f"{PREFIX}message"
+
+# What brokers write as the message, in Kafka's words.
+REJECTED = "Offset rejected by client."
+EXHAUSTED = "Offset delivery count exceeded the threshold."
+
+# The setting of a group that names its dead-letter topic, and the first share.version that has it.
+TOPIC_SETTING = "errors.deadletterqueue.topic.name"
+SHARE_VERSION = 2
