@@ -14,6 +14,7 @@ from pegel.cli.configs import (
     parse_changes,
     show_configs,
 )
+from pegel.cli.dead_letters import dead_letters
 from pegel.cli.deleting import delete_each
 from pegel.cli.group import Group
 from pegel.cli.login import as_seen
@@ -39,10 +40,12 @@ def topics() -> None:
     pegel topics describe orders
     pegel topics configs orders --set retention.ms=3600000
     pegel topics trim orders --before-time 2d
+    pegel topics dead-letters dlq.invoices
     """
 
 
 topics.add_command(trim)
+topics.add_command(dead_letters)
 
 
 @topics.command("list")

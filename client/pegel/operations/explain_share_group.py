@@ -68,7 +68,7 @@ def explain_share_group(
 
 
 def _list(dead_letter_topic: str) -> str:
-    return f"`pegel dead-letters {dead_letter_topic}` lists the dead letters"
+    return f"`pegel topics dead-letters {dead_letter_topic}` lists the dead letters"
 
 
 def _is_untouched(lag: PartitionLag) -> bool:

@@ -1,0 +1,1 @@
+"""Lists dead letters, those of brokers and of workers, and sends their jobs back."""
