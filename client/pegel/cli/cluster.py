@@ -93,15 +93,14 @@ async def describe(bootstrap: str, timeout: float, as_json: bool) -> None:
     pegel cluster describe --json | jq '.brokers | length'
     """
 
-    from pegel.operations.diagnosis import nobody_decides
+    from pegel.operations.diagnosis import fresh_cluster
     from pegel.operations.versions import difference, versions_of
 
     async with connect(bootstrap, timeout) as client:
-        found, topics, moves, undecided = await asyncio.gather(
-            client.admin.describe_cluster(timeout=timeout),
+        found, undecided = await fresh_cluster(client, timeout)
+        topics, moves = await asyncio.gather(
             client.admin.list_topics(internal=True, timeout=timeout),
             where_told(client.admin.list_reassignments(timeout=timeout), []),
-            nobody_decides(client, timeout / 3),
         )
         # Only a controller knows them. Without one, this request would hold up the others.
         versions = {} if undecided else await versions_of(client, timeout / 3)

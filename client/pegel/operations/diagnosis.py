@@ -69,11 +69,9 @@ async def explain_partitions(
 ) -> list[Explanation]:
 
     admin = client.admin
-    described, undecided = await asyncio.gather(
-        admin.describe_topic(topic, timeout=timeout), nobody_decides(client, timeout / 3)
-    )
-    cluster, configs, eligible, history = await asyncio.gather(
-        admin.describe_cluster(timeout=timeout),
+    cluster, undecided = await fresh_cluster(client, timeout)
+    described = await admin.describe_topic(topic, timeout=timeout)
+    configs, eligible, history = await asyncio.gather(
         admin.describe_config(ConfigResourceType.TOPIC, topic, timeout=timeout),
         admin.eligible_leader_replicas(topic, timeout=timeout),
         # Only the active controller has it.
@@ -264,6 +262,24 @@ async def nobody_decides(client: AsyncClient, timeout: float) -> Problem | None:
     return Problem(Health.UNAVAILABLE, text, command, "undecided", {"why": reason})
 
 
+async def fresh_cluster(
+    client: AsyncClient, timeout: float
+) -> tuple[ClusterDescription, Problem | None]:
+    """The cluster, and the problem that there is no active controller, if so.
+
+    Call this before other requests: they then go to a broker that is in contact with the active
+    controller, if there is one.
+
+    Raises:
+        PegelError: the cluster does not respond.
+    """
+    cluster = await client.admin.describe_cluster(timeout=timeout)
+    undecided = await nobody_decides(client, timeout / 3)
+    if undecided is None:  # the first answer may have come from a broker that is cut off
+        cluster = await client.admin.describe_cluster(timeout=timeout)
+    return cluster, undecided
+
+
 async def _starts(client: AsyncClient, nodes: Iterable[int], timeout: float) -> list[str]:
     """Commands that start these nodes, as far as they are known here."""
     try:
@@ -316,10 +332,7 @@ async def examine(client: AsyncClient, timeout: float) -> Examination:
     Raises:
         PegelError: the cluster does not respond.
     """
-    cluster = await client.admin.describe_cluster(timeout=timeout)
-    undecided = await nobody_decides(client, timeout / 3)
-    if undecided is None:  # the first answer may have come from a broker that is cut off
-        cluster = await client.admin.describe_cluster(timeout=timeout)
+    cluster, undecided = await fresh_cluster(client, timeout)
     facts = Facts(cluster, undecided=undecided, here=local_nodes(cluster.cluster_id))
     try:
         topics, moves = await asyncio.gather(

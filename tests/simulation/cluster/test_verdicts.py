@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from collections.abc import Callable
 from random import Random
 
 import pytest
@@ -11,6 +12,7 @@ import pegel
 from pegel.operations.live_page.live import Live
 from pegel_broker.monitoring.http.views import node_view, readiness
 from pegel_broker.node.run import service_status
+from tests.simulation.cluster.cluster import Shape
 from tests.simulation.cluster.test_scripted import Story, story
 
 
@@ -100,7 +102,7 @@ def _page_problems(told: Story, page: Live, seconds: float) -> set[tuple[str, ob
     return seen
 
 
-def _page(told: Story) -> Live:
+def _page(told: Story, is_outdated: Callable[[], bool] = lambda: False) -> Live:
     cluster = told.cluster
     clock = cluster.clients["client"].clock
 
@@ -108,7 +110,7 @@ def _page(told: Story) -> Live:
         network = cluster.network.for_process(told.loop, "client")
         return pegel.AsyncClient(cluster.bootstrap, network=network, clock=clock, rng=Random(1))
 
-    return Live(open_client, clock)
+    return Live(open_client, clock, is_outdated=is_outdated)
 
 
 @pytest.mark.parametrize("survivor", [1, 2, 3])
@@ -131,3 +133,14 @@ def test_the_page_names_a_disk_that_hangs() -> None:
         node_id = next(n for n in told.cluster.nodes if n != told.cluster.active_controller())
         told.cluster.nodes[node_id].disk.slow = 100.0
         assert ("disk stuck", node_id) in _page_problems(told, page, 2.4)
+
+
+def test_the_page_of_a_node_that_is_cut_off_says_that_it_may_be_out_of_date() -> None:
+    with story(shape=Shape(nodes=4)) as told:
+        node = told.cluster.nodes[4].node
+        assert node is not None
+        page = _page(told, lambda: node.parts().is_out_of_touch)
+        assert not _page_problems(told, page, 1.0)
+        for link in _links(told, 4):
+            told.cluster.network.cut(*link)
+        assert ("page outdated", None) in _page_problems(told, page, 4.0)

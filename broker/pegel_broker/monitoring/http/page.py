@@ -67,7 +67,12 @@ def new_page(world: World, networks: NodeNetworks, look: Callable[[], Parts]) ->
         return access_of(config), _hosts(config)
 
     clients = ViewersClients(config, open_own, open_client)
-    live = Live(open_own, world.clock, shows_groups=may_show_groups(config))
+    live = Live(
+        open_own,
+        world.clock,
+        shows_groups=may_show_groups(config),
+        is_outdated=lambda: look().is_out_of_touch,
+    )
     about = {"node": config.node_id, "version": current_version()}
     return PageSite(live, clients, look_up, about, answers(schemas_of(config, world.clock)))
 

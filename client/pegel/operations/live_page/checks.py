@@ -69,10 +69,19 @@ _UNDECIDED = Problem(
     "undecided",
     {"why": ""},
 )
+_OUTDATED = Problem(
+    Health.DEGRADED,
+    "the node of this page cannot reach the active controller, so the page may be out of date",
+    "open the page of another node",
+    "page outdated",
+)
 
 
 class Checks:
-    """``tell`` gets the verdict as JSON whenever it has changed, and why no controller leads."""
+    """``tell`` gets the verdict as JSON whenever it has changed, and why no controller leads.
+
+    ``is_outdated`` says whether the page's own node has lost contact with the active controller.
+    """
 
     def __init__(
         self,
@@ -81,7 +90,9 @@ class Checks:
         tell: Callable[[dict[str, object], str], None],
         *,
         shows_groups: bool,
+        is_outdated: Callable[[], bool],
     ) -> None:
+        self._is_outdated = is_outdated
         self._look = look
         self._clock = clock
         self._shows_groups = shows_groups
@@ -121,6 +132,7 @@ class Checks:
             facts, cluster=cluster, topics=self._look.topics, undecided=self._undecided,
             silent={b.id for b in view.brokers if not b.fenced and not b.answers},
             fenced_for=fence_reasons(self._past), damage=failed_replicas(self._past),
+            others=[_OUTDATED] if self._undecided is None and self._is_outdated() else [],
         )  # fmt: skip
         told = verdict_document(judge(self._facts))
         if told != self._told:

@@ -62,12 +62,18 @@ class Live:
     """Viewers join with ``stream``; ``open_client`` is called when the first one connects.
 
     It raises PegelError while there is no broker to connect to. ``shows_groups``: viewers may know
-    which consumer groups there are.
+    which consumer groups there are. ``is_outdated``: see ``Checks``.
     """
 
     def __init__(
-        self, open_client: Callable[[], AsyncClient], clock: Clock, *, shows_groups: bool = False
+        self,
+        open_client: Callable[[], AsyncClient],
+        clock: Clock,
+        *,
+        shows_groups: bool = False,
+        is_outdated: Callable[[], bool] = lambda: False,
     ) -> None:
+        self._is_outdated = is_outdated
         self._open_client = open_client
         self._shows_groups = shows_groups
         self._clock = clock
@@ -193,7 +199,13 @@ class Live:
             return
         client, listening, deciding, checking, probing = clients
         look = Look(client)
-        checks = Checks(look, self._clock, self._on_verdict, shows_groups=self._shows_groups)
+        checks = Checks(
+            look,
+            self._clock,
+            self._on_verdict,
+            shows_groups=self._shows_groups,
+            is_outdated=self._is_outdated,
+        )
         loop = asyncio.get_running_loop()
         beside = [
             loop.create_task(self._follow(listening, checks), name="history"),
