@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import os
 import subprocess
 import sys
 from pathlib import Path
@@ -61,7 +62,8 @@ def test_the_prometheus_operator_gets_all_rules(tmp_path: Path) -> None:
     monitor = yaml.safe_load((tmp_path / "monitoring" / "service-monitor.yaml").read_text())
     nodes, *_ = yaml.safe_load_all((tmp_path / "pegel.yaml").read_text())
     assert nodes["metadata"]["labels"][monitor["spec"]["jobLabel"]] == "pegel"
-    assert len(list((tmp_path / "grafana").iterdir())) == 7
+    dashboards = Path(pegel_deploy.__file__).parent / "dashboards"
+    assert sorted(os.listdir(tmp_path / "grafana")) == sorted(os.listdir(dashboards)) != []
 
 
 def test_the_entry_point_knows_every_setting(tmp_path: Path) -> None:
