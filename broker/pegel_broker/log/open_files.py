@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import logging
 import resource
+import sys
 from dataclasses import dataclass
 
 _log = logging.getLogger("pegel.node")
@@ -15,6 +16,7 @@ OWN_FILES_MAX = 20_000
 PASSING_SHARE = 4
 ANY_NUMBER = 1 << 20
 ANY_SIZE = 1 << 62
+OPEN_MAX_OF_MACOS = 10_240
 
 
 @dataclass(frozen=True, slots=True)
@@ -56,13 +58,18 @@ def raise_limit() -> int:
     The soft limit is low for the sake of programs that use ``select``; this one does not.
     """
     soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
-    if soft != hard:
+    wanted = hard
+    if sys.platform == "darwin" and hard == resource.RLIM_INFINITY:
+        # Older versions refuse this as the soft limit, and newer ones apply kern.maxfilesperproc
+        # instead. setrlimit(2) advises OPEN_MAX.
+        wanted = OPEN_MAX_OF_MACOS if soft == hard else max(soft, OPEN_MAX_OF_MACOS)
+    if soft != wanted:
         try:
-            resource.setrlimit(resource.RLIMIT_NOFILE, (hard, hard))
-        except (OSError, ValueError) as error:  # macOS reports no number and allows fewer
+            resource.setrlimit(resource.RLIMIT_NOFILE, (wanted, hard))
+        except (OSError, ValueError) as error:
             _log.debug("cannot raise the limit of %d open files: %s", soft, error)
         else:
-            soft = hard
+            soft = wanted
     return ANY_NUMBER if soft in (resource.RLIM_INFINITY, -1) else soft
 
 

@@ -27,6 +27,8 @@ Buffer = bytes | bytearray | memoryview
 
 _IOV_MAX = 1024
 _ZEROS = 1 << 20
+# How macOS says that a file system, such as one on the network, has no F_FULLFSYNC.
+_NO_FULL_SYNC = (errno.ENOTSUP, errno.ENOTTY, errno.EINVAL)
 _RWF_NOWAIT: int = getattr(os, "RWF_NOWAIT", 0)
 
 
@@ -61,7 +63,7 @@ class File(Protocol):
     def truncate(self, size: int) -> None: ...
 
     def sync(self) -> None:
-        """Return when everything written is on stable storage (fdatasync).
+        """Return when everything written is on stable storage (fdatasync; F_FULLFSYNC on macOS).
 
         Raises:
             SyncError: some of it may be lost, and a later sync would not report that.
@@ -337,9 +339,30 @@ class RealFile:
             self._fd = -1
 
 
+def _full_sync(fd: int) -> bool:
+    """Sync with F_FULLFSYNC; False if the system or the file system does not have it.
+
+    On macOS, fsync only hands data to the drive, which may lose or reorder it in a power failure
+    (fsync(2)). Other errors are raised: a plain fsync after them could succeed without the data.
+    """
+    command = getattr(fcntl, "F_FULLFSYNC", None)
+    while command is not None:
+        try:
+            fcntl.fcntl(fd, command)
+        except InterruptedError:  # unlike fsync, Python does not repeat this call
+            continue
+        except OSError as error:
+            if error.errno in _NO_FULL_SYNC:
+                break
+            raise
+        return True
+    return False
+
+
 def _sync(fd: int, sync: Callable[[int], None]) -> None:
     try:
-        sync(fd)
+        if not _full_sync(fd):
+            sync(fd)
     except OSError as error:
         raise SyncError(error.errno, error.strerror) from error
 
@@ -391,7 +414,8 @@ class RealDisk:
             rest = memoryview(data)
             while rest:
                 rest = rest[os.write(fd, rest) :]
-            os.fsync(fd)
+            if not _full_sync(fd):
+                os.fsync(fd)
         except OSError:
             with contextlib.suppress(OSError):  # on a full disk, it would take up space
                 os.remove(aside)

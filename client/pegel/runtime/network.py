@@ -65,7 +65,19 @@ def discard_unsent(transport: asyncio.BaseTransport) -> None:
     """
     connected = transport.get_extra_info("socket")
     if connected is not None:
-        connected.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+        _set_option(connected, socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+
+
+def _set_option(sock: socket.socket, level: int, option: int, value: int | bytes) -> None:
+    """macOS refuses options once the peer has reset the connection (setsockopt(2), EINVAL).
+
+    They no longer matter then, and the next read reports the reset.
+    """
+    try:
+        sock.setsockopt(level, option, value)
+    except OSError as error:
+        if error.errno != errno.EINVAL or sys.platform == "linux":
+            raise
 
 
 class BlockingSocket:
@@ -189,6 +201,8 @@ class _RealListener:
 
     async def _open(self, accepted: socket.socket) -> None:
         try:
+            if sys.platform != "linux":  # on macOS, it does not inherit KEEPALIVE_IDLE
+                _set_options(accepted)
             await self._loop.connect_accepted_socket(self._factory, accepted)
         except OSError as error:  # the client has already disconnected
             _log.debug("a connection was not opened: %s", error)
@@ -299,7 +313,7 @@ def _listen(
         if family == socket.AF_INET6:
             listening.setsockopt(socket.IPPROTO_IPV6, socket.IPV6_V6ONLY, 1)
         listening.bind(address)
-        _set_options(listening)  # accepted connections inherit them
+        _set_options(listening)  # on Linux, accepted connections inherit them
         listening.listen(_BACKLOG)
     except BaseException:
         listening.close()
@@ -311,8 +325,8 @@ def _set_options(sock: socket.socket) -> None:
     """Send small responses at once, and detect half-open connections."""
     if sock.family not in (socket.AF_INET, socket.AF_INET6):
         return
-    sock.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
+    _set_option(sock, socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
     for name, value in _TCP_OPTIONS.items():
         option = getattr(socket, name, None)
         if option is not None:
-            sock.setsockopt(socket.IPPROTO_TCP, option, value)
+            _set_option(sock, socket.IPPROTO_TCP, option, value)
