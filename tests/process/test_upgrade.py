@@ -25,7 +25,7 @@ from pegel.protocol.messages.state_transaction import (
 )
 from pegel.protocol.shared_state import OperationKind
 from pegel.runtime.free_ports import Ports
-from pegel_bench.chaos.releases import SERVER
+from pegel_bench.chaos.releases import RELEASES, SERVER
 from tests.process.load import PATIENCE, Load
 from tests.support.node import RawClient
 
@@ -100,8 +100,10 @@ async def roll(nodes: Nodes, sources: Path, load: Load) -> None:
         await load.acknowledged(100)
 
 
-@pytest.mark.parametrize("release", ["3e2cf1d1", "067ad7f6"])
-def test_voters_get_directory_ids(release: str, tmp_path: Path) -> None:
+@pytest.mark.parametrize("release", RELEASES)
+def test_an_upgrade(release: str, tmp_path: Path) -> None:
+    """Voters have directory ids since format 3; those of older releases get theirs."""
+
     async def main(nodes: Nodes, old: Path) -> None:
         for n in nodes.clients:
             nodes.start(n, old)
@@ -112,7 +114,8 @@ def test_voters_get_directory_ids(release: str, tmp_path: Path) -> None:
             async with Load(client, "t", 3) as load:
                 await load.acknowledged(100)
                 before = await client.admin.describe_quorum()
-                assert {v.directory_id for v in before.voters} == {None}
+                if release != "format-3":
+                    assert {v.directory_id for v in before.voters} == {None}
                 await roll(nodes, ROOT, load)
                 async with asyncio.timeout(PATIENCE):
                     while None in {v.directory_id for v in before.voters}:
@@ -124,7 +127,7 @@ def test_voters_get_directory_ids(release: str, tmp_path: Path) -> None:
     with ExitStack() as stack:
         nodes = Nodes(tmp_path, stack.enter_context(Ports()))
         stack.callback(nodes.close)
-        asyncio.run(main(nodes, _sources(release, tmp_path / "old")))
+        asyncio.run(main(nodes, _sources(RELEASES[release], tmp_path / "old")))
 
 
 async def share_a_value(nodes: Nodes) -> None:
@@ -138,7 +141,7 @@ async def share_a_value(nodes: Nodes) -> None:
     client.close()
 
 
-@pytest.mark.parametrize("release", ["3e2cf1d1", "067ad7f6"])
+@pytest.mark.parametrize("release", RELEASES)
 def test_a_downgrade(release: str, tmp_path: Path) -> None:
     """Features that the old release does not support have to be disabled first."""
 
@@ -163,4 +166,4 @@ def test_a_downgrade(release: str, tmp_path: Path) -> None:
     with ExitStack() as stack:
         nodes = Nodes(tmp_path, stack.enter_context(Ports()))
         stack.callback(nodes.close)
-        asyncio.run(main(nodes, _sources(release, tmp_path / "old")))
+        asyncio.run(main(nodes, _sources(RELEASES[release], tmp_path / "old")))

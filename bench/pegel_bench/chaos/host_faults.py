@@ -200,3 +200,9 @@ def upgrade_from_format_1(scene: Scene) -> None:
 def upgrade_from_format_2(scene: Scene) -> None:
     """One node after the other is upgraded from a release that writes format 2."""
     _upgrade(scene, "format-2")
+
+
+@_host_fault(_NEEDS or missing(RELEASES["format-3"]), begins_with=RELEASES["format-3"])
+def upgrade_from_format_3(scene: Scene) -> None:
+    """One node after the other is upgraded from a release that writes format 3."""
+    _upgrade(scene, "format-3")

@@ -9,8 +9,8 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 
 PACKAGES = ("client", "controller", "broker")
-# By data directory format: the last commit that wrote it.
-RELEASES = {"format-1": "3e2cf1d", "format-2": "067ad7f6"}
+# By data directory format: the released commit that wrote it. docs/testing.md lists them too.
+RELEASES = {"format-1": "3e2cf1d", "format-2": "067ad7f6", "format-3": "7e0b35a9"}
 _ROOT = Path(__file__).resolve().parents[3]
 
 
@@ -39,11 +39,12 @@ server(prog_name="pegel server")
 class Release:
     """One commit, unpacked into ``directory``; uses the current Python and its packages."""
 
-    def __init__(self, commit: str, directory: Path) -> None:
+    def __init__(self, commit: str, directory: Path, packages: Sequence[str] = PACKAGES) -> None:
         self.commit = commit
+        self._packages = packages
         self._directory = directory
         if not directory.exists():
-            archive = ["git", "-C", str(_ROOT), "archive", commit, *PACKAGES]
+            archive = ["git", "-C", str(_ROOT), "archive", commit, *packages]
             packed = subprocess.run(archive, check=True, capture_output=True).stdout
             directory.mkdir(parents=True)
             subprocess.run(["tar", "-x", "-C", str(directory)], check=True, input=packed)
@@ -55,5 +56,5 @@ class Release:
 
     def environment(self) -> Mapping[str, str]:
         """Puts its packages before the installed ones."""
-        path = os.pathsep.join(str(self._directory / package) for package in PACKAGES)
+        path = os.pathsep.join(str(self._directory / package) for package in self._packages)
         return os.environ | {"PYTHONPATH": path}
