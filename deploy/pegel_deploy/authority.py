@@ -25,12 +25,19 @@ class Authority:
     """
 
     def __init__(self, directory: Path, name: str) -> None:
-        """Creates the authority if there is none. Raises NoCryptographyError."""
+        """Creates the authority if there is none.
+
+        Raises:
+            NoCryptographyError: the package is not installed.
+            ValueError: its key is missing.
+        """
         self._trusted = directory / "authority.pem"
         self._key = directory / "authority.key"
         self._next = directory / "next.key"
         self._name = name
         if not self._key.exists():
+            if self._trusted.exists():  # running nodes would not trust a new authority
+                raise ValueError(f"{self._key} is missing: put it back from your copy")
             certificate, key = new_authority(name)
             save(self._key, key, SECRET)
             save(self._trusted, certificate)

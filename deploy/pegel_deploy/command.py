@@ -2,11 +2,9 @@
 
 from __future__ import annotations
 
-import secrets
 import shlex
 from collections.abc import Iterator
 from contextlib import contextmanager
-from importlib.resources import files
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -17,15 +15,13 @@ from pegel.cli.value_types import Directory
 from pegel.errors import PegelError
 from pegel.runtime.parsing.addresses import parse_address
 from pegel.runtime.plurals import counted
-from pegel.runtime.version import current_version
 from pegel_broker.config import properties_file
 from pegel_broker.config.node_config import NodeConfigError
-from pegel_broker.local_cluster.layout import new_cluster_id
-from pegel_broker.security.certificate_authority import NoCryptographyError, needs_renewal
-from pegel_deploy import kubernetes as kube
-from pegel_deploy import plan as planning
-from pegel_deploy.authority import DROP_OLD, TRUST_NEW, USE_NEW, Authority
+from pegel_broker.security.certificate_authority import NoCryptographyError
+from pegel_deploy.authority import DROP_OLD, TRUST_NEW, USE_NEW
 from pegel_deploy.files import SECRET, read, save
+from pegel_deploy.hosts_folder import write_plan
+from pegel_deploy.kubernetes_folder import write_manifests
 
 if TYPE_CHECKING:
     from pegel_broker.node.node import Node
@@ -35,13 +31,21 @@ _LEVELS = {"ALL": "debug", "TRACE": "debug", "DEBUG": "debug", "WARN": "warning"
            "FATAL": "error", "OFF": "error"}  # fmt: skip
 
 
+_sync_option = click.option(
+    "--sync/--no-sync",
+    default=None,
+    help="Whether records are synced to disk before they are acknowledged. Writes are slower "
+    "then, but none is lost if all hosts lose power at once. [default: as before, or --no-sync]",
+)
+
+
 @click.group(cls=Group)
 def deploy() -> None:
     """Run a cluster on your own hosts, on Kubernetes or in containers."""
 
 
 @deploy.command()
-@click.argument("hosts", nargs=-1, required=True)
+@click.argument("hosts", nargs=-1)
 @click.option(
     "--output",
     default="pegel-hosts",
@@ -66,23 +70,26 @@ def deploy() -> None:
     type=click.IntRange(1, 64),
     help="Brokers on each host, to use more of its cores. [default: as before, or 1]",
 )
+@_sync_option
 def plan(
     hosts: tuple[str, ...],
     output: Path,
     package: Path | None,
     authority: str | None,
     brokers: int | None,
+    sync: bool | None,
 ) -> None:
     """Write everything that HOSTS need: settings, certificates, users, service, firewall.
 
     Use the names by which clients and the other hosts reach them. Run the command again to renew
-    certificates, to upgrade, or to add a host; ids, keys and passwords stay.
+    certificates, to upgrade, to add a host, or after a change of pegel-hosts/cluster.properties,
+    which has your settings for all hosts. Hosts, options, ids, keys and passwords stay.
 
     \b
-    pegel deploy plan broker-1 broker-2 broker-3
+    pegel deploy plan broker-1 broker-2 broker-3 --sync
     for host in broker-1 broker-2 broker-3; do
-      tar -C pegel-hosts/$host -c . |
-        ssh root@$host 'mkdir -p pegel; tar -C pegel -x; sh pegel/install.sh'
+      tar -C pegel-hosts/$host -c . | ssh root@$host \\
+        'rm -rf pegel && mkdir pegel && tar -C pegel -x && sh pegel/install.sh' || break
     done
     """
     if package is not None and not package.exists():
@@ -93,21 +100,15 @@ def plan(
                 raise click.UsageError(f"--package takes one wheel, and {host} is another")
             if parse_address(host, 1, example="a host's name, such as broker-1")[1] != 1:
                 raise click.UsageError(f"{host}: leave out the port")
-        known, cluster_id = planning.known_hosts(
-            (file.parent.parent.name, read(file))
-            for file in sorted(output.glob("*/etc/server.properties"))
+        found, notes = write_plan(
+            output, hosts, package=package, authority_step=authority, brokers=brokers, sync=sync
         )
-        before = 1 + max(
-            (len([*home.glob("etc/broker-*.properties")]) for home in output.glob("*")), default=0
-        )
-        if brokers is not None and brokers < before:
-            raise click.UsageError(f"--brokers: each host has {before}, which cannot be fewer")
-        arranged = planning.several(planning.arrange(hosts, known), brokers or before)
-        found = planning.ClusterPlan(cluster_id or new_cluster_id(), arranged)
-        _write(found, output, package, authority)
+    for note in notes:
+        click.echo(note, err=True)
+    folders = counted(len({host.name for host in found.hosts}), "host")
     click.echo(
-        f"{output} has a folder for {counted(len(hosts), 'host')}: copy each to its host, and run "
-        "its install.sh there as root (`pegel deploy plan --help` has the commands)"
+        f"{output} has a folder for {folders}: copy each to its host, and run its install.sh "
+        "there as root (`pegel deploy plan --help` has the commands)"
     )
 
 
@@ -126,10 +127,16 @@ def _told(output: Path) -> Iterator[None]:
 
 
 @deploy.command()
-@click.option("--image", required=True, help="The image that you built from deploy/Containerfile.")
-@click.option("--namespace", default="default", show_default=True)
-@click.option("--nodes", default="3", show_default=True, type=click.Choice(["1", "3", "5"]))
-@click.option("--storage", default="20Gi", show_default=True, help="Size of each node's volume.")
+@click.option("--image", help="The image that you built from deploy/Containerfile.")
+@click.option("--namespace", help="A namespace that exists. [default: default]")
+@click.option(
+    "--nodes",
+    type=click.IntRange(1, 1000),
+    help="Number of pods. Raise it later to add brokers. [default: 3]",
+)
+@click.option("--storage", help="Size of each node's volume. [default: 20Gi]")
+@click.option("--storage-class", help="Class of the volumes. [default: the cluster's default]")
+@_sync_option
 @click.option(
     "--output",
     default="pegel-kubernetes",
@@ -137,48 +144,21 @@ def _told(output: Path) -> Iterator[None]:
     type=Directory(Path),
     help="Where to write the files. It holds the cluster's keys: keep it, and keep it secret.",
 )
-def kubernetes(image: str, namespace: str, nodes: str, storage: str, output: Path) -> None:
+def kubernetes(output: Path, sync: bool | None, **options: str | int | None) -> None:
     """Write the manifests, settings and secrets of a cluster on Kubernetes.
 
-    Run it again to renew the certificate or to change the image; keys, passwords and your own
-    settings stay.
+    Run it again to renew the certificate, to change an option, or to check the settings at the end
+    of its server.properties. Other options, keys, passwords and your own settings stay.
 
     \b
-    pegel deploy kubernetes --image registry.example/pegel:0.2.0
+    pegel deploy kubernetes --image registry.example/pegel:0.2.0 --sync
     kubectl apply --kustomize pegel-kubernetes
     """
-    settings = output / "server.properties"
+    given = {name: value for name, value in options.items() if value is not None}
     with _told(output):
-        before = read(settings) if settings.exists() else ""
-        cluster_id = properties_file.parse(before).get("cluster.id") or new_cluster_id()
-        texts = {
-            "pegel.yaml": kube.manifests(
-                _template("kubernetes.yaml"), namespace, int(nodes), image, storage
-            ),
-            "server.properties": kube.server_properties(cluster_id, namespace, int(nodes), before),
-            "kustomization.yaml": kube.kustomization(namespace),
-            "monitoring/service-monitor.yaml": kube.service_monitor(namespace),
-            **{
-                f"monitoring/{name}": kube.prometheus_rule(namespace, name, text)
-                for name, text in _packaged("rules").items()
-            },
-            **{f"grafana/{name}": text for name, text in _packaged("dashboards").items()},
-        }
-        output.mkdir(mode=0o700, parents=True, exist_ok=True)
-        authority = Authority(output, f"Pegel {cluster_id}")
-        certificate = authority.certify("pegel", kube.certificate_names(namespace))
-        for name, text in texts.items():
-            save(output / name, text)
-        secret = output / "secrets"
-        password, token = _kept(secret / "admin.password"), _kept(secret / "prometheus.token")
-        for name, text in {
-            "authority.pem": authority.trusted,
-            "node.pem": certificate,
-            # The operator sends it as it is: without the end of the line.
-            "prometheus.token": token,
-            **_first_users(password, token),
-        }.items():
-            save(secret / name, text, SECRET)
+        notes = write_manifests(output, given, sync)
+    for note in notes:
+        click.echo(note, err=True)
     click.echo(f"now run: kubectl apply --kustomize {shlex.quote(str(output))}")
 
 
@@ -248,104 +228,3 @@ def kafka_script(name: str, arguments: tuple[str, ...]) -> None:
         run_script(name, list(arguments), click.echo)
     except (OSError, PegelError, ScriptError, properties_file.PropertiesError) as error:
         raise click.ClickException(str(error)) from None
-
-
-def _write(
-    found: planning.ClusterPlan, output: Path, package: Path | None, step: str | None
-) -> None:
-    output.mkdir(mode=0o700, parents=True, exist_ok=True)
-    authority = Authority(output, f"Pegel {found.cluster_id}")
-    package = package or _planned_package(output)
-    if package is None and ".dev" in (version := current_version()):
-        click.echo(
-            f"{version} is not a release, so the hosts will not find it in their package index: "
-            "plan again with --package and a wheel of it",
-            err=True,
-        )
-    wheel = b"" if package is None else package.read_bytes()
-    if step is not None:
-        authority.replace(step)
-    password = _kept(output / "admin.password")
-    token = _kept(output / "prometheus" / "prometheus.token")
-    save(output / "admin.env", planning.admin_environment(found, str(output.absolute())))
-    _write_monitoring(found, output, authority.trusted)
-    for host in found.hosts:
-        home = output / host.name
-        settings = home / "etc" / host.settings_file
-        before = read(settings) if settings.exists() else ""
-        save(settings, planning.server_properties(found, host, before), SECRET)
-        if host.place > 1:
-            continue
-        unit = planning.unit_of_release(
-            _template("pegel.service"), "" if package is None else package.name
-        )
-        for name, text in {
-            **planning.firewall_files(sum(node.name == host.name for node in found.hosts)),
-            "install.sh": _template("install.sh"),
-            "pegel.service": unit,
-            "pegel@.service": planning.unit_of_further_brokers(unit),
-            "requirements.txt": _requirements(package),
-        }.items():
-            save(home / name, text)
-        for old in home.glob("*.whl"):
-            old.unlink()
-        if package is not None:
-            (home / package.name).write_bytes(wheel)
-        for name, text in {
-            "authority.pem": authority.trusted,
-            **_first_users(password, token),
-        }.items():
-            save(home / "etc" / name, text, SECRET)
-        file = home / "etc" / "node.pem"
-        own = file.read_text() if file.exists() else ""
-        if not own or needs_renewal(own) or not authority.signed(own):
-            # Operators also look from the host itself.
-            names = [host.name, "localhost", "127.0.0.1", "::1"]
-            save(file, authority.certify(f"node-{host.node_id}", names), SECRET)
-
-
-def _write_monitoring(found: planning.ClusterPlan, output: Path, trusted: str) -> None:
-    home = output / "prometheus"
-    settings = home / "prometheus.yml"
-    before = read(settings) if settings.exists() else ""
-    save(settings, planning.prometheus_yml(found, before))
-    save(home / "authority.pem", trusted)
-    for source, folder in ("rules", home / "rules"), ("dashboards", output / "grafana"):
-        for name, text in _packaged(source).items():
-            save(folder / name, text)
-
-
-def _first_users(password: str, token: str) -> dict[str, str]:
-    return {
-        "tokens": f"{planning.PROMETHEUS}:{token}\n",
-        "users": f"{planning.ADMIN}:{password}\n",
-    }
-
-
-def _requirements(package: Path | None) -> str:
-    return f"pegel=={current_version()}\n" if package is None else f"./{package.name}\n"
-
-
-def _planned_package(output: Path) -> Path | None:
-    """The wheel that the hosts got from the plan before, if they got one."""
-    for file in output.glob("*/requirements.txt"):
-        package = file.parent / file.read_text().strip()
-        if package.exists():
-            return package
-    return None
-
-
-def _packaged(folder: str) -> dict[str, str]:
-    """The texts in a folder of this package, by file name."""
-    return {file.name: file.read_text() for file in (files("pegel_deploy") / folder).iterdir()}
-
-
-def _template(name: str) -> str:
-    return (files("pegel_deploy") / name).read_text()
-
-
-def _kept(file: Path) -> str:
-    """The secret in the file, which is made on first use."""
-    if not file.exists():
-        save(file, f"{secrets.token_urlsafe(24)}\n", SECRET)
-    return file.read_text().strip()

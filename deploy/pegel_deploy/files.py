@@ -2,21 +2,70 @@
 
 from __future__ import annotations
 
+import json
+import secrets
+from collections.abc import Mapping
+from importlib.resources import files
 from pathlib import Path
+from typing import Any, TypeVar
 
 from pegel.runtime.disk import RealDisk
 from pegel_broker.config import properties_file
+from pegel_deploy.settings import PlanError
+
+T = TypeVar("T")
 
 SECRET, OPEN = 0o600, 0o644
+OPTIONS_FILE = "plan.json"
 
 
 def read(file: Path) -> str:
     """The text of a properties file, or of another small one, with ``\n`` at the end of lines."""
     text = properties_file.decode(RealDisk().read_small(str(file)))
-    return text.replace("\r\n", "\n")
+    return text.replace("\r\n", "\n").replace("\r", "\n")
 
 
-def save(file: Path, text: str, mode: int = OPEN) -> None:
+def read_if_there(file: Path) -> str:
+    return read(file) if file.exists() else ""
+
+
+def save(file: Path, content: str | bytes, mode: int = OPEN) -> None:
     """Replace the file atomically; creates its folder."""
     file.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
-    RealDisk().write_file(str(file), text.encode(), mode=mode)
+    data = content.encode() if isinstance(content, str) else content
+    RealDisk().write_file(str(file), data, mode=mode)
+
+
+def kept_secret(file: Path) -> str:
+    """The secret in the file, which is made on first use."""
+    if not file.exists():
+        save(file, f"{secrets.token_urlsafe(24)}\n", SECRET)
+    return read(file).strip()
+
+
+def remembered(folder: Path, kind: type[T]) -> T | None:
+    """The options of the last run, as the dataclass ``kind``. Raises PlanError."""
+    file = folder / OPTIONS_FILE
+    if not file.exists():
+        return None
+    try:
+        return kind(**json.loads(read(file)))
+    except (TypeError, ValueError) as error:
+        raise PlanError(
+            f"{file} is damaged, or was written by another command ({error}): restore it from "
+            "your copy, or give another --output"
+        ) from None
+
+
+def remember(folder: Path, options: Mapping[str, Any]) -> None:
+    """Call this before any file that follows from them, so that an interrupted run can continue."""
+    save(folder / OPTIONS_FILE, json.dumps(options, indent=2) + "\n")
+
+
+def packaged(folder: str) -> dict[str, str]:
+    """The texts in a folder of this package, by file name."""
+    return {file.name: file.read_text() for file in (files("pegel_deploy") / folder).iterdir()}
+
+
+def template(name: str) -> str:
+    return (files("pegel_deploy") / name).read_text()

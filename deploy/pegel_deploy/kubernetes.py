@@ -1,36 +1,111 @@
-"""The files of a cluster on Kubernetes, as text; ``command`` writes them."""
+"""The files of a cluster on Kubernetes, as text; ``kubernetes_folder`` writes them."""
 
 from __future__ import annotations
 
 import json
 import re
+from collections.abc import Mapping
+from dataclasses import dataclass, replace
 from string import Template
 from textwrap import indent
 
-from pegel_broker.config import properties_file
+from pegel_deploy.files import OPTIONS_FILE
 from pegel_deploy.plan import (
     CLIENTS,
     CONTROLLERS,
     PAGES,
-    PlanError,
+    VOTERS_TO_LOSE_ONE,
     access_settings,
     replication_settings,
-    write_sections,
+    voters_among,
 )
+from pegel_deploy.settings import PlanError, write_sections
 
 SECRETS_DIR = "/etc/kafka/secrets"
-SECRET_FILES = (
-    "admin.password",
-    "authority.pem",
-    "node.pem",
-    "prometheus.token",
-    "tokens",
-    "users",
-)
+# The files of each Secret. Whoever may read one of them, such as Prometheus, learns no more.
+SECRETS = {
+    "pegel-admin": ("admin.password",),
+    "pegel-authority": ("authority.pem",),
+    "pegel-monitoring": ("prometheus.token",),
+    "pegel-node": ("node.pem", "tokens", "users"),
+}
 _LABEL = re.compile(r"[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?")
+_SUBDOMAIN = re.compile(rf"{_LABEL.pattern}(\.{_LABEL.pattern})*")
 # No volume has so few bytes: a shorter number lacks its unit.
 _DIGITS_OF_BYTES = 8
 _QUANTITY = re.compile(r"[1-9][0-9]*([kMGTPE]|[KMGTPE]i)?")
+
+
+@dataclass(frozen=True, slots=True)
+class Options:
+    """What stays from one run to the next.
+
+    Attributes:
+        voters: so many of the first pods have a controller; the others only have a broker.
+        storage_class: "" for the default of the Kubernetes cluster.
+    """
+
+    cluster_id: str
+    image: str = ""
+    namespace: str = "default"
+    nodes: int = 3
+    voters: int = 3
+    storage: str = "20Gi"
+    storage_class: str = ""
+
+
+def new_cluster(options: Options) -> Options:
+    """Chooses its voters. Raises PlanError."""
+    if 1 < options.nodes < VOTERS_TO_LOSE_ONE:
+        raise PlanError("--nodes: a cluster of two stops if either fails: choose 1, or 3 or more")
+    return replace(options, voters=voters_among(options.nodes))
+
+
+def options_in(manifests: str, settings: Mapping[str, str]) -> Options | None:
+    """The options of a folder of an earlier release, which keeps them only in these two files.
+
+    Raises:
+        PlanError: they are not as it wrote them.
+    """
+    if not settings:
+        return None
+    controllers = settings.get("controllers", "")
+    namespace = re.search(r"\.pegel-nodes\.([^.]+)\.svc", controllers)
+    image = re.search(r'^ +image: "?([^"\s]+)', manifests, re.MULTILINE)
+    storage = re.search(r"\{storage: (\w+)\}", manifests)
+    if not (namespace and image and storage and "cluster.id" in settings):
+        raise PlanError("pegel.yaml or server.properties is damaged: restore it from your copy")
+    voters = controllers.count("@")
+    return Options(settings["cluster.id"], image[1], namespace[1], voters, voters, storage[1])
+
+
+def changes(earlier: Options, options: Options) -> list[str]:
+    """What the operator has to do besides applying the files.
+
+    Raises:
+        PlanError: a cluster cannot be changed like this.
+    """
+    if options.namespace != earlier.namespace:
+        raise PlanError(
+            f"this cluster is in the namespace {earlier.namespace}, and stays there: give another "
+            "--output for a new cluster"
+        )
+    if options.nodes < max(earlier.nodes, earlier.voters):
+        raise PlanError(
+            f"--nodes: this cluster has {earlier.nodes}, and fewer would take replicas away. The "
+            f"first {earlier.voters} have to stay. Empty the last of the others with `pegel "
+            f'cluster drain`, and then lower "nodes" in {OPTIONS_FILE}'
+        )
+    notes = []
+    if options.nodes > earlier.nodes:
+        notes.append("when the new pods are ready, `pegel cluster balance --apply` fills them")
+    if (options.storage, options.storage_class) != (earlier.storage, earlier.storage_class):
+        notes.append(
+            "existing volumes keep their size and class, and Kubernetes refuses this change of a "
+            f"StatefulSet: first run `kubectl delete statefulset pegel --cascade=orphan "
+            f"--namespace {options.namespace}`, which leaves the pods running"
+        )
+    return notes
 
 
 def certificate_names(namespace: str) -> list[str]:
@@ -39,26 +114,17 @@ def certificate_names(namespace: str) -> list[str]:
     return [f"*.pegel-nodes.{namespace}.svc", service, "pegel", "localhost", "127.0.0.1", "::1"]
 
 
-def server_properties(cluster_id: str, namespace: str, nodes: int, before: str = "") -> str:
-    """The settings that all pods share; ``before``: the file that this one replaces.
-
-    Raises:
-        PlanError: the cluster was planned with other controllers.
-    """
+def server_properties(options: Options, own: str = "") -> str:
+    """The settings that all pods share; ``own``: the operator's part of the file."""
     controllers = ",".join(
-        f"{number}@pegel-{number}.pegel-nodes.{namespace}.svc:{CONTROLLERS}"
-        for number in range(1, nodes + 1)
+        f"{number}@pegel-{number}.pegel-nodes.{options.namespace}.svc:{CONTROLLERS}"
+        for number in range(1, options.voters + 1)
     )
-    if before and properties_file.parse(before).get("controllers") != controllers:
-        raise PlanError(
-            "this cluster has another namespace or number of nodes, and both stay: repeat them, or "
-            "give another --output for a new cluster"
-        )
     return write_sections(
         {
             "All nodes. pegel.yaml sets what differs between them.": {
                 "process.roles": "broker,controller",
-                "cluster.id": cluster_id,
+                "cluster.id": options.cluster_id,
                 "log.dirs": "/var/lib/kafka/data/pegel",
                 "listeners": f"SASL_SSL://0.0.0.0:{CLIENTS}",
                 "controllers": controllers,
@@ -67,34 +133,50 @@ def server_properties(cluster_id: str, namespace: str, nodes: int, before: str =
                 "http.listener": f"https://0.0.0.0:{PAGES}",
             },
             **access_settings(SECRETS_DIR),
-            **replication_settings(nodes),
+            **replication_settings(options.nodes),
         },
-        before,
+        own,
     )
 
 
-def manifests(template: str, namespace: str, nodes: int, image: str, storage: str) -> str:
+def manifests(template: str, options: Options) -> str:
     """``template``: the text of `kubernetes.yaml`.
 
     Raises:
         PlanError: Kubernetes would refuse one of the values.
     """
+    namespace, storage, storage_class = options.namespace, options.storage, options.storage_class
     if not _LABEL.fullmatch(namespace):
         raise PlanError(f"{namespace!r} cannot be a namespace: use a-z, 0-9 and hyphens")
     if not _QUANTITY.fullmatch(storage):
         raise PlanError(f"{storage!r} is not a size that Kubernetes knows, such as 20Gi")
     if storage.isdigit() and len(storage) < _DIGITS_OF_BYTES:
         raise PlanError(f"{storage!r} would be bytes: write {storage}Gi for gibibytes")
-    if not image.strip():
-        raise PlanError("the name of the image is empty")
+    if storage_class and not _SUBDOMAIN.fullmatch(storage_class):
+        raise PlanError(f"{storage_class!r} cannot be a storage class: see `kubectl get sc`")
+    if not options.image.strip():
+        raise PlanError("the name of the image is empty: give it with --image")
     return Template(template).substitute(
-        namespace=namespace, nodes=nodes, image=json.dumps(image), storage=storage
+        namespace=namespace,
+        nodes=options.nodes,
+        voters=options.voters,
+        image=json.dumps(options.image),
+        storage=storage,
+        # An empty name would mean "no class" rather than the default.
+        storage_class=f"storageClassName: {json.dumps(storage_class)}"
+        if storage_class
+        else "# of the default storage class",
     )
 
 
 def kustomization(namespace: str) -> str:
     """A change of the settings gives the ConfigMap a new name, and so restarts the pods."""
-    secrets = "\n".join(f"      - secrets/{name}" for name in SECRET_FILES)
+    secrets = "\n".join(
+        f"  - name: {secret}\n"
+        "    options: {disableNameSuffixHash: true}\n"
+        f"    files: [{', '.join(f'secrets/{name}' for name in names)}]"
+        for secret, names in SECRETS.items()
+    )
     return f"""\
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
@@ -106,10 +188,6 @@ configMapGenerator:
     files:
       - server.properties
 secretGenerator:
-  - name: pegel
-    options:
-      disableNameSuffixHash: true
-    files:
 {secrets}
 """
 
@@ -132,13 +210,13 @@ spec:
       scheme: https
       authorization:
         credentials:
-          name: pegel
+          name: pegel-monitoring
           key: prometheus.token
       tlsConfig:
         serverName: pegel.{namespace}.svc
         ca:
           secret:
-            name: pegel
+            name: pegel-authority
             key: authority.pem
 """
 

@@ -79,7 +79,13 @@ spec:
       containers:
         - name: pegel
           image: $image
-          command: [pegel, deploy, container]
+          command:
+            - sh
+            - -c
+            - |
+              # Pods that were added later only have a broker.
+              [ "$$KAFKA_NODE_ID" -le $voters ] || export KAFKA_PROCESS_ROLES=broker
+              exec pegel deploy container
           env:
             - name: POD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
@@ -99,9 +105,14 @@ spec:
             - {name: clients, containerPort: 9092}
             - {name: controllers, containerPort: 9093}
             - {name: pages, containerPort: 9644}
+          # After a crash, a node checks the ends of its logs first. It gets an hour for that.
+          startupProbe:
+            httpGet: {path: /healthz, port: pages, scheme: HTTPS}
+            periodSeconds: 5
+            timeoutSeconds: 5
+            failureThreshold: 720
           livenessProbe:
             httpGet: {path: /healthz, port: pages, scheme: HTTPS}
-            initialDelaySeconds: 10
             timeoutSeconds: 10
             failureThreshold: 3
           # Ready means that another pod may stop: updates and evictions wait for it.
@@ -114,20 +125,30 @@ spec:
             limits: {memory: 1Gi}
           securityContext:
             allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
             capabilities: {drop: [ALL]}
           volumeMounts:
             - {name: data, mountPath: /var/lib/kafka/data}
-            - {name: settings, mountPath: /mnt/shared/config}
-            - {name: secrets, mountPath: /etc/kafka/secrets}
+            - {name: settings, mountPath: /mnt/shared/config, readOnly: true}
+            - {name: secrets, mountPath: /etc/kafka/secrets, readOnly: true}
+            - {name: temporary, mountPath: /tmp}
       volumes:
         - name: settings
           configMap: {name: pegel}
         - name: secrets
-          secret: {secretName: pegel, defaultMode: 0440}
+          projected:
+            defaultMode: 0440
+            sources:
+              - secret: {name: pegel-node}
+              - secret: {name: pegel-authority}
+              - secret: {name: pegel-admin}
+        - name: temporary
+          emptyDir: {sizeLimit: 256Mi}
   volumeClaimTemplates:
     - metadata:
         name: data
       spec:
+        $storage_class
         accessModes: [ReadWriteOnce]
         resources:
           requests: {storage: $storage}

@@ -1,27 +1,29 @@
 """Everything that the hosts of a cluster need, as the text of files: settings, users, monitoring.
 
-Nothing here touches a disk; ``command`` writes the files.
+Nothing here touches a disk; ``hosts_folder`` writes the files.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from ipaddress import ip_address
 from shlex import quote
+from types import MappingProxyType
 
 from pegel.runtime.parsing.addresses import write_address
-from pegel_broker.config import properties_file
+from pegel.runtime.version import current_version
+from pegel_broker.config.node_config import KEYS_URL, REGISTRY_URL, NodeConfig
 from pegel_controller.config.broker_keys import STANDARD_AUTHORIZER
+from pegel_controller.control.topics import MIN_ISR
+from pegel_deploy.settings import SHARED_FILE, PlanError, Sections, parsed, write_sections
 
 CLIENTS, CONTROLLERS, PAGES = 9092, 9093, 9644
 # Between the nodes of a host: its second broker has node id 1001 and port 9192, if its first has 1
 # and 9092.
 ID_STEP, PORT_STEP = 1000, 100
 CONFIG_DIR, DATA_DIR = "/etc/pegel", "/var/lib/pegel"
-# Ends the part of a properties file that is written anew with each plan.
-OWN = "# Your own settings. They win over those above, and stay when this file is written again."
-# The same in prometheus.yml.
+# Ends the part of prometheus.yml that is written anew with each plan.
 OWN_SECTIONS = "# Your own sections. They stay when this file is written again."
 ALERTING = """\
 # Who gets alerts:
@@ -32,11 +34,9 @@ ALERTING = """\
 """
 ADMIN, PROMETHEUS = "admin", "prometheus"
 BOTH, OBSERVER = "broker,controller", "broker"
-Sections = dict[str, dict[str, str]]  # settings by the comment above them
-
-
-class PlanError(ValueError):
-    """No such cluster can be planned; the text says what to do."""
+VOTERS_TO_LOSE_ONE, VOTERS_MAX = 3, 5
+# The optional packages that a setting needs.
+_EXTRAS = {KEYS_URL: "oauth", REGISTRY_URL: "schemas"}
 
 
 @dataclass(frozen=True, slots=True)
@@ -55,6 +55,11 @@ class Host:
     @property
     def settings_file(self) -> str:
         return "server.properties" if self.place == 1 else f"broker-{self.place}.properties"
+
+    @property
+    def settings_path(self) -> str:
+        """In the folder of the plan."""
+        return f"{self.name}/etc/{self.settings_file}"
 
     @property
     def data_dir(self) -> str:
@@ -92,27 +97,43 @@ class ClusterPlan:
         )
 
 
-def arrange(names: Sequence[str], known: Mapping[str, tuple[int, str]]) -> tuple[Host, ...]:
+def voters_among(nodes: int) -> int:
+    """How many nodes of a new cluster have a controller.
+
+    An odd number, as one of four could not fail any more than one of three.
+    """
+    if nodes < VOTERS_TO_LOSE_ONE:
+        return nodes
+    return VOTERS_TO_LOSE_ONE if nodes < VOTERS_MAX else VOTERS_MAX
+
+
+def arrange(
+    names: Sequence[str], known: Mapping[str, tuple[int, str]], last_id: int = 0
+) -> tuple[Host, ...]:
     """The hosts with their node ids and roles.
 
-    Up to five hosts of a new cluster have a controller; an odd number of them, as one of four could
-    not fail any more than one of three. Hosts that are added later only have a broker.
+    Hosts that are added later only have a broker.
 
     Args:
         known: node id and roles of hosts that were planned before; both stay.
+        last_id: the highest id of any earlier host, also of one that has left.
 
     Raises:
-        PlanError: a host is named twice, or one that was planned before is missing.
+        PlanError: there is no host, one is named twice, or one that was planned before is missing.
     """
-    if len(set(names)) < len(names):
+    if not names:
+        raise PlanError("name the hosts of the new cluster, such as broker-1 broker-2 broker-3")
+    if last_id and not known:
+        raise PlanError("none of the hosts belongs to this cluster: give another --output")
+    if len({name.lower() for name in names}) < len(names):
         raise PlanError("a host is named twice: each runs one node")
     if missing := sorted(set(known) - set(names)):
         raise PlanError(
             f"{', '.join(missing)} belongs to this cluster: name all of its hosts. If it has left "
             "the cluster for good, delete its folder first"
         )
-    voters = 0 if known else len(names) if len(names) < 3 else 3 if len(names) < 5 else 5
-    next_id = max((node_id for node_id, _ in known.values()), default=0) + 1
+    voters = 0 if known else voters_among(len(names))
+    next_id = max([last_id, *(node_id for node_id, _ in known.values())]) + 1
     hosts = []
     for place, name in enumerate(names):
         if name in known:
@@ -134,8 +155,21 @@ def several(hosts: Sequence[Host], brokers: int) -> tuple[Host, ...]:
     )
 
 
-def server_properties(plan: ClusterPlan, host: Host, before: str = "") -> str:
-    """The complete settings of one node; ``before``: the file that this one replaces."""
+def server_properties(
+    plan: ClusterPlan,
+    host: Host,
+    *,
+    own: str = "",
+    shared: Mapping[str, str] = MappingProxyType({}),
+    rack: str | None = None,
+) -> str:
+    """The complete settings of one node.
+
+    Args:
+        own: the operator's part of its file.
+        shared: the operator's settings for all hosts.
+        rack: that of the host's first broker, if the operator gave it one.
+    """
     names = {host.name for host in plan.hosts}
     several_brokers = len(plan.hosts) > len(names)
     sections: Sections = {
@@ -145,7 +179,7 @@ def server_properties(plan: ClusterPlan, host: Host, before: str = "") -> str:
             "cluster.id": plan.cluster_id,
             "data.dir": host.data_dir,
             # Replicas of a partition are placed in different racks, and so on different hosts.
-            **({"broker.rack": host.name} if several_brokers else {}),
+            **({"broker.rack": rack or host.name} if several_brokers else {}),
         },
         "Where it listens, and where the others and the clients find it. All of it is encrypted.": {
             "listeners": f"SASL_SSL://{host.listens(CLIENTS)}",
@@ -159,8 +193,57 @@ def server_properties(plan: ClusterPlan, host: Host, before: str = "") -> str:
         },
         **access_settings(CONFIG_DIR),
         **replication_settings(len(names)),
+        f"From {SHARED_FILE}. They win over those above.": dict(shared),
     }
-    return write_sections(sections, before)
+    return write_sections(sections, own)
+
+
+def check_apart(configs: Mapping[Host, NodeConfig]) -> None:
+    """Raises PlanError if the operator's settings give two nodes what only one can have."""
+    owners: dict[tuple[str, str], Host] = {}
+    for host, config in configs.items():
+        addresses = [*(each.address for each in config.listeners), config.http]
+        claims = [
+            ("", f"node id {config.node_id}"),
+            ("", f"advertised address {write_address(*(config.advertise or config.listen))}"),
+            (host.name, f"data directory {config.data_dir}"),
+            *((host.name, f"port {address[1]}") for address in addresses if address),
+        ]
+        for claim in claims:
+            if (other := owners.setdefault(claim, host)) != host:
+                raise PlanError(
+                    f"{other.settings_path} and {host.settings_path} have the same {claim[1]}: "
+                    "correct the settings at their ends"
+                )
+
+
+def too_late(
+    before: Iterable[Mapping[str, str]], after: Iterable[Mapping[str, str]]
+) -> Iterator[str]:
+    """A sentence for each changed setting that nodes read only when they form a cluster."""
+    earlier = {settings.get(MIN_ISR) for settings in before}
+    for value in sorted({settings[MIN_ISR] for settings in after}):
+        if earlier and value not in earlier:
+            yield (
+                f"a cluster that has been started keeps its {MIN_ISR}: change that with "
+                f"`pegel cluster configs --set {MIN_ISR}={value}`"
+            )
+
+
+def requirements(package: str, nodes: Collection[Mapping[str, str]]) -> str:
+    """For pip: the wheel ``package``, or this release, with what the nodes' settings need."""
+    extras = {
+        extra
+        for setting, extra in _EXTRAS.items()
+        if any(key.endswith(setting) and value for node in nodes for key, value in node.items())
+    }
+    chosen = f"[{','.join(sorted(extras))}]" if extras else ""
+    return f"./{package}{chosen}\n" if package else f"pegel{chosen}=={current_version()}\n"
+
+
+def first_users(password: str, token: str) -> dict[str, str]:
+    """The files that ``access_settings`` names, by name."""
+    return {"tokens": f"{PROMETHEUS}:{token}\n", "users": f"{ADMIN}:{password}\n"}
 
 
 def access_settings(directory: str) -> Sections:
@@ -189,16 +272,6 @@ def replication_settings(nodes: int) -> Sections:
             "min.insync.replicas": "2" if nodes > 2 else "1",
         },
     }
-
-
-def write_sections(sections: Sections, before: str) -> str:
-    """A properties file that ends with the operator's own settings from ``before``."""
-    return (
-        "\n".join(
-            f"# {title}\n{properties_file.write(settings)}" for title, settings in sections.items()
-        )
-        + f"\n{OWN}\n{before.partition(OWN)[2].lstrip()}"
-    )
 
 
 def prometheus_yml(plan: ClusterPlan, before: str = "") -> str:
@@ -261,10 +334,19 @@ def unit_of_further_brokers(unit: str) -> str:
 
 def admin_environment(plan: ClusterPlan, directory: str) -> str:
     """For a shell: `pegel` commands reach the cluster as its administrator."""
+    return _environment(plan, directory, PEGEL_PASSWORD_FILE=f"{directory}/admin.password")
+
+
+def host_environment(plan: ClusterPlan) -> str:
+    """The same on a host, where commands ask for the password."""
+    return _environment(plan, CONFIG_DIR)
+
+
+def _environment(plan: ClusterPlan, directory: str, **more: str) -> str:
     values = {
         "PEGEL_BOOTSTRAP": plan.bootstrap,
         "PEGEL_USER": ADMIN,
-        "PEGEL_PASSWORD_FILE": f"{directory}/admin.password",
+        **more,
         "PEGEL_TLS_CA": f"{directory}/authority.pem",
     }
     return "".join(f"export {name}={quote(value)}\n" for name, value in values.items())
@@ -281,8 +363,8 @@ def known_hosts(files: Iterable[tuple[str, str]]) -> tuple[dict[str, tuple[int, 
     """
     hosts, clusters = {}, set()
     for name, text in files:
+        found = parsed(f"{name}/etc/server.properties", text)
         try:
-            found = properties_file.parse(text)
             hosts[name] = int(found["node.id"]), found["process.roles"]
             clusters.add(found["cluster.id"])
         except (KeyError, ValueError) as error:

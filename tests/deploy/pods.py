@@ -23,10 +23,16 @@ import yaml
 import pegel
 from pegel_bench.chaos.lan import Lan
 
-NODES = (1, 2, 3)
+NODES, ADDED = (1, 2, 3), 4
 PATIENCE = 120.0
 # Files in /etc that programs need to start and to resolve names.
 _ETC = ("alternatives", "group", "ld.so.cache", "nsswitch.conf", "passwd")
+# Only the pod's volume can be written to. It also has /tmp, but has to do without.
+_MOUNTS = """
+mount --bind "$0" /var/lib
+for folder in / /etc /mnt; do mount -o remount,bind,ro "$folder"; done
+exec "$@"
+"""
 
 
 class Pods:
@@ -37,11 +43,11 @@ class Pods:
         (self.container,) = self.spec["containers"]
         self._root = root
         self._lan = Lan.enter()
-        for node in NODES:
+        for node in (*NODES, ADDED):
             self._lan.add(node)
             (root / str(node) / "kafka" / "data").mkdir(parents=True)
         etc, mnt = root / "etc", root / "mnt"
-        shutil.copytree(plan / "secrets", etc / "kafka" / "secrets")
+        self._copy_secrets(plan, etc / "kafka" / "secrets")
         (mnt / "shared" / "config").mkdir(parents=True)
         shutil.copy(plan / "server.properties", mnt / "shared" / "config")
         for name in _ETC:
@@ -54,12 +60,23 @@ class Pods:
         subprocess.run(["mount", "--bind", str(etc), "/etc"], check=True)
         subprocess.run(["mount", "--bind", str(mnt), "/mnt"], check=True)
 
+    def _copy_secrets(self, plan: Path, folder: Path) -> None:
+        """Only the files of the Secrets that a pod mounts."""
+        generated = yaml.safe_load((plan / "kustomization.yaml").read_text())["secretGenerator"]
+        files = {secret["name"]: secret["files"] for secret in generated}
+        (volume,) = (one for one in self.spec["volumes"] if one["name"] == "secrets")
+        folder.mkdir(parents=True)
+        for source in volume["projected"]["sources"]:
+            for name in files[source["secret"]["name"]]:
+                shutil.copy(plan / name, folder)
+
     def _write_names(self) -> None:
         """The DNS names of the two services."""
         lines = [
             f"{self._lan.address(node)} pegel-{node}.pegel-nodes.default.svc pegel.default.svc\n"
             for node in NODES
         ]
+        lines.append(f"{self._lan.address(ADDED)} pegel-{ADDED}.pegel-nodes.default.svc\n")
         new = self._root / "etc" / "hosts.new"
         new.write_text("".join(["127.0.0.1 localhost\n", *lines]))
         new.replace(self._root / "etc" / "hosts")
@@ -78,7 +95,7 @@ class Pods:
             "metadata.labels['apps.kubernetes.io/pod-index']": str(node),
             "metadata.labels['topology.kubernetes.io/zone']": f"zone-{node}",
         }
-        found = {"PATH": os.environ["PATH"]}
+        found = {"PATH": f"{Path(sys.executable).parent}:{os.environ['PATH']}"}
         for one in self.container["env"]:
             if "valueFrom" in one:
                 found[one["name"]] = fields[one["valueFrom"]["fieldRef"]["fieldPath"]]
@@ -88,11 +105,9 @@ class Pods:
 
     def run(self, node: int, command: list[str]) -> subprocess.Popen[str]:
         """Runs ``command`` in the pod; `pegel` is that of this checkout."""
-        assert command[0] == "pegel"
-        inside = [
-            "unshare", "--mount", "sh", "-c", 'mount --bind "$0" /var/lib && exec "$@"',
-            str(self._root / str(node)), sys.executable, "-m", *command,
-        ]  # fmt: skip
+        assert self.container["securityContext"]["readOnlyRootFilesystem"]
+        volume = str(self._root / str(node))
+        inside = ["unshare", "--mount", "sh", "-ec", _MOUNTS, volume, *command]
         with (self._root / f"{node}.log").open("a") as log:
             return subprocess.Popen(
                 self._lan.command(node, inside), env=self.environment(node), stdout=subprocess.PIPE
@@ -103,7 +118,10 @@ class Pods:
         return self.run(node, self.container["command"])
 
     def is_ready(self, node: int) -> bool:
-        probe = self.container["readinessProbe"]["httpGet"]
+        return all(self._passes(node, probe) for probe in ("startupProbe", "readinessProbe"))
+
+    def _passes(self, node: int, name: str) -> bool:
+        probe = self.container[name]["httpGet"]
         ports = {one["name"]: one["containerPort"] for one in self.container["ports"]}
         url = f"{probe['scheme'].lower()}://{self._lan.address(node)}:{ports[probe['port']]}"
         context = ssl.create_default_context()
@@ -148,11 +166,17 @@ def rolling_restart(pods: Pods) -> dict[str, object]:
                 until(lambda node=node: pods.is_ready(node), f"pod {node} is ready again")
                 topic = client.admin.describe_topic("orders")
                 in_sync.append(min(len(one.isr) for one in topic.partitions))
+            nodes[ADDED] = pods.start(ADDED)
+            until(lambda: pods.is_ready(ADDED), "the added pod is ready")
+            until(lambda: len(client.admin.describe_cluster().brokers) > len(NODES), "it is known")
+            brokers = sorted(one.node_id for one in client.admin.describe_cluster().brokers)
+            voters = sorted(one.node_id for one in client.admin.describe_quorum().voters)
             with client.consumer("orders", offset_reset="earliest") as consumer:
                 read = {int(record.value) for _, record in zip(range(sent), consumer, strict=False)}
         told = pods.run(1, ["pegel", "cluster", "health"]).communicate(timeout=PATIENCE)[0]
         return {
-            "exits": exits, "in sync": in_sync, "lost": sent - len(read), "health": told.strip()
+            "exits": exits, "in sync": in_sync, "lost": sent - len(read), "health": told.strip(),
+            "brokers": brokers, "voters": voters,
         }  # fmt: skip
     finally:
         for process in nodes.values():

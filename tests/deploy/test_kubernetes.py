@@ -7,6 +7,7 @@ import os
 import subprocess
 import sys
 from pathlib import Path
+from typing import Any
 
 import kubernetes_validate
 import pytest
@@ -16,9 +17,11 @@ from click.testing import CliRunner
 import pegel_deploy
 from pegel.cli.main import pegel as command
 from pegel_bench.chaos.lan import why_not
+from pegel_bench.chaos.releases import RELEASES, missing
 from pegel_broker.config import properties_file
 from pegel_broker.config.server_properties import node_config
 from pegel_deploy.container import prepare
+from tests.deploy.earlier_release import deploy_of_format_3
 
 IMAGE = "registry.example/pegel:0.2.0"
 
@@ -31,7 +34,7 @@ def _plan(output: Path, *options: str) -> str:
 
 @pytest.mark.parametrize("version", ["1.31", "1.35"])
 def test_kubernetes_knows_every_field(tmp_path: Path, version: str) -> None:
-    assert _plan(tmp_path) == ""
+    assert _plan(tmp_path, "--storage-class", "fast") == ""
     documents = list(yaml.safe_load_all((tmp_path / "pegel.yaml").read_text()))
     kinds = [one["kind"] for one in documents]
     assert kinds == ["Service", "Service", "PodDisruptionBudget", "StatefulSet"]
@@ -42,13 +45,22 @@ def test_kubernetes_knows_every_field(tmp_path: Path, version: str) -> None:
 def test_all_source_files_exist(tmp_path: Path) -> None:
     assert _plan(tmp_path) == ""
     found = yaml.safe_load((tmp_path / "kustomization.yaml").read_text())
-    (settings,), (secrets,) = found["configMapGenerator"], found["secretGenerator"]
-    for name in found["resources"] + settings["files"] + secrets["files"]:
+    (settings,) = found["configMapGenerator"]
+    secrets = [name for secret in found["secretGenerator"] for name in secret["files"]]
+    for name in found["resources"] + settings["files"]:
         assert (tmp_path / name).is_file()
-    assert {f"secrets/{one.name}" for one in (tmp_path / "secrets").iterdir()} == set(
-        secrets["files"]
-    )
+    assert sorted(secrets) == sorted(f"secrets/{f.name}" for f in (tmp_path / "secrets").iterdir())
     assert all(not path.stat().st_mode & 0o077 for path in (tmp_path / "secrets").iterdir())
+
+
+def test_prometheus_needs_no_secret_with_a_key_or_a_password(tmp_path: Path) -> None:
+    assert _plan(tmp_path) == ""
+    generated = yaml.safe_load((tmp_path / "kustomization.yaml").read_text())["secretGenerator"]
+    files = {secret["name"]: secret["files"] for secret in generated}
+    monitor = yaml.safe_load((tmp_path / "monitoring" / "service-monitor.yaml").read_text())
+    (endpoint,) = monitor["spec"]["endpoints"]
+    for used in endpoint["authorization"]["credentials"], endpoint["tlsConfig"]["ca"]["secret"]:
+        assert files[used["name"]] == [f"secrets/{used['key']}"]
 
 
 def test_the_prometheus_operator_gets_all_rules(tmp_path: Path) -> None:
@@ -85,7 +97,76 @@ def test_generating_the_files_again_keeps_the_cluster(tmp_path: Path) -> None:
     before = [(tmp_path / name).read_text() for name in kept]
     assert _plan(tmp_path, "--storage", "1Ti") == ""
     assert [(tmp_path / name).read_text() for name in kept] == before
-    assert "both stay" in _plan(tmp_path, "--nodes", "5")
+    assert "stays there" in _plan(tmp_path, "--namespace", "logs")
+
+
+def _again(output: Path, *options: str) -> str:
+    """Everything that it says, without ``--image``."""
+    words = ["deploy", "kubernetes", "--output", str(output), *options]
+    return CliRunner().invoke(command, words).output
+
+
+def _stateful_set(output: Path) -> dict[str, Any]:
+    *_, found = yaml.safe_load_all((output / "pegel.yaml").read_text())
+    return found["spec"]
+
+
+def test_options_stay_until_they_are_given_again(tmp_path: Path) -> None:
+    chosen = "--namespace=logs --nodes=5 --storage=1Ti --storage-class=fast --sync"
+    assert "give it with --image" in _again(tmp_path)
+    assert _plan(tmp_path, *chosen.split()) == ""
+    files = [tmp_path / name for name in ("pegel.yaml", "server.properties", "kustomization.yaml")]
+    before = [file.read_text() for file in files]
+    assert "every acknowledged record is kept" in _again(tmp_path)
+    assert [file.read_text() for file in files] == before
+    assert "--cascade=orphan" in _again(tmp_path, "--storage=2Ti")
+    (claim,) = _stateful_set(tmp_path)["volumeClaimTemplates"]
+    assert claim["spec"]["storageClassName"] == "fast"
+
+
+@pytest.mark.skipif(bool(missing(RELEASES["format-3"])), reason="needs the project's history")
+def test_a_folder_of_the_last_release_keeps_its_options(tmp_path: Path) -> None:
+    output = tmp_path / "plan"
+    chosen = f"--image={IMAGE} --namespace=logs --nodes=5 --storage=1Ti --output={output}"
+    deploy_of_format_3(tmp_path, "kubernetes", *chosen.split())
+    before = properties_file.parse((output / "server.properties").read_text())
+    assert "now run" in _again(output)
+    assert (
+        before.items() <= properties_file.parse((output / "server.properties").read_text()).items()
+    )
+    found = _stateful_set(output)
+    assert found["replicas"] == 5
+    assert found["template"]["spec"]["containers"][0]["image"] == IMAGE
+    assert found["volumeClaimTemplates"][0]["spec"] == {
+        "accessModes": ["ReadWriteOnce"],
+        "resources": {"requests": {"storage": "1Ti"}},
+    }
+
+
+def test_added_pods_only_have_a_broker_and_restart_no_others(tmp_path: Path) -> None:
+    assert _plan(tmp_path) == ""
+    settings, pod = (
+        (tmp_path / "server.properties").read_text(),
+        _stateful_set(tmp_path)["template"],
+    )
+    assert "pegel cluster balance" in _again(tmp_path, "--nodes=5")
+    assert (tmp_path / "server.properties").read_text() == settings
+    assert (_stateful_set(tmp_path)["template"], _stateful_set(tmp_path)["replicas"]) == (pod, 5)
+    assert "pegel cluster drain" in _again(tmp_path, "--nodes=4")
+    *shell, script = pod["spec"]["containers"][0]["command"]
+    script = script.replace("exec pegel deploy container", "echo $KAFKA_PROCESS_ROLES")
+    for node, roles in ("3", {"broker", "controller"}), ("4", {"broker"}):
+        own = {"KAFKA_NODE_ID": node}
+        if chosen := subprocess.check_output([*shell, script], env=own, text=True).strip():
+            own["KAFKA_PROCESS_ROLES"] = chosen
+        assert node_config(prepare(own, settings, str).settings).roles == roles
+
+
+def test_a_setting_that_pods_would_ignore_is_rejected(tmp_path: Path) -> None:
+    assert _plan(tmp_path) == ""
+    with (tmp_path / "server.properties").open("a") as file:
+        file.write("log.retention.hourz=-1\n")
+    assert "did you mean log.retention.hours?" in _plan(tmp_path)
 
 
 @pytest.mark.parametrize(
@@ -95,7 +176,8 @@ def test_generating_the_files_again_keeps_the_cluster(tmp_path: Path) -> None:
         (["--storage", "20 GB"], "such as 20Gi"),
         (["--storage", "20"], "would be bytes: write 20Gi"),
         (["--image", ""], "the name of the image is empty"),
-        (["--nodes", "2"], "'2' is not one of"),
+        (["--nodes", "2"], "choose 1, or 3 or more"),
+        (["--storage-class", "Fast SSD"], "cannot be a storage class"),
     ],
 )
 def test_names_and_sizes_that_kubernetes_would_reject_are_rejected(
@@ -116,7 +198,7 @@ def test_files_that_cannot_be_written_are_reported_and_written_later(tmp_path: P
 @pytest.mark.process
 @pytest.mark.long
 @pytest.mark.skipif(bool(why_not()), reason=why_not())
-def test_pods_survive_a_rolling_restart(tmp_path: Path) -> None:
+def test_pods_survive_a_rolling_restart_and_another_joins(tmp_path: Path) -> None:
     assert _plan(tmp_path / "plan") == ""
     done = subprocess.run(
         [sys.executable, "-m", "tests.deploy.pods", str(tmp_path / "plan"), str(tmp_path / "pods")],
@@ -125,5 +207,6 @@ def test_pods_survive_a_rolling_restart(tmp_path: Path) -> None:
     logs = "".join(log.read_text() for log in (tmp_path / "pods").glob("*.log"))
     assert done.returncode == 0, done.stderr + logs
     assert json.loads(done.stdout) == {
-        "exits": [0, 0, 0], "in sync": [3, 3, 3], "lost": 0, "health": "healthy"
+        "exits": [0, 0, 0], "in sync": [3, 3, 3], "lost": 0, "health": "healthy",
+        "brokers": [1, 2, 3, 4], "voters": [1, 2, 3],
     }  # fmt: skip

@@ -141,7 +141,7 @@ def test_hosts_keep_their_package_until_there_is_another(tmp_path: Path) -> None
 def test_hosts_cannot_install_a_development_build_by_its_name(
     version: str, warns: bool, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("pegel_deploy.command.current_version", lambda: version)
+    monkeypatch.setattr("pegel_deploy.hosts_folder.current_version", lambda: version)
     wheel = tmp_path / "pegel.whl"
     wheel.touch()
     for package, expected in ([], warns), (["--package", str(wheel)], False):

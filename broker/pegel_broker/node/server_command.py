@@ -102,6 +102,11 @@ until_eof_option = click.option(
 @log_format_option
 @click.option("--log-file", help="Write the log to this file instead of standard error.")
 @click.option("--json", "as_json", is_flag=True, help="Print one JSON line when the node is ready.")
+@click.option(
+    "--check",
+    is_flag=True,
+    help="Check the settings and the files that they name, and exit. The node may be running.",
+)
 @until_eof_option
 @click.option(
     "--breakable",
@@ -138,6 +143,7 @@ def server(
     log_format: str,
     log_file: str | None,
     as_json: bool,
+    check: bool,
     until_eof: bool,
     breakable: bool,
     breakable_clock: bool,
@@ -155,7 +161,8 @@ def server(
     To run three nodes on one machine, use `pegel up`.
     """
     from pegel.runtime.log_events import set_up_logging
-    from pegel_broker.node.run import run_node
+    from pegel_broker.node.preflight import file_problems
+    from pegel_broker.node.run import real_world, run_node
     from pegel_broker.node.service_manager import service_manager
 
     config = read_config(config_file, settings, options)
@@ -164,6 +171,11 @@ def server(
             f"{config.data_dir} contains data of Apache Kafka, which Pegel cannot take over: "
             "use another --data-dir (or log.dirs)"
         )
+    if check:
+        if problems := file_problems(config, real_world()):
+            raise click.UsageError("\n".join(problems))
+        click.echo(f"the settings of node {config.node_id} are valid")
+        return
     set_up_logging(log_level, log_file or sys.stderr, log_format, config.node_id)
 
     def on_ready(node: Node) -> None:

@@ -22,6 +22,17 @@ WAYS_KEY, TOKENS_KEY = "http.authentication", "http.tokens.file"
 _KEY_BYTES = 32
 
 
+def listed_tokens(config: NodeConfig, world: World) -> ListedUsers | None:
+    """None if the node has no token file. Raises NodeConfigError if it cannot be used."""
+    path = str(config.value_at_start(TOKENS_KEY))
+    if not path:
+        return None
+    try:
+        return ListedUsers(path, world.disk.read_small, world.clock.monotonic, "token")
+    except ValueError as error:
+        raise NodeConfigError(f"{TOKENS_KEY}: {error}") from None
+
+
 def new_visitors(
     config: NodeConfig, world: World, look: Callable[[], Parts], issuer: Issuer | None
 ) -> Visitors | None:
@@ -34,12 +45,7 @@ def new_visitors(
     assert isinstance(ways, list)
     if not ways:
         return None
-    now, listed = world.clock.monotonic, None
-    if path := str(config.value_at_start(TOKENS_KEY)):
-        try:
-            listed = ListedUsers(path, world.disk.read_small, now, "token")
-        except ValueError as error:
-            raise NodeConfigError(f"{TOKENS_KEY}: {error}") from None
+    now, listed = world.clock.monotonic, listed_tokens(config, world)
     users = Users(lambda: _image(look()))
 
     async def check(user: str, password: str) -> PasswordCheck:

@@ -1,0 +1,255 @@
+"""The folder of ``pegel deploy plan``: reads what earlier runs left, checks, and then writes."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import asdict, dataclass
+from pathlib import Path
+
+from pegel.runtime.version import current_version
+from pegel_broker.local_cluster.layout import new_cluster_id
+from pegel_broker.security.certificate_authority import needs_renewal
+from pegel_deploy import files, settings
+from pegel_deploy import plan as planning
+from pegel_deploy.authority import Authority
+from pegel_deploy.files import SECRET, read_if_there, save
+from pegel_deploy.plan import ClusterPlan, Host
+from pegel_deploy.settings import SHARED_FILE, PlanError
+
+
+@dataclass(frozen=True, slots=True)
+class Options:
+    """What stays from one run to the next.
+
+    Attributes:
+        hosts: node id and roles, by name.
+        last_id: the highest id that a host ever had. That of a removed host is not used again.
+        package: the name of the wheel in the folder; "" if hosts use their package index.
+    """
+
+    cluster_id: str
+    hosts: dict[str, tuple[int, str]]
+    last_id: int = 0
+    brokers: int = 1
+    package: str = ""
+
+
+def write_plan(
+    output: Path,
+    names: Sequence[str],
+    *,
+    package: Path | None,
+    authority_step: str | None,
+    brokers: int | None,
+    sync: bool | None,
+) -> tuple[ClusterPlan, list[str]]:
+    """Returns the plan, and what its operator should know. ``None``: as in the last run.
+
+    Raises:
+        PlanError: nothing was written.
+        OSError: the next run continues.
+    """
+    earlier = _earlier_options(output)
+    if brokers is not None and brokers < earlier.brokers:
+        raise PlanError(f"--brokers: each host has {earlier.brokers}, which cannot be fewer")
+    brokers = brokers or earlier.brokers
+    # A host has left if it is not named any more, and its folder was deleted as well.
+    known = {
+        name: identity
+        for name, identity in earlier.hosts.items()
+        if not names or name in names or (output / name).exists()
+    }
+    hosts = planning.arrange(names or list(known), known, earlier.last_id)
+    plan = ClusterPlan(earlier.cluster_id, planning.several(hosts, brokers))
+    found = _Settings(output, plan, sync)
+    package = package or _planned_package(output, earlier.package)
+    wheel = b"" if package is None else package.read_bytes()
+
+    output.mkdir(mode=0o700, parents=True, exist_ok=True)
+    authority = Authority(output, f"Pegel {plan.cluster_id}")
+    if authority_step is not None:
+        authority.replace(authority_step)
+    if package is not None:
+        save(output / package.name, wheel)
+    options = Options(
+        plan.cluster_id,
+        {host.name: (host.node_id, host.roles) for host in hosts},
+        max(earlier.last_id, *(host.node_id for host in hosts)),
+        brokers,
+        "" if package is None else package.name,
+    )
+    files.remember(output, asdict(options))
+    if earlier.package not in {"", options.package}:
+        (output / earlier.package).unlink(missing_ok=True)
+    # First this file: it may have taken settings over from the others.
+    save(output / SHARED_FILE, found.shared, SECRET)
+    for host, text in found.texts.items():
+        save(output / host.settings_path, text, SECRET)
+    _write_access(output, plan, authority)
+    _write_monitoring(output, plan, authority.trusted)
+    for host in hosts:
+        needed = planning.requirements(options.package, found.by_node.values())
+        _write_service(output / host.name, options, needed, wheel)
+    return plan, [*found.notes(), *_notes(plan, options)]
+
+
+def _earlier_options(output: Path) -> Options:
+    """The hosts' files count too: earlier releases keep the options nowhere else."""
+    hosts, cluster_id = planning.known_hosts(
+        (file.parent.parent.name, files.read(file))
+        for file in sorted(output.glob("*/etc/server.properties"))
+    )
+    brokers = 1 + max(
+        (len([*home.glob("etc/broker-*.properties")]) for home in output.glob("*")), default=0
+    )
+    stored = files.remembered(output, Options) or Options(cluster_id or new_cluster_id(), {})
+    if cluster_id not in {"", stored.cluster_id}:
+        raise PlanError("the folders are of 2 clusters: give another --output")
+    return Options(
+        stored.cluster_id,
+        stored.hosts | hosts,
+        stored.last_id,
+        max(stored.brokers, brokers),
+        stored.package,
+    )
+
+
+def _planned_package(output: Path, name: str) -> Path | None:
+    """The wheel of the last run, if it had one. Raises PlanError."""
+    copies = [output / name] if name else []
+    copies += sorted(output.glob(f"*/{name or '*.whl'}"))
+    found = next((copy for copy in copies if copy.exists()), None)
+    if name and found is None:
+        raise PlanError(f"{output / name} is missing: give it again with --package")
+    return found
+
+
+class _Settings:
+    """The settings files of a plan, checked but not yet written. Raises PlanError.
+
+    Attributes:
+        shared: the text of the file for all hosts.
+        texts, by_node: the text of each node's file, and the settings in it.
+    """
+
+    def __init__(self, output: Path, plan: ClusterPlan, sync: bool | None) -> None:
+        self._before = {host: read_if_there(output / host.settings_path) for host in plan.hosts}
+        for host, text in self._before.items():
+            settings.parsed(host.settings_path, text)  # for the right line numbers in errors
+        self._own = {host: settings.own_part(text) for host, text in self._before.items() if text}
+        self.shared = read_if_there(output / SHARED_FILE) or settings.SHARED_HEADER
+        self._shared_before = settings.for_all_hosts(self.shared)
+        self._moved = self._share_what_all_have()
+        self.shared = settings.with_sync(self.shared, sync)
+        self.texts = {host: self._text(plan, host) for host in plan.hosts}
+        self.by_node = {
+            host: settings.parsed(host.settings_path, text) for host, text in self.texts.items()
+        }
+        self._check(plan)
+
+    def _share_what_all_have(self) -> list[str]:
+        shared = self._shared_before
+        keys = settings.common_keys(self._own.values(), shared)
+        if keys:
+            first = next(iter(self._own.values()))
+            lines, _ = settings.split_off(first, set(keys) - set(shared))
+            self.shared = settings.with_lines(self.shared, lines)
+            self._own = {h: settings.split_off(text, keys)[1] for h, text in self._own.items()}
+        return keys
+
+    def _own_settings(self, host: Host) -> Mapping[str, str]:
+        return settings.parsed(host.settings_path, self._own.get(host, ""))
+
+    def _text(self, plan: ClusterPlan, host: Host) -> str:
+        first = next(one for one in plan.hosts if one.name == host.name)
+        return planning.server_properties(
+            plan,
+            host,
+            own=self._own.get(host, ""),
+            shared=settings.for_all_hosts(self.shared),
+            rack=self._own_settings(first).get("broker.rack"),
+        )
+
+    def _check(self, plan: ClusterPlan) -> None:
+        configs = {}
+        for host, text in self.texts.items():
+            settings.refuse_to_overwrite(host.settings_path, self._before[host], text, SHARED_FILE)
+            try:
+                configs[host] = settings.checked(host.settings_path, self.by_node[host])
+            except PlanError:
+                # Name the file for all hosts instead, if it has a mistake by itself.
+                alone = planning.server_properties(plan, host, shared=self._shared_before)
+                settings.checked(SHARED_FILE, settings.parsed(SHARED_FILE, alone))
+                raise
+        planning.check_apart(configs)
+
+    def notes(self) -> Iterator[str]:
+        if self._moved:
+            yield f"all hosts have the same {', '.join(self._moved)}: moved to {SHARED_FILE}"
+        yield from settings.exceptions({h.settings_path: self._own_settings(h) for h in self._own})
+        before = [settings.parsed("", text) for text in self._before.values() if text]
+        yield from planning.too_late(before, self.by_node.values())
+        yield settings.power_failure(self.by_node.values())
+
+
+def _notes(plan: ClusterPlan, options: Options) -> Iterator[str]:
+    if not options.package and ".dev" in (version := current_version()):
+        yield (
+            f"{version} is not a release, so the hosts will not find it in their package index: "
+            "plan again with --package and a wheel of it"
+        )
+    voters = [host.name for host in plan.hosts if host.roles != planning.OBSERVER]
+    if len(voters) < planning.VOTERS_TO_LOSE_ONE and len(options.hosts) > 1:
+        yield (
+            f"the cluster stops if {' or '.join(voters)} fails, as no other host has a controller; "
+            "name three or more hosts in the first run for a cluster that survives any failure"
+        )
+
+
+def _write_access(output: Path, plan: ClusterPlan, authority: Authority) -> None:
+    password = files.kept_secret(output / "admin.password")
+    token = files.kept_secret(output / "prometheus" / "prometheus.token")
+    save(output / "admin.env", planning.admin_environment(plan, str(output.absolute())))
+    for host in plan.hosts:
+        if host.place > 1:
+            continue
+        etc = output / host.name / "etc"
+        for name, text in {
+            "admin.env": planning.host_environment(plan),
+            "authority.pem": authority.trusted,
+            **planning.first_users(password, token),
+        }.items():
+            save(etc / name, text, SECRET)
+        own = read_if_there(etc / "node.pem")
+        if not own or needs_renewal(own) or not authority.signed(own):
+            # Operators also look from the host itself.
+            names = [host.name, "localhost", "127.0.0.1", "::1"]
+            save(etc / "node.pem", authority.certify(f"node-{host.node_id}", names), SECRET)
+
+
+def _write_monitoring(output: Path, plan: ClusterPlan, trusted: str) -> None:
+    home = output / "prometheus"
+    file = home / "prometheus.yml"
+    save(file, planning.prometheus_yml(plan, read_if_there(file)))
+    save(home / "authority.pem", trusted)
+    for source, folder in ("rules", home / "rules"), ("dashboards", output / "grafana"):
+        for name, text in files.packaged(source).items():
+            save(folder / name, text)
+
+
+def _write_service(home: Path, options: Options, requirements: str, wheel: bytes) -> None:
+    unit = planning.unit_of_release(files.template("pegel.service"), options.package)
+    if options.package:
+        save(home / options.package, wheel)
+    for name, text in {
+        **planning.firewall_files(options.brokers),
+        "install.sh": files.template("install.sh"),
+        "install.py": files.template("install.py"),
+        "pegel.service": unit,
+        "pegel@.service": planning.unit_of_further_brokers(unit),
+        "requirements.txt": requirements,
+    }.items():
+        save(home / name, text)
+    for old in home.glob("*.whl"):
+        if old.name != options.package:
+            old.unlink()

@@ -1,0 +1,78 @@
+"""The folder of ``pegel deploy kubernetes``: reads what earlier runs left, checks, and writes."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import asdict, replace
+from pathlib import Path
+from typing import Any
+
+from pegel_broker.local_cluster.layout import new_cluster_id
+from pegel_deploy import files, settings
+from pegel_deploy import kubernetes as kube
+from pegel_deploy import plan as planning
+from pegel_deploy.authority import Authority
+from pegel_deploy.files import SECRET, read_if_there, save
+from pegel_deploy.kubernetes import Options
+
+SETTINGS_FILE = "server.properties"
+
+
+def write_manifests(output: Path, given: Mapping[str, Any], sync: bool | None) -> list[str]:
+    """Returns what the operator should know. ``given``: the ``Options`` on the command line.
+
+    Raises:
+        PlanError: nothing was written.
+        OSError: the next run continues.
+    """
+    before = read_if_there(output / SETTINGS_FILE)
+    settings_before = settings.parsed(SETTINGS_FILE, before)
+    earlier = files.remembered(output, Options) or kube.options_in(
+        read_if_there(output / "pegel.yaml"), settings_before
+    )
+    if earlier is None:
+        options = kube.new_cluster(replace(Options(new_cluster_id()), **given))
+        notes = []
+    else:
+        options = replace(earlier, **given)
+        notes = kube.changes(earlier, options)
+    manifests = kube.manifests(files.template("kubernetes.yaml"), options)
+    text = kube.server_properties(options, settings.with_sync(settings.own_part(before), sync))
+    settings.refuse_to_overwrite(SETTINGS_FILE, before, text, "the end of the file")
+    found = settings.parsed(SETTINGS_FILE, text)
+    # A container ignores settings that it does not know, so only this check finds a typo.
+    settings.checked(SETTINGS_FILE, found | {"node.id": "1"})
+    if before:
+        notes += planning.too_late([settings_before], [found])
+
+    output.mkdir(mode=0o700, parents=True, exist_ok=True)
+    authority = Authority(output, f"Pegel {options.cluster_id}")
+    files.remember(output, asdict(options))
+    namespace = options.namespace
+    for name, content in {
+        "pegel.yaml": manifests,
+        SETTINGS_FILE: text,
+        "kustomization.yaml": kube.kustomization(namespace),
+        "monitoring/service-monitor.yaml": kube.service_monitor(namespace),
+        **{
+            f"monitoring/{name}": kube.prometheus_rule(namespace, name, rules)
+            for name, rules in files.packaged("rules").items()
+        },
+        **{f"grafana/{name}": board for name, board in files.packaged("dashboards").items()},
+    }.items():
+        save(output / name, content)
+    _write_secrets(output / "secrets", authority, namespace)
+    return [*notes, settings.power_failure([found])]
+
+
+def _write_secrets(folder: Path, authority: Authority, namespace: str) -> None:
+    password = files.kept_secret(folder / "admin.password")
+    token = files.kept_secret(folder / "prometheus.token")
+    for name, text in {
+        "authority.pem": authority.trusted,
+        "node.pem": authority.certify("pegel", kube.certificate_names(namespace)),
+        # The operator sends it as it is: without the end of the line.
+        "prometheus.token": token,
+        **planning.first_users(password, token),
+    }.items():
+        save(folder / name, text, SECRET)

@@ -1,0 +1,200 @@
+"""The settings that operators add to a plan: where they are kept, and how they are checked.
+
+A node's file has two parts. The first is written anew by each run, and includes the settings for
+all hosts. The second follows the line ``OWN``, belongs to the operator, and is kept.
+"""
+
+from __future__ import annotations
+
+import re
+import zlib
+from collections.abc import Collection, Iterator, Mapping
+
+from pegel_broker.config import properties_file
+from pegel_broker.config.node_config import NodeConfig, NodeConfigError
+from pegel_broker.config.server_properties import node_config
+from pegel_controller.config.kinds import LONG_MAX
+
+SHARED_FILE = "cluster.properties"
+SHARED_HEADER = """\
+# Settings for all brokers of all hosts, such as log.retention.hours=720. After a change, run
+# `pegel deploy plan`, which checks them, and install the files on one host after the other.
+
+"""
+OWN = "# Your own settings. They win over those above, and stay when this file is written again."
+SYNC_KEY = "log.flush.interval.messages"
+# These tell nodes apart, so one value for all of them cannot be meant.
+OF_ONE_NODE = frozenset(
+    (
+        "advertised.listeners",
+        "broker.id",
+        "broker.rack",
+        "cluster.id",
+        "controller.listener",
+        "data.dir",
+        "http.listener",
+        "listeners",
+        "node.id",
+        "process.roles",
+    )
+)
+
+Sections = dict[str, dict[str, str]]  # settings by the comment above them
+
+_SYNC_COMMENT = f"""\
+# If all hosts lose power at once: with 1 (--sync), every acknowledged record is kept; with
+# {LONG_MAX} (--no-sync), the newest ones may be lost.
+"""
+_STAMP = '# Written by `pegel deploy` (checksum {:08x}). Change nothing above "Your own settings".'
+_CHECKSUM = re.compile(r"^# Written by `pegel deploy` \(checksum ([0-9a-f]{8})\)", re.MULTILINE)
+# The comments right above a setting, and its line with all lines that continue it.
+_ENTRY = re.compile(
+    r"^(?P<comments>(?:[ \t]*[#!].*\n)*)(?P<line>[ \t]*[^#!\s](?:\\[\s\S]|[^\\\n])*\n?)",
+    re.MULTILINE,
+)
+
+
+class PlanError(ValueError):
+    """No such cluster can be planned; the text says what to do."""
+
+
+def parsed(name: str, text: str) -> dict[str, str]:
+    """The settings in the file ``name``. Raises PlanError."""
+    try:
+        return properties_file.parse(text)
+    except properties_file.PropertiesError as error:
+        raise PlanError(f"{name}, {error}") from None
+
+
+def own_part(text: str) -> str:
+    """The operator's part of a node's file."""
+    return text.partition(OWN)[2].lstrip()
+
+
+def write_sections(sections: Sections, own: str) -> str:
+    """A node's file that ends with the operator's part."""
+    planned = "\n".join(
+        f"# {title}\n{properties_file.write(settings)}"
+        for title, settings in sections.items()
+        if settings
+    )
+    stamp = _STAMP.format(_checksum(properties_file.parse(planned)))
+    return f"{stamp}\n\n{planned}\n{OWN}\n{own}"
+
+
+def refuse_to_overwrite(name: str, before: str, after: str, instead: str) -> None:
+    """Raises PlanError if somebody changed the part of ``before`` that is written anew.
+
+    Such a change would be undone without a word, and a retention that shrinks deletes records.
+    ``instead``: where it belongs.
+    """
+    planned = parsed(name, before.partition(OWN)[0])
+    if stamp := _CHECKSUM.search(before):
+        if int(stamp[1], 16) != _checksum(planned):
+            raise PlanError(
+                f'{name} was changed above "Your own settings", where each run writes it anew: '
+                f"move your change to {instead}, and delete the first line of {name}"
+            )
+    elif lost := sorted(set(planned) - set(parsed(name, after))):
+        raise PlanError(
+            f'{name} has {", ".join(lost)} above "Your own settings", where each run writes it '
+            f"anew: move that to {instead}, or delete it"
+        )
+
+
+def _checksum(settings: Mapping[str, str]) -> int:
+    """Of the settings alone: editors may change encodings and line ends."""
+    return zlib.crc32(ascii(sorted(settings.items())).encode())
+
+
+def checked(name: str, settings: Mapping[str, str]) -> NodeConfig:
+    """Reads the settings as a node does when it starts. Raises PlanError with all problems."""
+    try:
+        return node_config(settings)
+    except NodeConfigError as error:
+        raise PlanError("\n".join(f"{name}: {problem}" for problem in error.problems)) from None
+
+
+def for_all_hosts(text: str) -> dict[str, str]:
+    """The settings in ``SHARED_FILE``. Raises PlanError."""
+    found = parsed(SHARED_FILE, text)
+    if misplaced := sorted(OF_ONE_NODE.intersection(found)):
+        raise PlanError(
+            f"{SHARED_FILE}: {', '.join(misplaced)} cannot be the same for all nodes: set it at "
+            "the end of HOST/etc/server.properties"
+        )
+    return found
+
+
+def common_keys(own_parts: Collection[str], shared: Mapping[str, str]) -> list[str]:
+    """What all nodes have among their own settings, so that added nodes need it too."""
+    if not own_parts:
+        return []
+    first, *others = map(properties_file.parse, own_parts)
+    return sorted(
+        key
+        for key, value in first.items()
+        if key not in OF_ONE_NODE
+        and shared.get(key, value) == value
+        and all(other.get(key) == value for other in others)
+    )
+
+
+def split_off(text: str, keys: Collection[str]) -> tuple[str, str]:
+    """The lines of these keys with the comments right above them, and the rest of the text."""
+    taken: list[str] = []
+
+    def take(entry: re.Match[str]) -> str:
+        if _key(entry) not in keys:
+            return entry[0]
+        taken.append(_ended(entry[0]))
+        return ""
+
+    rest = _ENTRY.sub(take, text)
+    return "".join(taken), rest
+
+
+def with_lines(text: str, lines: str) -> str:
+    return _ended(text) + lines if lines else text
+
+
+def exceptions(own_by_node: Mapping[str, Mapping[str, str]]) -> Iterator[str]:
+    """A sentence for each setting in which nodes differ from those for all hosts."""
+    keys = {key for own in own_by_node.values() for key in own} - OF_ONE_NODE
+    for key in sorted(keys):
+        names = [name for name, own in own_by_node.items() if key in own]
+        yield (
+            f"{key} has a value of its own in {', '.join(names)}. If all brokers should have the "
+            f"same, set it in {SHARED_FILE} alone"
+        )
+
+
+def with_sync(text: str, sync: bool | None) -> str:
+    """The operator's settings with the choice of ``--sync`` or ``--no-sync``, if there is one."""
+    if sync is None:
+        return text
+    line = f"{SYNC_KEY}={1 if sync else LONG_MAX}\n"
+    if SYNC_KEY not in properties_file.parse(text):
+        return with_lines(text, _SYNC_COMMENT + line)
+    return _ENTRY.sub(
+        lambda entry: entry["comments"] + line if _key(entry) == SYNC_KEY else entry[0], text
+    )
+
+
+def power_failure(nodes: Collection[Mapping[str, str]]) -> str:
+    """What a power failure of the whole site costs nodes with these valid settings."""
+    chosen = [settings.get(SYNC_KEY) for settings in nodes]
+    if all(value is not None and int(value) == 1 for value in chosen):
+        return "if all hosts lose power at once, every acknowledged record is kept (--sync)"
+    risk = "if all hosts lose power at once, the newest acknowledged records may be lost"
+    if None not in chosen:
+        return f"{risk} (--no-sync)"
+    return f"{risk}: choose --sync to keep them, which slows writes, or --no-sync to accept this"
+
+
+def _key(entry: re.Match[str]) -> str:
+    return next(iter(properties_file.parse(entry["line"])), "")
+
+
+def _ended(text: str) -> str:
+    return text if not text or text.endswith("\n") else f"{text}\n"

@@ -1,0 +1,243 @@
+"""The decisions of `install.sh`, on a host whose systemd and cluster follow a script.
+
+`make hosts SYSTEMD=1` runs it on hosts with a real systemd.
+"""
+
+from __future__ import annotations
+
+import json
+import shutil
+import subprocess
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+
+import pytest
+from click.testing import CliRunner
+
+from pegel.cli.main import pegel as command
+from pegel_deploy.install import Installer, InstallError, System, read_settings
+
+HOSTS = ("h1", "h2", "h3")
+ONE_IS_DOWN = {"health": "degraded", "can_lose": [], "problems": [{"text": "broker 3 is down"}]}
+
+
+class FakeHost(System):
+    """``pages``: what /readyz says, one after the other; the last one stays."""
+
+    def __init__(self, root: Path, plan: Path) -> None:
+        self.root, self.plan = root, plan
+        self.health: dict[str, Any] = {"health": "healthy"}
+        self.pages: list[str | None] = [""]
+        self.listening = set(HOSTS)
+        self.crashes = False
+        self.restarts: list[str] = []
+        self.said = ""
+
+    def install(self, name: str = "h1", *, now: bool = False, discard_edits: bool = False) -> str:
+        """The error, if there is one."""
+        try:
+            Installer(
+                self.plan / name, self.root, self, now=now, discard_edits=discard_edits
+            ).install()
+        except InstallError as error:
+            return str(error)
+        return ""
+
+    def refusal(self, name: str = "h1") -> str:
+        """Also checks that nothing was changed."""
+        before = self._state()
+        error = self.install(name)
+        assert self._state() == before
+        assert error.endswith("Nothing was stopped or changed.")
+        return error
+
+    def _state(self) -> object:
+        files = {file: file.read_bytes() for file in self.root.glob("etc/**/*") if file.is_file()}
+        return files, list(self.restarts), (self.root / "opt/pegel").resolve()
+
+    def run(
+        self, *command: str | Path, check: bool = True, **options: Any
+    ) -> subprocess.CompletedProcess[str]:
+        output = ""
+        match [Path(command[0]).name, *map(str, command[1:])]:
+            case ["cp", *_, source, target]:
+                shutil.copytree(source, target)
+            case [_, "-m", "venv", _, folder]:
+                Path(folder).mkdir(parents=True)
+            case ["pegel", "server", *words]:
+                done = _pegel("server", *words)
+                return subprocess.CompletedProcess(command, done.exit_code, "", done.stderr)
+            case ["pegel", "cluster", "health", _]:
+                output = json.dumps(self.health)
+            case ["systemctl", "restart", _, unit]:
+                self.restarts.append(unit)
+            case ["systemctl", "show", _, unit]:
+                output = self._shown(self.restarts.count(unit))
+        return subprocess.CompletedProcess(command, 0, output, "")
+
+    def _shown(self, starts: int) -> str:
+        if not starts:
+            return "ActiveState=inactive\nSubState=dead\nInvocationID="
+        active, sub = ("active", "running") if self.pages[0] == "" else ("activating", "start")
+        if self.crashes:
+            active, sub = "activating", "auto-restart"
+        return f"ActiveState={active}\nSubState={sub}\nInvocationID={starts}"
+
+    def why_not_ready(self, url: str) -> str | None:
+        return self.pages.pop(0) if len(self.pages) > 1 else self.pages[0]
+
+    def has(self, program: str) -> bool:
+        return False
+
+    def give_to_service(self, path: Path) -> None:
+        pass
+
+    def is_own(self, name: str) -> bool:
+        return name == "h1"
+
+    def listens(self, address: tuple[str, int]) -> bool:
+        return address[0] in self.listening
+
+    def polls(self, seconds: float) -> Iterator[float]:
+        yield from range(0, int(seconds), 5)
+
+    def say(self, text: str) -> None:
+        self.said += f"{text}\n"
+
+
+def _pegel(*words: str) -> Any:
+    return CliRunner().invoke(command, words)
+
+
+def _plan(host: FakeHost, *words: str, setting: str = "") -> None:
+    if setting:
+        (host.plan / "cluster.properties").write_text(setting)
+    done = _pegel("deploy", "plan", *words, "--output", str(host.plan))
+    assert done.exit_code == 0, done.output
+
+
+@pytest.fixture
+def empty(tmp_path: Path) -> FakeHost:
+    host = FakeHost(tmp_path / "root", tmp_path / "plan")
+    _plan(host, *HOSTS)
+    return host
+
+
+@pytest.fixture
+def host(empty: FakeHost) -> FakeHost:
+    """With a running node and its data."""
+    assert empty.install() == ""
+    (empty.root / "var/lib/pegel/log").mkdir(parents=True)
+    shutil.copy(_installed(empty), empty.root / "var/lib/pegel/log/meta.properties")
+    return empty
+
+
+def _installed(host: FakeHost) -> Path:
+    return host.root / "etc/pegel/server.properties"
+
+
+def _add(file: Path, line: str) -> None:
+    file.write_text(f"{file.read_text()}{line}\n")
+
+
+@pytest.mark.parametrize("listening", [set(), {"h2"}])
+def test_the_first_hosts_do_not_wait_for_the_others(empty: FakeHost, listening: set[str]) -> None:
+    empty.listening, empty.pages = listening, [None, "it is starting"]
+    assert empty.install() == ""
+    assert empty.said.endswith("h3: install there next\n")
+    assert (empty.root / "usr/local/bin/pegel").readlink() == empty.root / "opt/pegel/bin/pegel"
+
+
+def test_it_returns_when_the_replicas_are_in_sync(host: FakeHost) -> None:
+    _plan(host, setting="log.retention.hours=48\nssl.key.password=hunter2")
+    host.pages = [None, "2 replicas not in sync", "1 replica not in sync", ""]
+    assert host.install() == ""
+    assert host.pages == [""]
+    assert "log.retention.hours: not set -> 48" in host.said
+    assert "hunter2" not in host.said
+
+
+def test_a_second_run_restarts_nothing_and_goes_on_waiting(host: FakeHost) -> None:
+    host.pages = ["1 replica not in sync"]
+    assert "no other host may stop" in host.install()
+    host.pages = [""]
+    assert host.install() == ""
+    assert host.restarts == ["pegel"]
+
+
+def test_a_node_that_cannot_start_is_never_a_success(host: FakeHost) -> None:
+    host.crashes, host.listening = True, set()
+    for _ in range(2):
+        assert "node 1 failed" in host.install()
+
+
+@pytest.mark.parametrize(
+    ("line", "problem"),
+    [
+        ("log.retention.hourz=48", "did you mean log.retention.hours?"),
+        ("ssl.keystore.location=/etc/pegel/other.pem", "/etc/pegel/other.pem"),
+        ("http.tokens.file=/etc/pegel/others", "http.tokens.file"),
+        ("node.secret.file=/etc/pegel/secret", "cannot be read"),
+        ("data.dir=/mnt/pegel", "move the data to /mnt/pegel first"),
+        ("cluster.id=another", "plan in the folder with which this cluster was installed"),
+        ("node.id=2", "copy the folder that has this host's name"),
+    ],
+)
+def test_a_mistake_stops_no_node(host: FakeHost, line: str, problem: str) -> None:
+    _add(host.plan / "h1/etc/server.properties", line)
+    assert problem in host.refusal()
+
+
+def test_the_files_of_another_host_are_refused(empty: FakeHost) -> None:
+    assert "these files are for h2, and this is h1" in empty.refusal("h2")
+
+
+@pytest.mark.parametrize("by_last_release", [False, True])
+def test_settings_that_were_added_on_the_host_are_not_lost(
+    host: FakeHost, by_last_release: bool
+) -> None:
+    if by_last_release:
+        shutil.rmtree(host.root / "etc/pegel/.installed")
+    _add(_installed(host), "log.retention.hours=-1")
+    assert "log.retention.hours that the plan lacks" in host.refusal()
+    _plan(host, setting="log.retention.hours=-1")
+    assert host.install() == ""
+    _add(_installed(host), "log.retention.hours=1")
+    assert host.install(discard_edits=True) == ""
+    assert read_settings(_installed(host))["log.retention.hours"] == "-1"
+
+
+def test_a_node_stops_only_if_the_cluster_can_spare_it(host: FakeHost) -> None:
+    _plan(host, "--sync")
+    host.health = {"health": "unknown", "refused": "wrong password"}
+    assert "wrong password" in host.refusal()
+    host.health = ONE_IS_DOWN
+    assert "cannot spare node 1 now: broker 3 is down" in host.refusal()
+    assert host.install(now=True) == ""
+    _plan(host, "--brokers=2")
+    host.health = ONE_IS_DOWN | {"can_lose": [1]}
+    assert host.install() == ""
+    assert host.restarts == ["pegel", "pegel", "pegel", "pegel@2"]
+
+
+def test_no_step_of_replacing_the_authority_can_be_left_out(host: FakeHost) -> None:
+    for planned, missed in (["trust-new", "use-new"], "authority.pem"), (["drop-old"], "node.pem"):
+        for step in planned:
+            _plan(host, f"--authority={step}")
+        assert f"copy etc/{missed}" in host.refusal()
+        shutil.copy(host.plan / "h1/etc" / missed, host.root / "etc/pegel")
+    assert host.install() == ""
+
+
+def test_each_package_has_its_own_environment_and_old_ones_go(host: FakeHost) -> None:
+    current, wheel, seen = host.root / "opt/pegel", host.plan.with_name("pegel-1.whl"), set()
+    current.unlink()
+    current.mkdir()  # as the last release left it
+    for content in "abc":
+        wheel.write_text(content)
+        _plan(host, f"--package={wheel}")
+        assert host.install() == ""
+        seen.add(current.readlink())
+    assert len(seen) == 3
+    assert len(list((host.root / "opt/pegel-releases").iterdir())) == 2
