@@ -62,8 +62,8 @@ def values(cluster: LocalCluster, name: str) -> dict[str, float]:
 
 
 def test_the_page_contains_exactly_the_declared_metrics(cluster: LocalCluster) -> None:
-    encrypted = {d.certificate_expiry.name}
-    declared = {metric.name for metric in d.BROKER} - encrypted
+    absent = {d.certificate_expiry.name, d.last_backup.name}  # it has neither
+    declared = {metric.name for metric in d.BROKER} - absent
     seen: set[str] = set()
     for node_id in cluster.nodes:
         page = get(cluster, node_id, "/metrics")

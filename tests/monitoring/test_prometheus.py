@@ -115,8 +115,9 @@ def test_alerts_use_existing_series(stack: Stack) -> None:
         for name in re.findall(r"\b(?:pegel|process|kafka)_\w+|\b\w+:pegel_[\w:]+", rule["expr"])
     }
     assert len(names) > 25
-    encrypted = {"pegel_certificate_expiry_timestamp_seconds"}  # this cluster has no certificates
-    assert {name for name in names if not stack.query(name)} == encrypted
+    # This cluster has no certificates and no backups.
+    absent = {"pegel_certificate_expiry_timestamp_seconds", "pegel_last_backup_timestamp_seconds"}
+    assert {name for name in names if not stack.query(name)} == absent
 
 
 def test_variables_of_the_dashboards_have_values(stack: Stack) -> None:

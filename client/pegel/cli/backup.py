@@ -6,7 +6,6 @@ import os
 import sys
 import time
 from collections.abc import Callable
-from datetime import datetime
 from typing import TYPE_CHECKING, TypeVar
 
 import click
@@ -25,13 +24,12 @@ from pegel.cli.options import (
 from pegel.cli.output import echo, print_json, print_table, show_progress
 from pegel.cli.rates import size_text
 from pegel.cli.value_types import PAST_TIME, RATE
-from pegel.runtime.plurals import counted, joined
+from pegel.runtime.plurals import counted
 
 if TYPE_CHECKING:
     from pegel.operations.backup.create import Created
     from pegel.operations.backup.format import Moment
     from pegel.operations.backup.pace import Progress
-    from pegel.operations.backup.restore import Restored
     from pegel.operations.backup.stores import Store
 
 T = TypeVar("T")
@@ -41,6 +39,9 @@ _LINE_INTERVAL = 30.0
 _TERMINAL_INTERVAL = 0.2
 # Users' credentials are in the files, and records may be confidential.
 _ONLY_OWNER = 0o077
+_UNFINISHED = (
+    "the restore is unfinished, and its topics may reject producers: the same command continues it"
+)
 
 _place = click.argument("place", metavar="BACKUP")
 _limit_option = click.option(
@@ -110,6 +111,10 @@ def create(
 
 
 def _report_created(done: Created, *, as_json: bool) -> None:
+    from pegel.operations.backup.format import time_text
+
+    if done.not_noted:
+        echo(f"the cluster's metric does not show this backup: {done.not_noted}", err=True)
     topics = done.moment.topics
     if as_json:
         print_json({
@@ -130,9 +135,9 @@ def _report_created(done: Created, *, as_json: bool) -> None:
             f"{tp}: the backup ends before a transaction that is still open; `pegel transactions` "
             "shows it"
         )
-    what = counted(len(topics), "topic") if topics else _access(done.moment)
+    what = counted(len(topics), "topic") if topics else done.moment.access_text
     echo(
-        f"backed up {what} as of {_time(done.moment.taken_ms)}; "
+        f"backed up {what} as of {time_text(done.moment.taken_ms)}; "
         f"copied {size_text(done.bytes_copied)}"
     )
 
@@ -162,9 +167,11 @@ def list_moments(place: str, as_json: bool) -> None:
 
 
 def _row(moment: Moment) -> list[object]:
+    from pegel.operations.backup.format import time_text
+
     partitions = [extent for topic in moment.topics for extent in topic.partitions]
     return [
-        _time(moment.taken_ms), len(moment.topics), len(partitions),
+        time_text(moment.taken_ms), len(moment.topics), len(partitions),
         sum(extent.end - extent.start for extent in partitions), _groups(moment),
         len({user.user for user in moment.users}),
     ]  # fmt: skip
@@ -213,10 +220,17 @@ def verify(place: str, as_json: bool) -> None:
     help="Only this topic, and the groups' offsets in it; may be repeated.",
 )  # fmt: skip
 @click.option(
+    "--as",
+    "new_name",
+    metavar="NAME",
+    help="Restore the one --topic under this name, without the groups' offsets.",
+)
+@click.option(
     "--set", "changes", multiple=True, metavar="KEY=VALUE",
     help="Give all topics this setting, such as retention.ms=-1 to keep old records.",
 )  # fmt: skip
 @click.option("--unset", multiple=True, metavar="KEY", help="Leave out this setting of topics.")
+@click.option("--dry-run", is_flag=True, help="Check everything and show the plan; write nothing.")
 @_limit_option
 @json_option()
 def restore(
@@ -225,72 +239,67 @@ def restore(
     timeout: float,
     until: int | None,
     topics: tuple[str, ...],
+    new_name: str | None,
     changes: tuple[str, ...],
     unset: tuple[str, ...],
+    dry_run: bool,
     limit: float | None,
     as_json: bool,
 ) -> None:
     """Restore a backup into an empty cluster.
 
+    It first reads the backup and checks the cluster, and writes nothing if something is in the way.
     Records keep their offsets. Only a cluster of Apache Kafka assigns new ones; the offsets of
-    groups are then adapted. If the command is interrupted, run it again: it continues. Start
-    applications when it has finished. Users keep their passwords.
+    groups are then adapted. If the command is interrupted, run it again: it continues. Topics
+    reject producers until it has finished. Users keep their passwords.
 
     \b
+    pegel backup restore /backup/pegel --dry-run
     pegel backup restore /backup/pegel
     pegel backup restore /backup/pegel --until 2026-11-23T20:05
+    pegel backup restore /backup/pegel --topic orders --as orders-yesterday --until 1d
     pegel backup restore /backup/pegel --topic orders --set retention.ms=-1
     """
+    from pegel.cli.restore_report import report_plan, report_restored
+    from pegel.errors import PegelError
+    from pegel.operations.backup.plan import RestoreRefusedError
+    from pegel.operations.backup.restore import carry_out, check
+
+    if new_name is not None and len(set(topics)) != 1:
+        raise click.UsageError("--as needs exactly one --topic")
     settings: dict[str, str | None] = {**parse_settings(changes, "--set"), **dict.fromkeys(unset)}
     store = _open(place)
 
     async def work() -> None:
-        from pegel.operations.backup.restore import restore
-
         async with connect(bootstrap, timeout) as client:
-            done = await restore(
-                client, store, timeout=timeout, until_ms=until, only=topics, settings=settings,
-                limit=limit, on_progress=_shown(as_json),
-            )  # fmt: skip
-        _report_restored(done, as_json=as_json)
+            try:
+                checked = await check(
+                    client,
+                    store,
+                    timeout=timeout,
+                    until_ms=until,
+                    only=topics,
+                    rename=None if new_name is None else {topics[0]: new_name},
+                    settings=settings,
+                    on_progress=_shown(as_json, "checked"),
+                )
+            except RestoreRefusedError as refusal:
+                for reason in refusal.reasons:
+                    echo(reason, err=True)
+                raise PegelError("nothing was restored, and the cluster is unchanged") from None
+            if dry_run:
+                report_plan(checked.plan, as_json=as_json)
+                return
+            try:
+                done = await carry_out(
+                    client, checked, timeout=timeout, limit=limit, on_progress=_shown(as_json)
+                )
+            except BaseException:  # also Ctrl-C
+                echo(_UNFINISHED, err=True)
+                raise
+        report_restored(done, checked.plan, as_json=as_json)
 
     _with(store, lambda: run(work()))
-
-
-def _report_restored(done: Restored, *, as_json: bool) -> None:
-    if as_json:
-        print_json({
-            "topics": done.topics, "groups": done.groups, "bytes_written": done.bytes_written,
-            "same_offsets": done.same_offsets, "settings_from_ms": done.moment.taken_ms,
-            "users_without_password": done.without_password,
-            "acls_left_out": done.rules_left_out, "groups_left_out": done.groups_left_out,
-            "values_left_out": done.values_left_out, "settings_refused": done.settings_refused,
-        })  # fmt: skip
-        return
-    if done.topics or done.moment.topics:
-        echo(
-            f"restored {counted(done.topics, 'topic')} ({size_text(done.bytes_written)}) and the "
-            f"offsets of {counted(done.groups, 'group')}; everything but the records is as of "
-            f"{_time(done.moment.taken_ms)}"
-        )
-    else:
-        echo(f"restored {_access(done.moment)} as of {_time(done.moment.taken_ms)}")
-    if done.topics and not done.same_offsets:
-        echo("these brokers have assigned new offsets; those of groups were changed accordingly")
-    if done.groups_left_out:
-        names = ", ".join(done.groups_left_out)
-        echo(f"left out, because these brokers do not support share groups: {names}")
-    for group, why in sorted(done.settings_refused.items()):
-        echo(f"the settings of group {group} were left out: {why}")
-    if done.rules_left_out:
-        left_out = counted(done.rules_left_out, "ACL")
-        echo(f"{left_out} left out, because these brokers have no authorizer")
-    if done.values_left_out:
-        left_out = counted(done.values_left_out, "value")
-        echo(f"{left_out} of shared state left out, because these brokers do not support it")
-    if done.without_password:
-        names = ", ".join(done.without_password)
-        echo(f"these users need a new password (pegel users add): {names}")
 
 
 @backup.command()
@@ -356,26 +365,11 @@ def _described(moment: Moment) -> dict[str, object]:
     }  # fmt: skip
 
 
-def _access(moment: Moment) -> str:
-    """What a backup without topics has."""
-    users = counted(len({user.user for user in moment.users}), "user")
-    parts = [users, counted(len(moment.rules), "ACL"), counted(len(moment.quotas), "quota")]
-    if moment.shared_state:
-        parts.append(counted(len(moment.shared_state), "shared value"))
-    return joined(parts)
-
-
 def _groups(moment: Moment) -> int:
     return len(moment.groups) + len(moment.share_groups)
 
 
-def _time(milliseconds: int) -> str:
-    """In this machine's zone, rounded up, so that ``--until`` with it includes everything."""
-    seconds = -(-milliseconds // 1000)
-    return datetime.fromtimestamp(seconds).isoformat()
-
-
-def _shown(quiet: bool) -> Callable[[Progress], None]:
+def _shown(quiet: bool, verb: str = "copied") -> Callable[[Progress], None]:
     """Shows progress on a terminal, or an occasional line for logs."""
     terminal = sys.stderr.isatty()
     interval = _TERMINAL_INTERVAL if terminal else _LINE_INTERVAL
@@ -395,7 +389,7 @@ def _shown(quiet: bool) -> Callable[[Progress], None]:
         share = now.offsets_done / max(now.offsets_total, 1)
         left = seconds / share - seconds if share else None
         text = (
-            f"{share:.0%}, {size_text(now.bytes_done)} copied, "
+            f"{share:.0%}, {size_text(now.bytes_done)} {verb}, "
             f"{pace_text(now.bytes_done / seconds, left)}"
         )
         if terminal:

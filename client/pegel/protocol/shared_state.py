@@ -11,6 +11,8 @@ from enum import IntEnum
 
 LOCKS = "locks/"
 ELECTIONS = "elections/"
+# When the last complete backup began, in milliseconds since 1970, as text.
+LAST_BACKUP = "pegel/last-backup"
 # How a broker's message begins if a record has the fencing token of a former owner.
 FENCED = "Fenced: "
 # As the end of a range: no end.

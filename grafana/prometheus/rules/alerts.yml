@@ -320,6 +320,16 @@ groups:
           summary: 'The certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}'
           description: 'Clients and other nodes will then reject it.'
           runbook: docs/runbook.md#pegelcertificateexpires
+      - alert: PegelBackupTooOld
+        expr: |
+          time() - max by (cluster, job) (pegel_last_backup_timestamp_seconds) > 3 * 3600
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'The last complete backup of {{ $labels.cluster }} is {{ $value | humanizeDuration }} old'
+          description: 'What was written since then could not be restored.'
+          runbook: docs/runbook.md#pegelbackuptooold
       - alert: PegelControllerBehind
         expr: |
           max by (cluster, job, follower) (pegel_raft_follower_behind_seconds) > 10

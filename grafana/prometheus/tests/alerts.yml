@@ -618,6 +618,24 @@ tests:
       - expr: 'count(ALERTS{alertname="PegelCertificateExpires",alertstate="firing"})'
         eval_time: 45m
         exp_samples: [{labels: '{}', value: 1}]
+  - name: PegelBackupTooOld
+    interval: 15s
+    input_series:
+      - series: 'pegel_last_backup_timestamp_seconds{cluster="c",job="pegel",instance="a"}'
+        values: '0x79 -20000x119 3000x200'
+    promql_expr_test:
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+        eval_time: 15m
+        exp_samples: [{labels: '{}', value: 0}]
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+        eval_time: 45m
+        exp_samples: [{labels: '{}', value: 1}]
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+        eval_time: 92m
+        exp_samples: [{labels: '{}', value: 0}]
+      - expr: 'count(ALERTS{alertname="PegelBackupTooOld",alertstate="firing"})'
+        eval_time: 45m
+        exp_samples: [{labels: '{}', value: 1}]
   - name: PegelControllerBehind
     interval: 15s
     input_series:

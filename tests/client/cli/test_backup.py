@@ -57,6 +57,14 @@ def test_the_commands(tmp_path: Path) -> None:
             await client.delete_topic("other")
             code, out = await backup("restore", "--topic", "nothing")
             assert (code, out) == (1, "pegel: topic 'nothing' is not in this backup\n")
+            code, out = await backup("restore", "--dry-run", "--json")
+            assert [topic["action"] for topic in json.loads(out)["topics"]] == ["create"] * 2
+            code, out = await backup("restore", "--dry-run", "--topic", "orders", "--as", "copy")
+            assert (code, out.splitlines()[1].split()[:2]) == (0, ["copy", "create"]), out
+            assert (await backup("restore", "--as", "copy"))[0] == 2
+            code, out = await backup("restore", "--set", "retention.ms=long")
+            assert (code, out.endswith("the cluster is unchanged\n")) == (1, True), out
+            assert await client.admin.list_topics() == []
             code, out = await backup("restore", "--topic", "orders", "--set", "retention.ms=-1")
             assert (code, out.startswith("restored 1 topic ")) == (0, True), out
             assert [topic.name for topic in await client.admin.list_topics()] == ["orders"]

@@ -8,6 +8,7 @@ import pytest
 
 from pegel_deploy import plan
 from tests.monitoring.runbook import (  # noqa: F401 (they say what they try)
+    test_backups,
     test_brokers,
     test_certificates,
     test_clients,

@@ -16,6 +16,7 @@ from itertools import chain
 from pegel.metrics import Histogram, Metric, Point, Reading, read
 from pegel.operations.losses import cut_links
 from pegel.protocol.errors import ErrorCode
+from pegel.protocol.shared_state import LAST_BACKUP
 from pegel.runtime.version import current_version
 from pegel.security.acl.rules import Resource
 from pegel_broker.coordinator.share.groups import ShareGroups
@@ -100,6 +101,10 @@ class NodeCollector:
             yield one(d.state_keys, len(state.entries))
             yield one(d.state_bytes, state.size)
             yield one(d.state_changes, state.revision)
+            backup = state.entries.get(LAST_BACKUP)
+            # Any program can write to that key.
+            if backup is not None and backup.value.strip().isdigit():
+                yield one(d.last_backup, float(backup.value) / 1000)
 
     # -- disks
 

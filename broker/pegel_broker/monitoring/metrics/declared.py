@@ -383,6 +383,11 @@ state_changes = BROKER.counter(
     "shared_state_changes_total",
     "Changes so far (the revision), as seen by each controller.",
 )
+last_backup = BROKER.gauge(
+    "last_backup_timestamp_seconds",
+    "When the last complete backup began (Unix time), as seen by each controller; absent before "
+    "the first.",
+)
 state_watches = BROKER.gauge(
     "shared_state_watches", "Watches at this broker: requests that wait for a change."
 )

@@ -15,6 +15,7 @@ from pegel.cluster.stored_batches import read_batch
 from pegel.errors import PegelError, RequestTimeoutError, UnsupportedVersionError, broker_error
 from pegel.operations.backup.batches import Batch, in_portions
 from pegel.operations.backup.format import BackupError
+from pegel.operations.backup.plan import CheckedPartition
 from pegel.operations.backup.stored import StoredPartition
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
@@ -59,8 +60,16 @@ async def keep_offsets(cluster: Cluster, timeout: float) -> bool:
 class Target(Protocol):
     """A partition that records are restored to."""
 
-    async def write(self, stored: StoredPartition, told: Told) -> None:
-        """Raises BackupError if it has other records."""
+    async def check(self, stored: StoredPartition, at: int, told: Told) -> CheckedPartition:
+        """Read all that is to be restored, and compare it with the log, which ends at ``at``.
+
+        Raises:
+            BackupError: the backup is damaged.
+        """
+        ...
+
+    async def write(self, stored: StoredPartition, at: int, told: Told) -> None:
+        """Append what is missing from ``at`` on. Raises BackupError if others have written."""
         ...
 
     def moved(self, offset: int) -> int:
@@ -83,43 +92,40 @@ class SameOffsets:
     def moved(self, offset: int) -> int:
         return min(offset, self._end)
 
-    async def write(self, stored: StoredPartition, told: Told) -> None:
+    async def check(self, stored: StoredPartition, at: int, told: Told) -> CheckedPartition:
         self._end = stored.end
-        at = (await self._offset(LATEST)) if stored.end else 0
+        size, oldest_ms, is_ours = 0, None, not at
         portions = in_portions(stored.log(), _PORTION_BYTES, MAX_BATCHES)
         while (portion := await _next(portions)) is not None:
-            if portion[-1].header.next_offset <= at:  # an interrupted restore wrote it
-                if portion[-1].header.next_offset == at:
-                    await self._compare(portion[-1])
-            else:
-                if portion[0].header.base_offset < at:
-                    before = [b for b in portion if b.header.next_offset == at]
-                    await self._compare(before[0] if before else None)
-                await self._append(_after(portion, at))
-            await told(portion[-1].header.next_offset, sum(len(b.data) for b in portion))
+            oldest_ms = oldest_ms or _oldest_ms(portion)
+            for batch in portion:
+                if batch.header.next_offset == at:
+                    is_ours = await self._ends_with(batch)
+            size += _size(portion)
+            await told(portion[-1].header.next_offset, _size(portion))
+        return CheckedPartition(stored.end, size, oldest_ms, has_others=not is_ours)
+
+    async def write(self, stored: StoredPartition, at: int, told: Told) -> None:
+        await self._cluster.metadata.topic(self._tp.topic, timeout=self._timeout, needs="write")
+        portions = in_portions(stored.log(), _PORTION_BYTES, MAX_BATCHES)
+        while at < stored.end and (portion := await _next(portions)) is not None:
+            missing = _after(portion, at)  # an interrupted restore wrote the others
+            if missing:
+                await self._append(missing)
+            await told(portion[-1].header.next_offset, _size(missing))
         await self._committed(self._end)
 
     async def _offset(self, time: int) -> int:
-        found = await list_offsets(self._cluster, {self._tp: time}, timeout=self._timeout)
-        return found[self._tp].offset
+        return await _offset(self._cluster, self._tp, time, self._timeout)
 
-    async def _compare(self, ours: Batch | None) -> None:
-        """The log ends with this batch, or else it is not from this backup."""
-        if ours is not None:
-            first = await self._offset(EARLIEST)
-            if first == ours.header.next_offset:
-                return  # its records were deleted, in the backup or by retention since then
-            offset = max(ours.header.base_offset, first)
-            theirs = await read_batch(self._cluster, self._tp, offset, self._timeout)
-            if theirs is not None and theirs.crc == ours.header.crc:
-                return
-        raise self._others()
-
-    def _others(self) -> BackupError:
-        return BackupError(
-            f"{self._tp} has records that are not from this backup: delete the topic, or restore "
-            "into an empty cluster"
-        )
+    async def _ends_with(self, ours: Batch) -> bool:
+        """Whether the log has this batch, with which it ends if it is from this backup."""
+        first = await self._offset(EARLIEST)
+        if first == ours.header.next_offset:
+            return True  # its records were deleted, in the backup or by retention since then
+        offset = max(ours.header.base_offset, first)
+        theirs = await read_batch(self._cluster, self._tp, offset, self._timeout)
+        return theirs is not None and theirs.crc == ours.header.crc
 
     async def _append(self, portion: list[Batch]) -> None:
         """Send it until it is acknowledged by all replicas."""
@@ -139,9 +145,7 @@ class SameOffsets:
                         return
                     end = response.log_end_offset
                     if response.error_code == ErrorCode.OFFSET_OUT_OF_RANGE:
-                        # Written by an attempt whose response was lost, as a whole or in part.
-                        if end not in {b.header.next_offset for b in portion}:
-                            raise self._others()
+                        await self._require_ours(portion, end)
                         portion = _after(portion, end)
                         continue
                     error = broker_error(
@@ -157,6 +161,15 @@ class SameOffsets:
             await asyncio.sleep(cluster.retry_pause(attempts))
             attempts += 1
         await self._committed(wanted)
+
+    async def _require_ours(self, portion: list[Batch], end: int) -> None:
+        """The log ends at ``end`` because of an attempt whose response was lost, not of others."""
+        last = next((batch for batch in portion if batch.header.next_offset == end), None)
+        if last is None:
+            raise _written_by_others(self._tp)
+        await self._committed(end)
+        if not await self._ends_with(last):
+            raise _written_by_others(self._tp)
 
     async def _ask(self, leader: Endpoint, portion: list[Batch]) -> RestoreRecordsResponse:
         request = RestoreRecordsRequest(
@@ -175,11 +188,31 @@ class SameOffsets:
         deadline = clock.monotonic() + self._timeout
         while (end := await self._offset(LATEST)) != wanted:
             if end > wanted:
-                raise self._others()
+                raise _written_by_others(self._tp)
             if clock.monotonic() >= deadline:
                 raise RequestTimeoutError(f"the replicas of {self._tp} have not copied everything")
             await asyncio.sleep(self._cluster.retry_pause(attempts))
             attempts += 1
+
+
+async def _offset(cluster: Cluster, tp: TopicPartition, time: int, timeout: float) -> int:
+    return (await list_offsets(cluster, {tp: time}, timeout=timeout))[tp].offset
+
+
+def _written_by_others(tp: TopicPartition) -> BackupError:
+    return BackupError(
+        f"another program has written to {tp} during the restore: stop it, delete the topic, and "
+        "restore again"
+    )
+
+
+def _size(portion: list[Batch]) -> int:
+    return sum(len(batch.data) for batch in portion)
+
+
+def _oldest_ms(portion: list[Batch]) -> int | None:
+    """The time of the first batch that has one; those that only fill offsets do not."""
+    return next((b.header.newest_ms for b in portion if b.header.newest_ms > 0), None)
 
 
 def _after(portion: list[Batch], offset: int) -> list[Batch]:
@@ -203,29 +236,55 @@ class NewOffsets:
     def moved(self, offset: int) -> int:
         return self._moved.get(offset, self._count)
 
-    async def write(self, stored: StoredPartition, told: Told) -> None:
-        cluster, tp = self._client._cluster, self._tp
-        found = await list_offsets(cluster, {tp: LATEST}, timeout=self._timeout)
-        if found[tp].offset:
-            raise BackupError(f"{tp} has records already: delete the topic first")
+    async def check(self, stored: StoredPartition, at: int, told: Told) -> CheckedPartition:
+        size, oldest_ms, is_ours = 0, None, not at
+        portions = in_portions(stored.batches(), _PORTION_BYTES, _BATCHES)
+        while (portion := await _next(portions)) is not None:
+            oldest_ms = oldest_ms or _oldest_ms(portion)
+            columns = await asyncio.to_thread(_decode, portion, stored.start)
+            next_offset = portion[-1].header.next_offset
+            while self._committed and self._committed[0] < next_offset:
+                offset = self._committed.pop(0)
+                self._moved[offset] = self._count + bisect_left(columns.offsets, offset)
+            if self._count < at <= self._count + len(columns):
+                is_ours = await self._ends_with(columns.part(at - 1 - self._count), at)
+            self._count += len(columns)
+            size += _size(portion)
+            await told(next_offset, _size(portion))
+        return CheckedPartition(self._count, size, oldest_ms, has_others=not is_ours)
+
+    async def _ends_with(self, ours: RecordColumns, end: int) -> bool:
+        """Whether the last record of the log is the first of ``ours``."""
+        if await _offset(self._client._cluster, self._tp, EARLIEST, self._timeout) == end:
+            return True  # retention has deleted it
+        async with self._client.consumer(partitions=[self._tp]) as consumer:
+            consumer.seek(self._tp, end - 1)
+            found = await consumer.next_batch(timeout=self._timeout)
+        wanted = ours.timestamps[0], ours.keys[0], ours.values[0]
+        return any((r.timestamp, r.key, r.value) == wanted for r in found or ())
+
+    async def write(self, stored: StoredPartition, at: int, told: Told) -> None:
+        tp, count = self._tp, 0
         portions = in_portions(stored.batches(), _PORTION_BYTES, _BATCHES)
         producer = self._client.producer(delivery_timeout=max(self._timeout, 1.0))
         try:
-            while (portion := await _next(portions)) is not None:
+            while at < self._count and (portion := await _next(portions)) is not None:
                 columns = await asyncio.to_thread(_decode, portion, stored.start)
-                next_offset = portion[-1].header.next_offset
-                while self._committed and self._committed[0] < next_offset:
-                    offset = self._committed.pop(0)
-                    self._moved[offset] = self._count + bisect_left(columns.offsets, offset)
-                self._count += len(columns)
-                if len(columns):
+                missing = columns.part(
+                    max(0, at - count)
+                )  # an interrupted restore wrote the others
+                count += len(columns)
+                if len(missing):
                     await producer.send_many(
-                        tp.topic, columns.values, keys=columns.keys, partition=tp.partition,
-                        headers=columns.headers, timestamps=columns.timestamps,
+                        tp.topic, missing.values, keys=missing.keys, partition=tp.partition,
+                        headers=missing.headers, timestamps=missing.timestamps,
                     )  # fmt: skip
-                await told(next_offset, sum(len(batch.data) for batch in portion))
+                await told(portion[-1].header.next_offset, _size(portion) if len(missing) else 0)
         finally:
             await producer.close()
+        # Otherwise, the offsets of groups would point at other records.
+        if await _offset(self._client._cluster, tp, LATEST, self._timeout) != self._count:
+            raise _written_by_others(tp)
 
 
 def _decode(portion: list[Batch], start: int) -> RecordColumns:

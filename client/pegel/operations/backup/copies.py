@@ -42,7 +42,7 @@ def copies(last: Moment | None, newer: Iterable[DataFile]) -> dict[str, Copy]:
     for topic in last.topics if last is not None else ():
         assert last is not None
         ends = {number: extent.end for number, extent in enumerate(topic.partitions)}
-        compacted = COMPACT in topic.settings.get("cleanup.policy", "")
+        compacted = COMPACT in {**topic.inherited, **topic.settings}.get("cleanup.policy", "")
         found[topic.name] = Copy(topic.topic_id, topic.copy, last.began_ms, compacted, ends)
     for file in newer:
         for piece in file.pieces:

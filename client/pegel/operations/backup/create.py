@@ -8,6 +8,7 @@ from dataclasses import dataclass, field
 
 from pegel.client import AsyncClient
 from pegel.cluster.stored_batches import read_partitions
+from pegel.errors import PegelError
 from pegel.operations.backup import snapshot
 from pegel.operations.backup.batches import Seen, seen_by_readers
 from pegel.operations.backup.contents import data_files, moments, next_number
@@ -15,7 +16,7 @@ from pegel.operations.backup.copies import copies, why_again
 from pegel.operations.backup.format import BackupError, Extent, Moment, TopicBackup, encode
 from pegel.operations.backup.group_settings import settings_of_groups
 from pegel.operations.backup.pace import Pace, Progress
-from pegel.operations.backup.shared_state import values_of
+from pegel.operations.backup.shared_state import note_backup, values_of
 from pegel.operations.backup.snapshot import OffsetsOfGroups, TopicNow
 from pegel.operations.backup.stores import Store
 from pegel.operations.backup.writing import FILE_BYTES, DataWriter
@@ -30,7 +31,8 @@ class Created:
     """A finished backup. ``again``: topics that were read from their beginning, and why.
 
     ``missed``: records that were deleted before they could be copied, by partition. ``held_back``:
-    partitions with a transaction that did not end.
+    partitions with a transaction that did not end. ``not_noted``: why the cluster, and so its
+    metric, does not know of this backup.
     """
 
     moment: Moment
@@ -38,6 +40,7 @@ class Created:
     again: dict[str, str] = field(default_factory=dict)
     missed: dict[TopicPartition, int] = field(default_factory=dict)
     held_back: list[TopicPartition] = field(default_factory=list)
+    not_noted: str = ""
 
 
 async def create(
@@ -73,6 +76,8 @@ async def create(
     last = await asyncio.to_thread(_last, store, cluster_id)
     if last is not None and last.topics and not with_topics:
         raise BackupError("this backup has topics: use another place for one without them")
+    if last is not None:  # pruning may have removed the newest files
+        number = max(number, last.last_file + 1)
     newer = await asyncio.to_thread(data_files, store, 0 if last is None else last.last_file)
     began_ms = cluster.clock.wall_ms()
     # Before the log ends: nobody has committed an offset after them.
@@ -80,7 +85,7 @@ async def create(
     topics: list[TopicNow] = []
     if with_topics:
         groups = await snapshot.offsets_of_groups(client, timeout)
-        topics = await snapshot.topics_of(client, timeout)
+        topics = _without_unfinished(await snapshot.topics_of(client, timeout), last)
     extents, held_back = await snapshot.extents_of(client, topics, timeout, patience)
     topics = [topic for topic in topics if (topic.description.name, 0) in extents]
     taken_ms = max(cluster.clock.wall_ms(), began_ms, 0 if last is None else last.taken_ms + 1)
@@ -109,7 +114,30 @@ async def create(
         group_settings,
     )  # fmt: skip
     await asyncio.to_thread(store.create, moment.path, [encode(moment)])
-    return Created(moment, made.progress.bytes_done, made.again, made.missed, held_back)
+    done = Created(moment, made.progress.bytes_done, made.again, made.missed, held_back)
+    if with_topics:
+        try:
+            await note_backup(client, began_ms, timeout)
+        except PegelError as error:  # the backup is good all the same
+            done.not_noted = str(error)
+    return done
+
+
+def _without_unfinished(topics: list[TopicNow], last: Moment | None) -> list[TopicNow]:
+    """Leave out topics that are being restored.
+
+    Raises:
+        BackupError: the last backup has one of them. If its restore were interrupted and repeated,
+            it would take this backup for the one to restore.
+    """
+    known = set() if last is None else {topic.name for topic in last.topics}
+    for topic in topics:
+        if topic.settings.is_being_restored and topic.description.name in known:
+            raise BackupError(
+                f"topic {topic.description.name!r} is being restored: let `pegel backup restore` "
+                "finish, run it again if it was interrupted, or delete the topic"
+            )
+    return [topic for topic in topics if not topic.settings.is_being_restored]
 
 
 def _last(store: Store, cluster_id: str) -> Moment | None:
@@ -160,11 +188,12 @@ class _Copying:
             TopicBackup(
                 *self.topic(topic.description.name),
                 max((len(p.replicas) for p in topic.description.partitions), default=1),
-                topic.settings,
+                topic.settings.own,
                 tuple(
                     self.extents[TopicPartition(topic.description.name, p.partition)]
                     for p in topic.description.partitions
                 ),
+                topic.settings.inherited,
             )
             for topic in self._topics
             if topic.description.name not in self.gone

@@ -16,9 +16,11 @@ from datetime import UTC, datetime
 from typing import Any
 
 from pegel.errors import PegelError
+from pegel.runtime.plurals import counted, joined
 from pegel.types import TopicPartition
 
-FORMAT = 1
+# Format 2 added the settings that topics inherit.
+FORMAT, _OLDEST_FORMAT = 2, 1
 DATA, MOMENTS = "data", "moments"
 # Kafka's policy that keeps the latest record of each key.
 COMPACT = "compact"
@@ -66,7 +68,10 @@ class Extent:
 
 @dataclass(frozen=True, slots=True)
 class TopicBackup:
-    """``settings`` are those that differ from the brokers' defaults; ``partitions`` from 0 on."""
+    """``partitions``: from 0 on. ``settings``: the topic's own.
+
+    ``inherited``: the others that were in effect, from its brokers; empty in format 1.
+    """
 
     name: str
     topic_id: str
@@ -74,6 +79,7 @@ class TopicBackup:
     replication: int
     settings: Mapping[str, str]
     partitions: tuple[Extent, ...]
+    inherited: Mapping[str, str] = field(default_factory=dict)
 
 
 @dataclass(frozen=True, slots=True)
@@ -159,6 +165,21 @@ class Moment:
         when = datetime.fromtimestamp(self.taken_ms // 1000, UTC).strftime("%Y%m%dT%H%M%S")
         return f"{MOMENTS}/{when}.{self.taken_ms % 1000:03}Z.json"
 
+    @property
+    def access_text(self) -> str:
+        """What it has besides topics and groups, for people."""
+        users = counted(len({user.user for user in self.users}), "user")
+        parts = [users, counted(len(self.rules), "ACL"), counted(len(self.quotas), "quota")]
+        if self.shared_state:
+            parts.append(counted(len(self.shared_state), "shared value"))
+        return joined(parts)
+
+
+def time_text(milliseconds: int) -> str:
+    """In this machine's zone, rounded up, so that ``--until`` with it includes everything."""
+    seconds = -(-milliseconds // 1000)
+    return datetime.fromtimestamp(seconds).isoformat()
+
 
 def batches_path(number: int) -> str:
     return f"{DATA}/{number:09}.batches"
@@ -220,10 +241,10 @@ def _content(data: bytes, path: str) -> dict[str, Any]:
     try:
         document = json.loads(data)
         version, content = document["format"], document["content"]
-        if version != FORMAT:
+        if version not in range(_OLDEST_FORMAT, FORMAT + 1):
             raise BackupError(
-                f"{path} has format {version}, and this release reads {FORMAT}: use the release of "
-                "Pegel that wrote it, or a later one"
+                f"{path} has format {version}, and this release reads up to {FORMAT}: use the "
+                "release of Pegel that wrote it, or a later one"
             )
         is_whole = document["sha256"] == _checksum(content)
     except (ValueError, KeyError, TypeError) as error:

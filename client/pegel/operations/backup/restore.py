@@ -1,62 +1,51 @@
-"""Restores a backup into a cluster: topics and records first, then who uses them."""
+"""Restores a backup into a cluster, in two steps.
+
+``check`` reads the backup and the cluster, and either refuses or returns a plan. ``carry_out``
+writes: topics and records first, then who uses them. Topics reject producers until their records
+and the offsets of groups are complete. Every step can be repeated, so a restore that was
+interrupted is simply run again.
+"""
 
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Collection, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Collection, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, field
-from typing import NamedTuple
+from functools import partial
+from typing import NamedTuple, TypeVar
 
-from pegel.admin.types import ConfigResourceType
 from pegel.client import AsyncClient
 from pegel.consumer.queue.offsets import set_start_offsets
-from pegel.errors import (
-    BrokerError,
-    PegelError,
-    TopicExistsError,
-    UnsupportedVersionError,
-    broker_error,
-)
-from pegel.operations.backup.appending import NewOffsets, SameOffsets, Target, keep_offsets
-from pegel.operations.backup.choice import Choice, ChosenTopic, Pieces, choose
-from pegel.operations.backup.contents import data_files, moments
-from pegel.operations.backup.format import (
-    BackupError,
-    CredentialBackup,
-    GroupOffset,
-    Moment,
-    RuleBackup,
-    TopicBackup,
-)
+from pegel.errors import AuthorizationError, PegelError
+from pegel.operations.backup.access import restore_quotas, restore_rules, restore_users
+from pegel.operations.backup.appending import NewOffsets, SameOffsets, Target, Told, keep_offsets
+from pegel.operations.backup.format import Moment
 from pegel.operations.backup.group_settings import restore_settings_of_groups
 from pegel.operations.backup.pace import Pace, Progress
-from pegel.operations.backup.shared_state import restore_values
+from pegel.operations.backup.plan import (
+    CheckedPartition,
+    CheckedTopic,
+    Plan,
+    RestoreRefusedError,
+    Survey,
+    obstacles,
+    plan_restore,
+)
+from pegel.operations.backup.shared_state import note_backup, restore_values
+from pegel.operations.backup.source import StoredTopic, find_topics
 from pegel.operations.backup.stored import StoredPartition
 from pegel.operations.backup.stores import Store
+from pegel.operations.backup.survey import refusals_of_brokers, survey_cluster
+from pegel.operations.backup.topic_settings import Changes
+from pegel.operations.backup.topics import open_topics, prepare_topics, trim
 from pegel.protocol.errors import ErrorCode
-from pegel.protocol.messages.restore_credentials import (
-    RestoreCredentialsRequest,
-    RestoreCredentialsResponse,
-    RestoredCredential,
-)
-from pegel.security.acl.rules import Operation, Pattern, Permission, Resource, Rule
-from pegel.security.scram import Mechanism
 from pegel.types import CommittedOffset, TopicPartition
 
+T = TypeVar("T")
+OnProgress = Callable[[Progress], None]
+
 _PARTITIONS_AT_ONCE = 4
-_CREDENTIALS_AT_ONCE = 100
-_LONG_MAX = str(2**63 - 1)
-# Brokers that assign offsets may also change or refuse timestamps, unless topics are set like this.
-_TIMESTAMP_TYPE = "message.timestamp.type"
-_TIMESTAMP_LIMITS = (
-    "message.timestamp.before.max.ms", "message.timestamp.after.max.ms",
-    "message.timestamp.difference.max.ms",
-)  # fmt: skip
-_MIN_IN_SYNC = "min.insync.replicas"
-_HELD = {_TIMESTAMP_TYPE, *_TIMESTAMP_LIMITS}
-# Brokers that assign offsets do not have this setting.
-_FENCING_LOCK = "fencing.lock"
 
 
 @dataclass(slots=True)
@@ -82,6 +71,21 @@ class Restored:
     settings_refused: dict[str, str] = field(default_factory=dict)
 
 
+class _Partition(NamedTuple):
+    """``at``: where the log in the cluster ended when it was checked."""
+
+    stored: StoredPartition
+    target: Target
+    at: int
+
+
+class CheckedRestore(NamedTuple):
+    """A restore that nothing stands in the way of."""
+
+    plan: Plan
+    partitions: Mapping[TopicPartition, _Partition]
+
+
 async def restore(
     client: AsyncClient,
     store: Store,
@@ -89,301 +93,240 @@ async def restore(
     timeout: float,
     until_ms: int | None = None,
     only: Collection[str] = (),
-    settings: Mapping[str, str | None] | None = None,
+    rename: Mapping[str, str] | None = None,
+    settings: Changes | None = None,
     limit: float | None = None,
-    on_progress: Callable[[Progress], None] = lambda _: None,
+    on_progress: OnProgress = lambda _: None,
 ) -> Restored:
-    """Create the topics as they were, with their records, and then everything else.
+    """``check``, and then ``carry_out``."""
+    checked = await check(
+        client,
+        store,
+        timeout=timeout,
+        until_ms=until_ms,
+        only=only,
+        rename=rename,
+        settings=settings,
+    )
+    return await carry_out(client, checked, timeout=timeout, limit=limit, on_progress=on_progress)
 
-    If it is interrupted, the same call continues: topics that it has created are completed.
+
+async def check(
+    client: AsyncClient,
+    store: Store,
+    *,
+    timeout: float,
+    until_ms: int | None = None,
+    only: Collection[str] = (),
+    rename: Mapping[str, str] | None = None,
+    settings: Changes | None = None,
+    on_progress: OnProgress = lambda _: None,
+) -> CheckedRestore:
+    """Read all records that are to be restored, and plan what to change. Writes nothing.
 
     Args:
         until_ms: leave out what was written later; by default, restores the last moment.
         only: these topics, and the offsets of groups in them, but no settings of groups, quotas,
             ACLs, users or shared state.
+        rename: new names of topics, by their names in the backup. Groups get no offsets in these.
         settings: for all topics, instead of their own; ``None`` removes one.
-        limit: bytes per second.
 
     Raises:
-        BackupError: the backup is damaged, or the cluster has other records in these topics.
-        PegelError: the cluster refuses something, or does not respond.
+        RestoreRefusedError: the restore would fail, or destroy something that the cluster has.
+        BackupError: the backup is damaged, or lacks what is wanted.
+        PegelError: the cluster does not respond, or not to this user.
     """
-    choice = await asyncio.to_thread(lambda: choose(moments(store), until_ms))
-    pieces = Pieces(await asyncio.to_thread(data_files, store))
-    missing = sorted(set(only) - {chosen.topic.name for chosen in choice.topics})
-    if missing:
-        raise BackupError(f"topic {missing[0]!r} is not in this backup")
-    found = _Restoring(client, store, pieces, choice, until_ms, timeout)
-    wanted = [t for t in choice.topics if not only or t.topic.name in only]
-    stored = await found.find(wanted)
+    moment, found = await asyncio.to_thread(find_topics, store, until_ms, only)
+    topics = {(rename or {}).get(one.topic.name, one.topic.name): one for one in found}
     same_offsets = await keep_offsets(client._cluster, timeout)
-    done = Restored(choice.moment, same_offsets, len(stored))
-    await found.create(stored, settings or {}, same_offsets=same_offsets)
-    targets = await found.write(stored, Pace(limit), on_progress, same_offsets=same_offsets)
-    if not same_offsets:
-        await found.settle(stored, settings or {})
-    done.bytes_written = found.progress.bytes_done
-    done.groups = await _restore_groups(client, choice.moment, targets, timeout)
-    share_groups = await _restore_share_groups(client, choice.moment, targets, timeout)
-    done.groups += len(share_groups.restored)
-    done.groups_left_out = share_groups.left_out
-    if not only:
-        done.settings_refused = await restore_settings_of_groups(
-            client, choice.moment.group_settings, timeout
-        )
-        await _restore_quotas(client, choice.moment, timeout)
-        done.values_left_out = await restore_values(client, choice.moment.shared_state, timeout)
-        done.rules_left_out = await _restore_rules(client, choice.moment.rules, timeout)
-        # Last: the password of the user who restores may change.
-        done.without_password = await _restore_users(client, choice.moment.users, timeout)
-    return done
+    look = partial(
+        survey_cluster,
+        client,
+        moment,
+        list(topics),
+        same_offsets=same_offsets,
+        is_whole=not only,
+        timeout=timeout,
+    )
+
+    async def decide(survey: Survey, read: Mapping[TopicPartition, CheckedPartition]) -> Plan:
+        now_ms = client._cluster.clock.wall_ms()
+        checked = [_checked(name, stored, read) for name, stored in topics.items()]
+        asked = settings or {}
+        plan = plan_restore(moment, checked, survey, asked, is_whole=not only, now_ms=now_ms)
+        reasons = [*obstacles(plan, survey), *await refusals_of_brokers(client, plan, timeout)]
+        if reasons:
+            raise RestoreRefusedError(reasons)
+        return plan
+
+    # Reading may take hours. So the cluster is looked at before, to refuse at once, and again
+    # afterwards, because clients may have connected meanwhile.
+    survey = await look()
+    partitions = _partitions(client, moment, topics, survey, timeout)
+    if same_offsets:  # otherwise, only reading tells where logs will end
+        await decide(survey, {tp: _unread(partition) for tp, partition in partitions.items()})
+
+    async def read_one(_: TopicPartition, one: _Partition, told: Told) -> CheckedPartition:
+        return await one.target.check(one.stored, one.at, told)
+
+    read, _ = await _each_partition(client, partitions, read_one, Pace(None), on_progress)
+    survey = await look()
+    for tp, partition in partitions.items():
+        if _end(survey, tp) != partition.at:
+            read[tp] = read[tp]._replace(has_others=True)
+    return CheckedRestore(await decide(survey, read), partitions)
 
 
-_Found = list[tuple[TopicBackup, list[StoredPartition]]]
+def _checked(
+    name: str, stored: StoredTopic, read: Mapping[TopicPartition, CheckedPartition]
+) -> CheckedTopic:
+    partitions = tuple(read[TopicPartition(name, one.number)] for one in stored.partitions)
+    return CheckedTopic(name, stored.topic, partitions)
 
 
-class _Restoring:
-    """The topics of one restore."""
+def _unread(partition: _Partition) -> CheckedPartition:
+    """What is known of it without reading."""
+    end = partition.stored.end
+    return CheckedPartition(end, size=0, has_others=partition.at > end)
 
-    def __init__(
-        self,
-        client: AsyncClient,
-        store: Store,
-        pieces: Pieces,
-        choice: Choice,
-        until_ms: int | None,
-        timeout: float,
-    ) -> None:
-        self._client, self._store, self._pieces = client, store, pieces
-        self._choice, self._until_ms, self._timeout = choice, until_ms, timeout
-        self.progress = Progress()
 
-    async def find(self, topics: Sequence[ChosenTopic]) -> _Found:
-        """The topics that existed at the chosen time, with the end of each partition."""
+def _end(survey: Survey, tp: TopicPartition) -> int:
+    topic = survey.topics.get(tp.topic)
+    return topic.ends[tp.partition] if topic and tp.partition < len(topic.ends) else 0
 
-        def look(chosen: ChosenTopic) -> list[StoredPartition]:
-            found = []
-            for number, partition in enumerate(chosen.partitions):
-                one = StoredPartition(self._store, self._pieces, chosen.topic, number, partition)
-                one.find_end(partition, self._until_ms)
-                found.append(one)
-            return found
 
-        found: _Found = []
-        for chosen in topics:
-            partitions = await asyncio.to_thread(look, chosen)
-            if not chosen.is_new or any(one.end > one.start for one in partitions):
-                found.append((chosen.topic, partitions))
-                self.progress.offsets_total += sum(one.end - one.start for one in partitions)
-        return found
-
-    async def create(
-        self, found: _Found, changes: Mapping[str, str | None], *, same_offsets: bool
-    ) -> None:
-        admin, timeout = self._client.admin, self._timeout
-        brokers = len((await admin.describe_cluster(timeout=timeout)).brokers)
-        existing = {t.name: t for t in await admin.list_topics(timeout=timeout)}
-        for topic, partitions in found:
-            replication = min(topic.replication, brokers)
-            wanted = _changed(_possible(topic.settings, replication), changes)
-            known = existing.get(topic.name)
-            if known is not None:
-                if len(known.partitions) != len(partitions):
-                    raise BackupError(f"topic {topic.name!r} exists with other partitions")
-                continue
-            with suppress(TopicExistsError):  # by an attempt whose response was lost
-                await admin.create_topic(
-                    topic.name, partitions=len(partitions),
-                    replication=replication,
-                    config=wanted if same_offsets else _open_to_all_times(wanted), timeout=timeout,
-                )  # fmt: skip
-
-    async def write(
-        self,
-        found: _Found,
-        pace: Pace,
-        on_progress: Callable[[Progress], None],
-        *,
-        same_offsets: bool,
-    ) -> dict[TopicPartition, Target]:
-        """Write all records; the targets tell where each of them is now."""
-        clock, turn = self._client._cluster.clock, asyncio.Semaphore(_PARTITIONS_AT_ONCE)
-        committed: dict[TopicPartition, list[int]] = {}
-        moment = self._choice.moment
-        for offsets in (*moment.groups.values(), *moment.share_groups.values()):
-            for one in offsets:
-                committed.setdefault(one.topic_partition, []).append(one.offset)
-        targets: dict[TopicPartition, Target] = {}
-
-        async def write(tp: TopicPartition, stored: StoredPartition) -> None:
-            reached = stored.start
-
-            async def told(next_offset: int, size: int) -> None:
-                nonlocal reached
-                self.progress.bytes_done += size
-                self.progress.offsets_done += max(0, next_offset - reached)
-                reached = max(reached, next_offset)
-                on_progress(self.progress)
-                if pause := pace.pause(clock.monotonic(), size):
-                    await asyncio.sleep(pause)
-
-            async with turn:
-                await targets[tp].write(stored, told)
-                if same_offsets and stored.start:
-                    await self._trim(tp, stored.start)
-
-        try:
-            async with asyncio.TaskGroup() as tasks:
-                for topic, partitions in found:
-                    for stored in partitions:
-                        tp = TopicPartition(topic.name, stored.number)
-                        targets[tp] = (
-                            SameOffsets(self._client, tp, self._timeout)
-                            if same_offsets
-                            else NewOffsets(self._client, tp, committed.get(tp, ()), self._timeout)
-                        )
-                        tasks.create_task(write(tp, stored))
-        except ExceptionGroup as failed:  # the others were cancelled
-            raise failed.exceptions[0] from None
-        return targets
-
-    async def settle(self, found: _Found, changes: Mapping[str, str | None]) -> None:
-        """Give the topics back what ``create`` has left out."""
-        for topic, _ in found:
-            wanted = _changed(topic.settings, changes)
-            held = {key: wanted.get(key) for key in _open_to_all_times(wanted) if key in _HELD}
-            await self._client.admin.alter_config(
-                ConfigResourceType.TOPIC, topic.name, held, timeout=self._timeout
+def _partitions(
+    client: AsyncClient,
+    moment: Moment,
+    topics: Mapping[str, StoredTopic],
+    survey: Survey,
+    timeout: float,
+) -> dict[TopicPartition, _Partition]:
+    committed: dict[TopicPartition, list[int]] = {}
+    for offsets in (*moment.groups.values(), *moment.share_groups.values()):
+        for one in offsets:
+            committed.setdefault(one.topic_partition, []).append(one.offset)
+    found = {}
+    for name, topic in topics.items():
+        for stored in topic.partitions:
+            tp = TopicPartition(name, stored.number)
+            target: Target = (
+                SameOffsets(client, tp, timeout)
+                if survey.same_offsets
+                else NewOffsets(client, tp, committed.get(tp, ()), timeout)
             )
-
-    async def _trim(self, tp: TopicPartition, start: int) -> None:
-        """Let the log start where it did; there is nothing before."""
-        try:
-            await self._client.admin.delete_records({tp: start}, timeout=self._timeout)
-        except BrokerError as error:
-            if error.code is not ErrorCode.POLICY_VIOLATION:  # a topic that is only compacted
-                raise
-
-
-def _changed(settings: Mapping[str, str], changes: Mapping[str, str | None]) -> dict[str, str]:
-    merged = {**settings, **changes}
-    return {key: value for key, value in merged.items() if value is not None}
-
-
-def _possible(settings: Mapping[str, str], replication: int) -> dict[str, str]:
-    """With fewer replicas than the topic had, it could not be written otherwise."""
-    wanted = int(settings.get(_MIN_IN_SYNC, 1))
-    return {**settings, _MIN_IN_SYNC: str(replication)} if wanted > replication else dict(settings)
-
-
-def _open_to_all_times(settings: Mapping[str, str]) -> dict[str, str]:
-    limits = {key: _LONG_MAX for key in _TIMESTAMP_LIMITS if key in settings}
-    known = {key: value for key, value in settings.items() if key != _FENCING_LOCK}
-    return {**known, _TIMESTAMP_TYPE: "CreateTime", **limits}
-
-
-async def _restore_groups(
-    client: AsyncClient, moment: Moment, targets: Mapping[TopicPartition, Target], timeout: float
-) -> int:
-    """Commit the offsets of all groups, never beyond what was restored; returns their number."""
-    count = 0
-    for group, offsets in moment.groups.items():
-        wanted = {one.topic_partition: _committed(one, targets) for one in offsets
-                  if one.topic_partition in targets}  # fmt: skip
-        if wanted:
-            await client.admin.alter_group_offsets(group, wanted, timeout=timeout)
-            count += 1
-    return count
-
-
-class _ShareGroups(NamedTuple):
-    restored: list[str]
-    left_out: list[str]
-
-
-async def _restore_share_groups(
-    client: AsyncClient, moment: Moment, targets: Mapping[TopicPartition, Target], timeout: float
-) -> _ShareGroups:
-    """Let each go on where it was; jobs after that which were done already come again."""
-    found = _ShareGroups([], [])
-    for group, offsets in moment.share_groups.items():
-        wanted = {tp: targets[tp].moved(one.offset) for one in offsets
-                  if (tp := one.topic_partition) in targets}  # fmt: skip
-        if wanted:
-            try:
-                await set_start_offsets(client._cluster, group, wanted, timeout)
-            except PegelError as error:
-                if error.code is not ErrorCode.UNSUPPORTED_VERSION:
-                    raise
-                found.left_out.append(group)
-            else:
-                found.restored.append(group)
+            found[tp] = _Partition(stored, target, _end(survey, tp))
     return found
 
 
-def _committed(offset: GroupOffset, targets: Mapping[TopicPartition, Target]) -> CommittedOffset:
-    moved = targets[offset.topic_partition].moved(offset.offset)
-    return CommittedOffset(moved, metadata=offset.metadata)
+async def _each_partition(
+    client: AsyncClient,
+    partitions: Mapping[TopicPartition, _Partition],
+    work: Callable[[TopicPartition, _Partition, Told], Awaitable[T]],
+    pace: Pace,
+    on_progress: OnProgress,
+) -> tuple[dict[TopicPartition, T], Progress]:
+    """Do ``work`` for a few partitions at a time, and add up what it reports."""
+    clock, turn = client._cluster.clock, asyncio.Semaphore(_PARTITIONS_AT_ONCE)
+    progress = Progress(sum(one.stored.end - one.stored.start for one in partitions.values()))
 
+    async def run(tp: TopicPartition, partition: _Partition) -> T:
+        reached = partition.stored.start
 
-async def _restore_quotas(client: AsyncClient, moment: Moment, timeout: float) -> None:
-    for quota in moment.quotas:
-        await client.admin.set_quota(
-            quota.limits, user=quota.user, client_id=quota.client_id, address=quota.address,
-            timeout=timeout,
-        )  # fmt: skip
+        async def told(next_offset: int, size: int) -> None:
+            nonlocal reached
+            progress.bytes_done += size
+            progress.offsets_done += max(0, next_offset - reached)
+            reached = max(reached, next_offset)
+            on_progress(progress)
+            if pause := pace.pause(clock.monotonic(), size):
+                await asyncio.sleep(pause)
 
+        async with turn:
+            result = await work(tp, partition, told)
+            await told(partition.stored.end, 0)
+            return result
 
-async def _restore_rules(client: AsyncClient, rules: Sequence[RuleBackup], timeout: float) -> int:
-    """Returns how many were left out."""
-    if rules:
-        try:
-            await client.admin.add_rules([_rule(rule) for rule in rules], timeout=timeout)
-        except BrokerError as error:
-            if error.code is not ErrorCode.SECURITY_DISABLED:
-                raise
-            return len(rules)
-    return 0
-
-
-def _rule(rule: RuleBackup) -> Rule:
     try:
-        return Rule(
-            Resource[rule.resource], Pattern[rule.pattern], rule.name, rule.principal, rule.host,
-            Operation[rule.operation], Permission[rule.permission],
-        )  # fmt: skip
-    except KeyError as error:
-        raise BackupError(f"this release does not know {error} in an ACL") from None
+        async with asyncio.TaskGroup() as group:
+            tasks = {tp: group.create_task(run(tp, one)) for tp, one in partitions.items()}
+    except ExceptionGroup as failed:  # the others were cancelled
+        raise failed.exceptions[0] from None
+    return {tp: task.result() for tp, task in tasks.items()}, progress
 
 
-async def _restore_users(
-    client: AsyncClient, users: Sequence[CredentialBackup], timeout: float
-) -> list[str]:
-    """Returns the users that need a new password."""
-    known = [one for one in users if one.stored_key]
-    without = sorted({one.user for one in users} - {one.user for one in known})
-    for begin in range(0, len(known), _CREDENTIALS_AT_ONCE):
-        request = RestoreCredentialsRequest(
-            credentials=[_credential(one) for one in known[begin : begin + _CREDENTIALS_AT_ONCE]]
+async def carry_out(
+    client: AsyncClient,
+    checked: CheckedRestore,
+    *,
+    timeout: float,
+    limit: float | None = None,
+    on_progress: OnProgress = lambda _: None,
+) -> Restored:
+    """Write what ``check`` has planned, at most ``limit`` bytes per second.
+
+    Raises:
+        PegelError: the restore is unfinished. Checking and carrying it out again continues it.
+    """
+    plan, moment = checked.plan, checked.plan.moment
+    done = Restored(moment, plan.same_offsets, len(plan.topics))
+
+    async def write_one(tp: TopicPartition, one: _Partition, told: Told) -> None:
+        await one.target.write(one.stored, one.at, told)
+        if plan.same_offsets and one.stored.start:
+            await trim(client, tp, one.stored.start, timeout)
+
+    await prepare_topics(client, plan.topics, timeout)
+    _, written = await _each_partition(
+        client, checked.partitions, write_one, Pace(limit), on_progress
+    )
+    done.bytes_written = written.bytes_done
+    done.groups_left_out = await _restore_groups(client, checked, timeout)
+    done.groups = len(plan.groups) + len(plan.share_groups) - len(done.groups_left_out)
+    if plan.is_whole:
+        done.settings_refused = await restore_settings_of_groups(
+            client, moment.group_settings, timeout
         )
-        try:
-            response = await client._cluster.ask_any(
-                request, RestoreCredentialsResponse, timeout=timeout
+        await restore_quotas(client, moment, timeout)
+        done.values_left_out = await restore_values(client, moment.shared_state, timeout)
+    if plan.is_whole and plan.topics:
+        with suppress(AuthorizationError):  # so that the alert fires unless backups are resumed
+            await note_backup(client, moment.began_ms, timeout, only_first=True)
+    await open_topics(client, plan.topics, timeout)
+    if plan.is_whole:
+        # Last: the rights and the password of the user who restores may change.
+        done.rules_left_out = await restore_rules(client, moment.rules, timeout)
+        done.without_password = await restore_users(client, moment.users, timeout)
+    return done
+
+
+async def _restore_groups(
+    client: AsyncClient, checked: CheckedRestore, timeout: float
+) -> list[str]:
+    """Set their offsets, never beyond what was restored.
+
+    Share groups get jobs again that were done already, if one before them was not. Returns the
+    share groups that were left out, because the brokers do not support them.
+    """
+
+    def moved(tp: TopicPartition, offset: int) -> int:
+        return checked.partitions[tp].target.moved(offset)
+
+    for group, offsets in checked.plan.groups.items():
+        committed = {
+            one.topic_partition: CommittedOffset(
+                moved(one.topic_partition, one.offset), metadata=one.metadata
             )
-        except UnsupportedVersionError:
-            return sorted({one.user for one in users})
-        for result in response.results:
-            if result.error_code:
-                what = f"user {result.user!r}"
-                raise broker_error(
-                    result.error_code, what, result.error_message or None, needs="alter"
-                )
-    return without
-
-
-def _credential(one: CredentialBackup) -> RestoredCredential:
-    return RestoredCredential(
-        user=one.user, mechanism=Mechanism.of(one.mechanism), iterations=one.iterations,
-        salt=bytes.fromhex(one.salt), stored_key=bytes.fromhex(one.stored_key),
-        server_key=bytes.fromhex(one.server_key),
-    )  # fmt: skip
+            for one in offsets
+        }
+        await client.admin.alter_group_offsets(group, committed, timeout=timeout)
+    left_out = []
+    for group, offsets in checked.plan.share_groups.items():
+        starts = {one.topic_partition: moved(one.topic_partition, one.offset) for one in offsets}
+        try:
+            await set_start_offsets(client._cluster, group, starts, timeout)
+        except PegelError as error:
+            if error.code is not ErrorCode.UNSUPPORTED_VERSION:
+                raise
+            left_out.append(group)
+    return left_out

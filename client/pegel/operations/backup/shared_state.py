@@ -21,7 +21,7 @@ from pegel.protocol.messages.watch_state import (
     WatchStateRequest,
     WatchStateResponse,
 )
-from pegel.protocol.shared_state import EVERYTHING, OperationKind
+from pegel.protocol.shared_state import EVERYTHING, LAST_BACKUP, OperationKind
 
 # Of one request: entries that are read, and entries and bytes that are written.
 _READ_AT_ONCE = 200
@@ -55,7 +55,7 @@ async def values_of(client: AsyncClient, timeout: float) -> tuple[ValueBackup, .
     return tuple(
         ValueBackup(key, base64.b64encode(entry.value).decode())
         for key, entry in sorted(found.items())
-        if not entry.session_id
+        if not entry.session_id and key != LAST_BACKUP
     )
 
 
@@ -87,6 +87,31 @@ async def restore_values(client: AsyncClient, values: Sequence[ValueBackup], tim
         if await _ask(client, portion, timeout) is None:
             return len(values)
     return 0
+
+
+async def is_offered(client: AsyncClient, timeout: float) -> bool:
+    """Whether the cluster has shared state, and so locks."""
+    operation = StateOperation(kind=OperationKind.GET, range_end=EVERYTHING, limit=1)
+    return await _ask(client, [operation], timeout) is not None
+
+
+async def note_backup(
+    client: AsyncClient, began_ms: int, timeout: float, *, only_first: bool = False
+) -> None:
+    """Tell the cluster the time of its last backup, for its metric; Apache Kafka has none.
+
+    Args:
+        only_first: unless it knows of one already.
+    """
+    if only_first:
+        found = await _ask(
+            client, [StateOperation(kind=OperationKind.GET, key=LAST_BACKUP)], timeout
+        )
+        if found is None or found.results[0].entries:
+            return
+    value = str(began_ms).encode()
+    put = StateOperation(kind=OperationKind.PUT, key=LAST_BACKUP, value=value, keys_only=True)
+    await _ask(client, [put], timeout)
 
 
 def _portions(values: Iterable[ValueBackup]) -> Iterator[list[StateOperation]]:

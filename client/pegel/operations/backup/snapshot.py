@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Awaitable, Callable, Iterable, Mapping
+from collections.abc import Awaitable, Callable, Collection, Iterable, Mapping
 from typing import NamedTuple, TypeVar
 
 from pegel.admin.types import (
@@ -29,6 +29,7 @@ from pegel.operations.backup.format import (
     QuotaBackup,
     RuleBackup,
 )
+from pegel.operations.backup.topic_settings import TopicSettings
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.describe_credentials import (
     DescribeCredentialsRequest,
@@ -51,7 +52,7 @@ class TopicNow(NamedTuple):
     """A topic of the cluster, without the extent of its partitions."""
 
     description: TopicDescription
-    settings: Mapping[str, str]
+    settings: TopicSettings
     delete_retention_ms: int | None
 
     def present(self, extents: Mapping[TopicPartition, Extent]) -> Present:
@@ -63,16 +64,20 @@ class TopicNow(NamedTuple):
         return Present(str(self.description.topic_id), partitions, self.delete_retention_ms)
 
 
-async def _each(items: Iterable[T], ask: Callable[[T], Awaitable[R]]) -> list[R]:
+async def each(items: Iterable[T], ask: Callable[[T], Awaitable[R]]) -> list[R]:
+    """The answers for all items, in their order; asks for a few at a time."""
     found: list[R] = []
     for portion in in_portions(items, _AT_ONCE):
         found += await asyncio.gather(*map(ask, portion))
     return found
 
 
-async def topics_of(client: AsyncClient, timeout: float) -> list[TopicNow]:
-    """All topics but Kafka's internal ones; one that is deleted meanwhile is left out."""
-    described = await client.admin.list_topics(timeout=timeout)
+async def topics_of(
+    client: AsyncClient, timeout: float, names: Collection[str] | None = None
+) -> list[TopicNow]:
+    """These topics, or all but Kafka's internal ones; one that is deleted meanwhile is left out."""
+    listed = await client.admin.list_topics(timeout=timeout)
+    described = [topic for topic in listed if names is None or topic.name in names]
 
     async def ask(topic: TopicDescription) -> TopicNow | None:
         try:
@@ -83,22 +88,21 @@ async def topics_of(client: AsyncClient, timeout: float) -> list[TopicNow]:
             return None
         return _with_settings(topic, entries)
 
-    return [topic for topic in await _each(described, ask) if topic is not None]
+    return [topic for topic in await each(described, ask) if topic is not None]
 
 
 def _with_settings(topic: TopicDescription, entries: Iterable[ConfigEntry]) -> TopicNow:
-    values = {entry.name: entry.value or "" for entry in entries}
-    own = {
-        entry.name: entry.value
-        for entry in entries
-        if entry.source is ConfigSource.TOPIC
-        and entry.value is not None
-        and not entry.name.endswith(_OF_BROKERS)
-    }
+    own: dict[str, str] = {}
+    inherited: dict[str, str] = {}
+    for entry in entries:
+        if entry.value is not None and not entry.name.endswith(_OF_BROKERS):
+            (own if entry.source is ConfigSource.TOPIC else inherited)[entry.name] = entry.value
+    settings = TopicSettings(own, inherited)
+    values = settings.in_effect
     retention = None
     if COMPACT in values.get("cleanup.policy", ""):
         retention = int(values.get("delete.retention.ms") or DELETE_RETENTION_MS)
-    return TopicNow(topic, own, retention)
+    return TopicNow(topic, settings, retention)
 
 
 class OffsetsOfGroups(NamedTuple):
@@ -120,7 +124,7 @@ async def offsets_of_groups(client: AsyncClient, timeout: float) -> OffsetsOfGro
         return tuple(GroupOffset(*tp, o.offset, o.metadata) for tp, o in sorted(found.items()))
 
     found = OffsetsOfGroups({}, {})
-    for group, offsets in zip(groups, await _each(groups, ask), strict=True):
+    for group, offsets in zip(groups, await each(groups, ask), strict=True):
         if offsets:
             (found.share if _is_share(group) else found.committed)[group.group] = offsets
     return found

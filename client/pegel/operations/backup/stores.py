@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from typing import Protocol
@@ -106,7 +107,11 @@ def open_store(
     """
     if not place:  # as of an unset shell variable; it would mean the root of the file system
         raise BackupError("the name of the backup is empty: write . for the current directory")
-    if not place.startswith(S3):
+    if not place.lower().startswith(S3):
+        if re.match(r"(?i)s3:|[a-z][a-z0-9]+://", place):  # it would become a local directory
+            raise BackupError(
+                f"{place} is no place for a backup: write a path, or {S3}BUCKET/FOLDER"
+            )
         return DirectoryStore(place, create=create)
     try:
         from pegel.operations.backup.s3 import S3Bucket
@@ -115,5 +120,5 @@ def open_store(
             "backups to S3 need the package obstore: pip install 'pegel[s3]'"
         ) from None
     return S3Bucket(
-        place.removeprefix(S3), os.environ if environment is None else environment, create=create
+        place[len(S3) :], os.environ if environment is None else environment, create=create
     )

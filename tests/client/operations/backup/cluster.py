@@ -2,13 +2,19 @@
 
 from __future__ import annotations
 
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager
+from pathlib import Path
 from typing import Any
 
 import pegel
+from pegel.operations.backup.create import Created, create
+from pegel.operations.backup.pace import Progress
+from pegel.operations.backup.stores import DirectoryStore
 from pegel.runtime import Clock
 from tests.support.node import running_node
+
+TIMEOUT = 120.0
 
 
 @asynccontextmanager
@@ -21,6 +27,24 @@ async def new_cluster(
         host, port = node.node.addresses.client
         async with pegel.AsyncClient(f"{host}:{port}", clock=clock) as client:
             yield client
+
+
+async def back_up(client: pegel.AsyncClient, path: Path, **options: Any) -> Created:
+    store = DirectoryStore(str(path), create=True)
+    try:
+        return await create(client, store, timeout=TIMEOUT, **options)
+    finally:
+        store.close()
+
+
+def stop_at(share: float) -> Callable[[Progress], None]:
+    """Interrupts a restore with a KeyError, once it has written more than this share."""
+
+    def on_progress(progress: Progress) -> None:
+        if progress.offsets_done > share * progress.offsets_total:
+            raise KeyError
+
+    return on_progress
 
 
 async def records_of(client: pegel.AsyncClient) -> dict[str, list[Any]]:

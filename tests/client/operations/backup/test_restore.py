@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import random
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 
@@ -17,13 +17,12 @@ from pegel.operations.backup import restore as restoring
 from pegel.operations.backup import snapshot
 from pegel.operations.backup.appending import SameOffsets
 from pegel.operations.backup.contents import data_files
-from pegel.operations.backup.create import Created, create
+from pegel.operations.backup.create import create
 from pegel.operations.backup.format import BackupError, Extent, GroupOffset
 from pegel.operations.backup.group_settings import (
     restore_settings_of_groups,
     settings_of_groups,
 )
-from pegel.operations.backup.pace import Progress
 from pegel.operations.backup.restore import restore
 from pegel.operations.backup.snapshot import TopicNow, extents_of, topics_of
 from pegel.operations.backup.stores import DirectoryStore
@@ -33,9 +32,14 @@ from pegel.runtime.clock import RealClock
 from pegel.runtime.disk import Buffer
 from pegel.security.acl.rules import Operation, Pattern, Permission, Resource, Rule
 from pegel.types import TopicPartition
-from tests.client.operations.backup.cluster import new_cluster, records_of
+from tests.client.operations.backup.cluster import (
+    TIMEOUT,
+    back_up,
+    new_cluster,
+    records_of,
+    stop_at,
+)
 
-TIMEOUT = 120.0
 TOPIC, GROUP = ConfigResourceType.TOPIC, ConfigResourceType.GROUP
 
 
@@ -51,14 +55,6 @@ class Failing(DirectoryStore):
             raise BackupError("no space left on device")
         self.left -= 1
         super().create(name, data)
-
-
-async def back_up(client: pegel.AsyncClient, path: Path, **options: int) -> Created:
-    store = DirectoryStore(str(path), create=True)
-    try:
-        return await create(client, store, timeout=TIMEOUT, **options)
-    finally:
-        store.close()
 
 
 async def write(client: pegel.AsyncClient, seed: int) -> None:
@@ -155,13 +151,6 @@ def test_an_interrupted_backup_continues(
 
 def test_an_interrupted_restore_continues(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("pegel.operations.backup.appending._PORTION_BYTES", 3000)
-
-    def stop_at(share: float) -> Callable[[Progress], None]:
-        def on_progress(progress: Progress) -> None:
-            if progress.offsets_done > share * progress.offsets_total:
-                raise KeyError
-
-        return on_progress
 
     async def main() -> None:
         async with new_cluster() as client:
@@ -486,7 +475,19 @@ def test_restoring_to_brokers_that_assign_new_offsets(
             assert at.offset == len(after) == 10
             key = "message.timestamp.type"
             assert await client.admin.topic_settings(key, ["orders"]) == {"orders": "LogAppendTime"}
-            with pytest.raises(BackupError, match="has records already"):
+        monkeypatch.setattr("pegel.operations.backup.appending._PORTION_BYTES", 1)
+        async with new_cluster() as client:
+            with pytest.raises(KeyError):
+                await restore(client, store, timeout=TIMEOUT, on_progress=stop_at(0.3))
+            assert 0 < (await records_of(client))["orders-0"][1] < 10
+            for _ in range(2):
+                await restore(client, store, timeout=TIMEOUT)
+                assert (await records_of(client))["orders-0"][2:] == after
+            assert await client.admin.topic_settings(key, ["orders"]) == {"orders": "LogAppendTime"}
+            await client.delete_topic("orders")
+            await client.create_topic("orders")
+            await client.send("orders", b"another one")
+            with pytest.raises(BackupError, match="not from this backup"):
                 await restore(client, store, timeout=TIMEOUT)
 
     asyncio.run(main())

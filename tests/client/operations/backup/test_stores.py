@@ -148,6 +148,7 @@ def test_corrupt_records_are_detected_and_never_restored(tmp_path: Path) -> None
         async with new_cluster() as client:
             with pytest.raises(BackupError, match="damaged"):
                 await restore(client, store, timeout=60)
+            assert await client.admin.list_topics() == []
         store.close()
 
     asyncio.run(main())
@@ -167,7 +168,7 @@ def test_credentials_are_required(missing: str, monkeypatch: pytest.MonkeyPatch)
     def never(*_: object, **__: object) -> None:
         raise AssertionError("no store may be opened without a key")
 
-    monkeypatch.setattr("pegel.operations.backup.s3.S3Store", never)
+    monkeypatch.setattr("pegel.operations.backup.s3_client.S3Store", never)
     environment = {name: value for name, value in KEYS.items() if name != missing}
     with pytest.raises(BackupError, match="set AWS_ACCESS_KEY_ID"):
         open_store("s3://bucket/folder", environment=environment)
