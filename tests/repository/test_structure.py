@@ -67,6 +67,8 @@ DEPENDENCIES = {
 
 # Pure cores: no clock, no randomness except an injected generator, no I/O, no concurrency.
 CORES = [
+    "client/pegel/operations/backup/plan.py",
+    "client/pegel/operations/backup/topic_settings.py",
     "controller/pegel_controller/raft/durable.py",
     "controller/pegel_controller/raft/election.py",
     "controller/pegel_controller/raft/following.py",

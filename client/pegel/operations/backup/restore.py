@@ -17,7 +17,7 @@ from typing import NamedTuple, TypeVar
 
 from pegel.client import AsyncClient
 from pegel.consumer.queue.offsets import set_start_offsets
-from pegel.errors import AuthorizationError, PegelError
+from pegel.errors import PegelError
 from pegel.operations.backup.access import restore_quotas, restore_rules, restore_users
 from pegel.operations.backup.appending import NewOffsets, SameOffsets, Target, Told, keep_offsets
 from pegel.operations.backup.format import Moment
@@ -290,7 +290,7 @@ async def carry_out(
         await restore_quotas(client, moment, timeout)
         done.values_left_out = await restore_values(client, moment.shared_state, timeout)
     if plan.is_whole and plan.topics:
-        with suppress(AuthorizationError):  # so that the alert fires unless backups are resumed
+        with suppress(PegelError):  # so that the alert fires unless backups are resumed
             await note_backup(client, moment.began_ms, timeout, only_first=True)
     await open_topics(client, plan.topics, timeout)
     if plan.is_whole:

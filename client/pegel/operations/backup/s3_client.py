@@ -164,6 +164,14 @@ def _config(bucket: str, variables: Mapping[str, str]) -> dict[str, Any]:
     }
     if token := variables.get("AWS_SESSION_TOKEN"):
         config["session_token"] = token
+    # The library panics at what does not fit into an address or a header.
+    if not re.fullmatch(r"[\w.-]+", bucket, re.ASCII):
+        raise BackupError(f"{bucket!r} is not the name of a bucket")
+    if not re.fullmatch("[!-~]+", f"{key}{config['region']}{token or ''}"):
+        raise BackupError(
+            "AWS_ACCESS_KEY_ID, AWS_REGION or AWS_SESSION_TOKEN has a space or another character "
+            "that does not belong there"
+        )
     if name := next((name for name in _ENDPOINTS if name in variables), None):
         config["endpoint"] = config["aws_endpoint_url_s3"] = _endpoint(name, variables[name])
     return config
@@ -173,7 +181,12 @@ def _endpoint(name: str, url: str) -> str:
     """An empty one is refused too: the backup would go to Amazon by mistake."""
     try:
         parts = urlsplit(url)
-        if parts.scheme in {"http", "https"} and parts.hostname and parts.port != 0:
+        if (
+            parts.scheme in {"http", "https"}
+            and parts.hostname
+            and parts.port != 0
+            and " " not in url
+        ):
             return parts.geturl()
     except ValueError:
         pass

@@ -182,6 +182,13 @@ def test_a_wrong_address_is_refused(url: str, monkeypatch: pytest.MonkeyPatch) -
         open_store("s3://bucket", environment=KEYS | {"AWS_ENDPOINT_URL": url})
 
 
+def test_what_would_make_the_library_panic_is_refused(bucket: Bucket) -> None:
+    with pytest.raises(BackupError, match="not the name of a bucket"):
+        open_store("s3://my bucket", environment=bucket.environment)
+    with pytest.raises(BackupError, match="does not belong there"):
+        open_store("s3://bucket", environment=bucket.environment | {"AWS_ACCESS_KEY_ID": "k\ney"})
+
+
 @pytest.mark.parametrize("place", ["gs://bucket/folder", "s3:/bucket", "https://127.0.0.1/bucket"])
 def test_a_url_does_not_become_a_directory(place: str) -> None:
     with pytest.raises(BackupError, match="is no place for a backup"):
