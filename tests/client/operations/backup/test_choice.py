@@ -62,7 +62,7 @@ def test_backup_files_can_be_read_back() -> None:
 @pytest.mark.parametrize(
     ("old", "new", "why"),
     [
-        (b'"format": 1', b'"format": 2', "has format 2, and this release reads 1"),
+        (b'"format": 2', b'"format": 3', "has format 3, and this release reads up to 2"),
         (b'"taken_ms": 7', b'"taken_ms": 8', "does not match its checksum"),
         (b"{", b"", "damaged"),
         (b'"content"', b'"contents"', "damaged"),

@@ -17,7 +17,7 @@ from pegel.operations.backup.stores import DirectoryStore
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages import state_session as s
 from pegel.protocol.messages import state_transaction as t
-from pegel.protocol.shared_state import EVERYTHING, OperationKind, SessionRequestKind
+from pegel.protocol.shared_state import EVERYTHING, LAST_BACKUP, OperationKind, SessionRequestKind
 from tests.client.operations.backup.cluster import new_cluster
 from tests.client.operations.backup.test_restore import TIMEOUT, back_up
 
@@ -73,7 +73,9 @@ def test_values_are_restored_and_locks_are_not(tmp_path: Path) -> None:
             store = DirectoryStore(str(tmp_path))
             done = await restore(client, store, timeout=TIMEOUT)
             assert done.values_left_out == 0
-            assert await everything(client) == values
+            found = await everything(client)
+            del found[LAST_BACKUP]
+            assert found == values
 
     asyncio.run(main())
 
