@@ -76,6 +76,12 @@ class Cluster:
             "group.share.min.record.lock.duration.ms": "1000",
             "group.share.record.lock.duration.ms": "4000",
             "share.coordinator.state.topic.num.partitions": "2",
+            # The internal topics are compacted during the faults, in passes of a few keys each.
+            "offsets.topic.segment.bytes": "1500",
+            "transaction.state.log.segment.bytes": "1500",
+            "share.coordinator.state.topic.segment.bytes": "1500",
+            "log.cleaner.backoff.ms": "2000",
+            "log.cleaner.dedupe.buffer.size": "200",
             **shape.settings,
         }
         if shape.flush_each:  # internal topics too

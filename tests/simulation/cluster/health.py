@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from itertools import combinations
 
 from pegel_controller.metadata.image import PartitionState
+from tests.broker.log.compaction_history import records_of, table_of
 from tests.simulation.cluster.checks import Key
 from tests.simulation.cluster.cluster import Cluster
 from tests.simulation.cluster.machine import LOGS
@@ -122,12 +124,40 @@ def _segments(cluster: Cluster) -> Iterator[tuple[int, str, str]]:
 
 
 def compare_files(cluster: Cluster) -> None:
-    """The replicas' segment files must be identical, starting from the higher log start offset."""
+    """The replicas' segment files must be identical, starting from the higher log start offset.
+
+    Each replica is compacted at its own times, so those only have to mean the same.
+    """
+    compacted = {
+        f"{replica.log.topic}-{replica.log.partition}"
+        for _, replica in cluster.replica()
+        if replica.log.config.compact_policy
+    }
     logs: dict[tuple[str, str], dict[int, bytes]] = {}
     for n, folder, name in _segments(cluster):
         data = cluster.nodes[n].disk.files[f"{LOGS}/{folder}/{name}"].data
         logs.setdefault((folder, name), {})[n] = bytes(data)
     for (folder, name), by_node in sorted(logs.items()):
-        if len(set(by_node.values())) > 1:
+        if folder not in compacted and len(set(by_node.values())) > 1:
             sizes = {n: len(data) for n, data in by_node.items()}
             cluster.fail(f"replicas' files differ: {folder}/{name}, bytes by node {sizes}")
+    for folder in sorted(compacted):
+        whole: dict[int, bytes] = {}
+        for _, by_node in sorted(item for item in logs.items() if item[0][0] == folder):
+            for n, data in by_node.items():
+                whole[n] = whole.get(n, b"") + data
+        if problem := _other_meaning(whole):
+            cluster.fail(f"replicas' files differ: {folder}: {problem}")
+
+
+def _other_meaning(logs: dict[int, bytes]) -> str | None:
+    """How compacted replicas differ: in a record that both have, or in the value of a key."""
+    records = {n: records_of(data) for n, data in sorted(logs.items())}
+    for one, other in combinations(records, 2):
+        at = {record.offset: record for record in records[one]}
+        for record in records[other]:
+            if at.get(record.offset, record) != record:
+                return f"nodes {one} and {other} have different records at offset {record.offset}"
+        if table_of(records[one]) != table_of(records[other]):
+            return f"nodes {one} and {other} have different values for some keys"
+    return None
