@@ -13,14 +13,16 @@ import pytest
 
 from pegel.protocol.record_batch.encode import encode_batch
 from pegel_broker.log import PartitionLog
+from pegel_broker.log.checkpoint_files import RECOVERY_POINT_FILE
 from pegel_broker.log.compaction import cleaner as cleaner_module
 from pegel_broker.log.compaction import decisions, key_table
 from pegel_broker.log.compaction.cleaner import Cleaner
 from pegel_broker.log.compaction.key_table import KeyTable
+from pegel_broker.log.directory import save_turns
 from pegel_broker.log.manager.log_manager import LogManager
 from pegel_broker.log.segments import rewriting
 from tests.broker.log.compaction_history import records_of
-from tests.broker.log.harness import NOW, TOPIC_ID, Harness, config, drain, read_all, settle
+from tests.broker.log.harness import NOW, PATH, TOPIC_ID, Harness, config, drain, read_all, settle
 from tests.support.memory_disk import MemoryFile
 
 
@@ -227,6 +229,29 @@ def test_a_log_whose_pass_failed_is_tried_again_later(monkeypatch: pytest.Monkey
         assert (await _clean_all(cleaner), log.cleaned_offset) == (0, 0)
         monkeypatch.setattr(cleaner_module, "RETRY_AFTER", 0.0)
         assert (await _clean_all(cleaner), log.cleaned_offset) == (1, 2)
+
+    asyncio.run(main())
+
+
+def test_a_segment_that_was_closed_just_before_a_crash_is_compacted(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    async def main() -> None:
+        h = Harness()
+        log = (await _manager(h)).create("t", 0, TOPIC_ID)
+        await _put(log, [0, 0])
+        await _put(log, [1])
+        h.kill()
+        h.disk.files.pop(f"{PATH}/{RECOVERY_POINT_FILE}", None)
+        monkeypatch.setattr(save_turns, "INTERVAL", 0)
+        manager = await _manager(h)
+        log = manager.get("t", 0)
+        log.high_watermark = log.log_end_offset
+        assert log.recovery_point == 0
+        async with asyncio.timeout(60):
+            while not await Cleaner(h.world, manager).clean_dirtiest():
+                await asyncio.sleep(0)
+        assert [record.offset for record in records_of(await read_all(log))] == [1, 2]
 
     asyncio.run(main())
 

@@ -112,6 +112,13 @@ class LogSaver:
 
     # --- when ---
 
+    def on_loaded(self) -> None:
+        """If a crash came before a closed segment was saved, it is not compacted until it is."""
+        self.consider()
+        state = self._state
+        if state.recovery_point < state.segments.all[-1].base_offset:
+            self._checkpoints.saves.request(self)
+
     def on_appended(self, size: int) -> None:
         self._state.tail_cost = cost = self._state.tail_cost + size + BATCH_COST
         if cost >= self._due_at:

@@ -70,7 +70,7 @@ class LogWriter:
         is_synced = state.recovery_point == state.log_end_offset
         self._unsynced = [] if is_synced else [self._segments.all[-1]]
         self.tail.clear()
-        self.saver.consider()
+        self.saver.on_loaded()
         end = state.log_end_offset  # do not wait for records that were truncated
         self._flush_waiters = [(min(target, end), future) for target, future in self._flush_waiters]
         if self._flush_waiters or self._sync_due:
