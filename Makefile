@@ -93,6 +93,10 @@ SEED ?= 0
 chaos: $(STAMP) ## break three real brokers under load, ROUNDS=20 times; writes a timeline to chaos.html
 	@exec $(BIN)/pegel chaos --rounds $(ROUNDS) --seed $(SEED) --html chaos.html
 
+.PHONY: aged
+aged: $(STAMP) ## kill three brokers with a long history under load (SCALE=0.1: less history; KAFKA=1: Apache Kafka too)
+	@exec $(BIN)/python -m pegel_bench.aged --scale $(or $(SCALE),1) $(if $(KAFKA),--kafka)
+
 # ONLY=3 plays round 3 alone; FAULTS=pulled-cable,cut-link draws from these; KEEP_GOING=1 goes on
 # after a finding; `pegel chaos --help` has the rest.
 .PHONY: hosts

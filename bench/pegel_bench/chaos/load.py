@@ -12,8 +12,10 @@ import contextlib
 import logging
 import threading
 import time
+from collections.abc import Mapping
 from importlib.util import find_spec
 from random import Random
+from types import MappingProxyType
 from typing import Any
 
 import pegel
@@ -35,13 +37,21 @@ READ_WAIT = 30.0
 class Load:
     """Runs in separate threads between ``start`` and ``stop``; times are of ``time.time``.
 
-    ``calm``: factor for all pauses.
+    ``calm``: factor for all pauses. ``starts``: by partition, the end of older records, which are
+    neither read nor judged.
     """
 
     def __init__(
-        self, bootstrap: str, topic: str, partitions: int, seed: str, calm: float = 1.0
+        self,
+        bootstrap: str,
+        topic: str,
+        partitions: int,
+        seed: str,
+        calm: float = 1.0,
+        starts: Mapping[int, int] = MappingProxyType({}),
     ) -> None:
-        self.history = History()
+        self.history = History(deletes_old=bool(starts))
+        self._starts = starts
         # By partition: when each record of its prober was acknowledged.
         self.acknowledged: dict[int, list[float]] = {p: [] for p in range(partitions)}
         self.began = self.ended = 0.0
@@ -185,11 +195,16 @@ class Load:
                 self.history.reads["reader", place].append(part)
             with contextlib.suppress(PegelError, TimeoutError):
                 async with client.consumer(partitions=places, offset_reset="earliest") as consumer:
+                    self._skip_older(consumer)
                     while not self._has_read_all():
                         batch = await consumer.next_batch(timeout=0.2)
                         if batch is not None:
                             read = zip(batch.offsets, batch.values, strict=True)
                             parts[batch.topic, batch.partition] += ((o, v or b"") for o, v in read)
+
+    def _skip_older(self, consumer: pegel.AsyncConsumer) -> None:
+        for partition, offset in self._starts.items():
+            consumer.seek((self._topic, partition), offset)
 
     def _has_read_all(self) -> bool:
         """Whether the consumer may stop: it has read what was acknowledged, or never will."""
@@ -277,7 +292,9 @@ class Load:
             client.consumer(partitions=places, offset_reset="earliest") as reader,
         ):
             starts, ends = await reader.beginning_offsets(), await reader.end_offsets()
-            for place, start in starts.items():
+            self._skip_older(reader)
+            for place, first in starts.items():
+                start = max(first, self._starts.get(place.partition, 0))
                 self.history.log_starts[place.topic, place.partition] = start
                 if ends[place] == start:  # being certain that nothing will come takes long
                     del ends[place]
