@@ -116,8 +116,10 @@ def _earlier_options(output: Path) -> Options:
 
 def _planned_package(output: Path, name: str) -> Path | None:
     """The wheel of the last run, if it had one. Raises PlanError."""
-    copies = [output / name] if name else []
-    copies += sorted(output.glob(f"*/{name or '*.whl'}"))
+    if name:
+        copies = [output / name, *sorted(output.glob(f"*/{name}"))]
+    else:
+        copies = [f.parent / files.read(f).strip() for f in output.glob("*/requirements.txt")]
     found = next((copy for copy in copies if copy.exists()), None)
     if name and found is None:
         raise PlanError(f"{output / name} is missing: give it again with --package")

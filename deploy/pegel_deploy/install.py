@@ -41,6 +41,7 @@ SPARE_TIMEOUT, CATCH_UP_TIMEOUT = 60, 1800
 FORMING_TIMEOUT = 10
 POLL_INTERVAL = 0.5
 _CERTIFICATE_EXPIRED = 10  # OpenSSL's X509_V_ERR_CERT_HAS_EXPIRED
+_ALIVE = ("start", "running")  # of the sub-states of a service
 _SETTING = re.compile(r"^[ \t]*([^#!\s=:]+)[ \t]*[=: \t](.*)", re.MULTILINE)
 _PRIVATE = re.compile(r"password|secret|jaas|\.key$|user\.info")
 # What `pegel server --check` does in earlier releases, which do not have that option.
@@ -212,13 +213,14 @@ class Installer:
         self._folder, self._root, self._system = folder, root, system
         self._now, self._discard_edits = now, discard_edits
         self._etc = root / "etc/pegel"
-        # Copies of the settings as they were installed, and what each unit was started with.
+        # Copies of the settings as they were installed, and which process each unit has with them.
         self._record = self._etc / ".installed"
         self._current = root / "opt/pegel"
         self._releases = root / "opt/pegel-releases"
         self._requirement = read_text(folder / "requirements.txt").strip()
-        wheel = folder / self._requirement.partition("[")[0]
-        package = [folder / "requirements.txt", *([wheel] if wheel.suffix == ".whl" else [])]
+        package = [folder / "requirements.txt"]
+        if self._requirement.startswith("./"):
+            package.append(folder / self._requirement.partition("[")[0])
         self._release = self._releases / _digest(package)
         self._files = sorted(file for file in (folder / "etc").iterdir() if file.is_file())
         self._units = sorted(folder.glob("*.service"))
@@ -384,13 +386,13 @@ class Installer:
         return problems if done.returncode else ""
 
     def _is_up_to_date(self, node: Node) -> bool:
-        started_with = self._record / node.unit
+        """Only a process that was started here is known to have these files."""
+        started, state = self._record / node.unit, self._state(node)
         return (
-            started_with.exists()
-            and started_with.read_text() == self._version
+            started.exists()
+            and started.read_text() == f"{self._version} {state['InvocationID']}"
             and read_settings(self._etc / node.file) == node.settings
-            and self._state(node)["ActiveState"] in {"active", "activating"}
-            and self._state(node)["SubState"] != "auto-restart"
+            and state["SubState"] in _ALIVE
         )
 
     def _wait_until_spared(self, node: Node) -> None:
@@ -507,9 +509,9 @@ class Installer:
         before = self._state(node)["InvocationID"]
         self._system.say(f"{'restarting' if before else 'starting'} {node}")
         self._system.run("systemctl", "restart", "--no-block", node.unit)
-        (self._record / node.unit).write_text(self._version)
         for _ in self._system.polls(CATCH_UP_TIMEOUT):
-            if self._state(node)["InvocationID"] not in {before, ""}:
+            if (process := self._state(node)["InvocationID"]) not in {before, ""}:
+                (self._record / node.unit).write_text(f"{self._version} {process}")
                 return
         raise InstallError(f"{node} was not started: see `systemctl status {node.unit}`")
 
@@ -525,7 +527,7 @@ class Installer:
                     "journalctl", "--unit", node.unit, "--lines=10", "--output=cat", check=False
                 )
                 raise InstallError(f"{node} failed; go on to no other host:\n{log.stdout}")
-            if missing is None or state["SubState"] not in {"start", "running"}:
+            if missing is None or state["SubState"] not in _ALIVE:
                 continue
             if not missing:
                 return ""

@@ -99,6 +99,8 @@ def changes(earlier: Options, options: Options) -> list[str]:
     notes = []
     if options.nodes > earlier.nodes:
         notes.append("when the new pods are ready, `pegel cluster balance --apply` fills them")
+        if options.voters == 1:
+            notes.append("the cluster still stops if pegel-1 fails: no other pod has a controller")
     if (options.storage, options.storage_class) != (earlier.storage, earlier.storage_class):
         notes.append(
             "existing volumes keep their size and class, and Kubernetes refuses this change of a "

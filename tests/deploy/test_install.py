@@ -166,6 +166,13 @@ def test_a_second_run_restarts_nothing_and_goes_on_waiting(host: FakeHost) -> No
     assert host.restarts == ["pegel"]
 
 
+def test_a_process_that_somebody_else_started_is_restarted(host: FakeHost) -> None:
+    """The install.sh of an earlier release may have done that, with another package."""
+    host.restarts.append("pegel")
+    assert host.install() == ""
+    assert len(host.restarts) == 3
+
+
 def test_a_node_that_cannot_start_is_never_a_success(host: FakeHost) -> None:
     host.crashes, host.listening = True, set()
     for _ in range(2):
