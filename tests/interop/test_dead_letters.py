@@ -102,16 +102,20 @@ def _handle(consumer: ShareConsumer, deliveries: int) -> None:
 @pytest.fixture(scope="module", params=["pegel", pytest.param("kafka", marks=needs_java)])
 def bootstrap(request: pytest.FixtureRequest) -> Iterator[str]:
     is_kafka = request.param == "kafka"
-    with (
+    cluster = (
         KafkaCluster(1, SETTINGS, jars=CLASSPATH)
         if is_kafka
         else LocalCluster(1, settings=SETTINGS)
-    ) as cluster:
+    )
+    try:
+        cluster.start()
         with pegel.Client(cluster.bootstrap) as client:
             levels = {one.name: one.level for one in client.admin.describe_features()}
         if is_kafka and levels.get("share.version", 0) < 2:
             pytest.skip("Apache Kafka writes dead letters from 4.4 on")
         yield cluster.bootstrap
+    finally:
+        cluster.stop()
 
 
 def expected(group: str, topic: str, jobs: Sequence[Job], *, copies: bool) -> Iterator[object]:
@@ -163,18 +167,12 @@ def test_the_same_letters(
         first, second = topics
         deliveries = sum(len(job.plan.split()) for job in JOBS)
         work(bootstrap, [Shift(group, first, deliveries), *2 * [Shift(group, second, 1)]])
-
-        def is_done() -> bool:
-            """A group moves past a job only after its letter is written."""
-            starts = client.admin.group_offsets(group).values()
-            return sum(start.offset for start in starts) == len(JOBS) + len(ABANDONED)
-
-        until(is_done, "all jobs are complete")
+        wanted = [one for each in topics.items() for one in expected(group, *each, copies=copies)]
         found = []
         with client.consumer(letters, offset_reset="earliest") as reader:
+            until(lambda: sum(reader.end_offsets().values()) >= len(wanted), "letters are written")
             ends = reader.end_offsets()
             while not reader.reached(ends):
                 batch = reader.next_batch(timeout=1.0) or ()
                 found += [(r.partition, r.key, r.value, list(r.headers)) for r in batch]
-    wanted = [one for each in topics.items() for one in expected(group, *each, copies=copies)]
     assert sorted(found, key=repr) == sorted(wanted, key=repr)
