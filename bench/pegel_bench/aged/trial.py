@@ -12,6 +12,7 @@ from dataclasses import dataclass, field
 import pegel
 from pegel.admin.events import ClusterEvent
 from pegel.admin.types import ConfigResourceType
+from pegel.config import parse_bootstrap
 from pegel.testing import LocalCluster
 from pegel_bench.aged import checks
 from pegel_bench.aged import history as names
@@ -162,9 +163,9 @@ class Trial:
     def _kill_coordinator(self) -> None:
         self._elect_preferred("leaders move back")
         until(self._busy_group_answers, "the groups are loaded")
-        host, port = self._asker.coordinators([names.BUSY_GROUP], 60.0)[names.BUSY_GROUP]
+        address = self._asker.coordinators([names.BUSY_GROUP], 60.0)[names.BUSY_GROUP]
         nodes = self._cluster.nodes
-        victim = next(number for number in nodes if nodes[number].client == f"{host}:{port}")
+        victim = next(n for n in nodes if parse_bootstrap(nodes[n].client)[0] == address)
         self._spare_compaction(victim)
         with self._step(COORDINATOR_KILLED, [victim]) as step:
             self._cluster.kill(victim)
