@@ -8,6 +8,7 @@ import math
 from collections import Counter
 from collections.abc import Callable, Mapping
 from types import MappingProxyType
+from typing import Any
 from uuid import UUID
 
 from pegel.protocol.errors import ErrorCode
@@ -28,7 +29,7 @@ from pegel_broker.coordinator.runtime.kinds import (
     TRANSACTIONS,
     CoordinatorKind,
 )
-from pegel_broker.coordinator.runtime.replica_log import ReplicaLog
+from pegel_broker.coordinator.runtime.replica_log import LocalReplicaLog, ReplicaLog
 from pegel_broker.coordinator.runtime.runtime import CoordinatorRuntime
 from pegel_broker.coordinator.share_state.records import SharePartitionKey
 from pegel_broker.coordinator.share_state.shard import ShareStateShard
@@ -86,6 +87,7 @@ class CoordinatorManager:
                 self.group_settings.share,
                 self.group_settings.offset_metadata_max_bytes,
                 self.group_settings.initial_rebalance_delay,
+                is_standby=True,
             ),
             commit_timeout=commit_timeout,
             on_loaded=self._forget_deleted_topics,
@@ -125,25 +127,11 @@ class CoordinatorManager:
         self.image = image
         self.topics.follow(delta, image)
         for runtime in self.runtimes:
-            for partition in runtime.partitions():
-                shard = runtime.shard(partition)
-                assert shard is not None
-                log = shard.log
-                assert isinstance(log, ReplicaLog)
-                replica = self._replicas.replica(runtime.topic, partition)
-                if replica is not log.replica or not log.is_current:
-                    runtime.unload(partition)
+            self._drop_partitions(runtime)
             topic = image.topics_by_name.get(runtime.topic)
             changed = None if topic is None else delta.topics_changed.get(topic.topic_id)
             for partition in () if changed is None else changed.partitions:
-                replica = self._replicas.replica(runtime.topic, partition)
-                if (
-                    replica is not None
-                    and isinstance(replica.core.state, Leader)
-                    and replica.log.offline is None
-                    and runtime.shard(partition) is None
-                ):
-                    runtime.load(partition, ReplicaLog(self._replicas, replica))
+                self._take_partition(runtime, partition)
         self.markers.on_metadata()
         if delta.topics_deleted:
             deleted = {topic_id: topic.name for topic_id, topic in delta.topics_deleted.items()}
@@ -151,6 +139,32 @@ class CoordinatorManager:
                 self._forget_deleted_topics(partition, deleted)
             for partition in self.share_states.partitions():
                 self._forget_deleted_shares(partition, deleted)
+
+    def _drop_partitions(self, runtime: CoordinatorRuntime[Any]) -> None:
+        """Those that this broker no longer leads, and standbys whose replica is gone."""
+        for partition in runtime.partitions():
+            shard = runtime.shard(partition)
+            assert shard is not None
+            if not self._is_current(shard.log, runtime.topic, partition):
+                runtime.unload(partition)
+        for partition in runtime.standbys.partitions():
+            standby = runtime.standbys.get(partition)
+            assert standby is not None
+            if not self._is_current(standby.log, runtime.topic, partition):
+                runtime.standbys.remove(partition)
+
+    def _is_current(self, log: object, topic: str, partition: int) -> bool:
+        assert isinstance(log, LocalReplicaLog)
+        return self._replicas.replica(topic, partition) is log.replica and log.is_current
+
+    def _take_partition(self, runtime: CoordinatorRuntime[Any], partition: int) -> None:
+        replica = self._replicas.replica(runtime.topic, partition)
+        if replica is None or replica.log.offline is not None:
+            return
+        if runtime.standbys.get(partition) is None:
+            runtime.standbys.add(partition, LocalReplicaLog(replica))
+        if isinstance(replica.core.state, Leader) and runtime.shard(partition) is None:
+            runtime.load(partition, ReplicaLog(self._replicas, replica))
 
     def _forget_deleted_topics(
         self, partition: int, deleted: Mapping[UUID, str] | None = None

@@ -67,10 +67,11 @@ async def _listed(request: Request, shards: Iterable[TransactionShard]) -> list[
     is_wanted = _filter(request.message, request.broker.world.clock.wall_ms())
     found: list[ListedTransaction] = []
     for shard in shards:
-        for number, (name, known) in enumerate(list(shard.known.items()), 1):
+        for number, name in enumerate(list(shard.known), 1):
             if number % TOLD_PER_TURN == 0:
                 await asyncio.sleep(0)
-            if is_wanted(name, known):
+            known = shard.known.get(name)
+            if known is not None and is_wanted(name, known):
                 found.append(
                     ListedTransaction(
                         transactional_id=name,

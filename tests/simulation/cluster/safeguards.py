@@ -536,7 +536,7 @@ _TABLE: list[tuple[str, str, str, str]] = [
     ),
     (
         "a new coordinator loads what was committed",
-        "pegel_broker.coordinator.runtime.runtime:_replay",
+        "pegel_broker.coordinator.runtime.replaying:replay_batches",
         "machine.replay(record)",
         "pass",
     ),

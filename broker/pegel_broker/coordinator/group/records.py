@@ -15,10 +15,11 @@ from typing import Any, NamedTuple
 
 from pegel.protocol.schema import Struct, StructType, array, bytes_, int32, int64, string, uuid_
 from pegel_broker.coordinator.runtime.effects import Record
-from pegel_broker.coordinator.runtime.record_codec import decode, encode, version_of
+from pegel_broker.coordinator.runtime.record_codec import RecordError, decode, encode, version_of
 
 OFFSET_COMMIT_KEYS = (0, 1)
 GROUP_METADATA_KEY = 2
+_GROUP_METADATA_PREFIX = GROUP_METADATA_KEY.to_bytes(2, "big")
 # As written by Kafka 4.3. Version 1 of an offset has its own expiration time.
 OFFSET_COMMIT_KEY_VERSION = 1
 OFFSET_COMMIT_VERSION = 4
@@ -129,6 +130,16 @@ def read_record(record: Record) -> OffsetRecord | GroupRecord | None:
 def is_offset(record: Record) -> bool:
     """Whether it is an offset commit, or the tombstone of one. Raises RecordError."""
     return version_of(record.key) in OFFSET_COMMIT_KEYS
+
+
+def group_id_of(record: Record) -> str | None:
+    """The keys of all known types begin with it. None if this one does not."""
+    as_group = _GROUP_METADATA_PREFIX + record.key[len(_GROUP_METADATA_PREFIX) :]
+    try:
+        key: GroupMetadataKey = _key(GroupMetadataKey, as_group)
+    except RecordError:
+        return None
+    return key.group
 
 
 def _read_offset(data: bytes) -> OffsetCommitValue:

@@ -48,6 +48,13 @@ class Groups(dict[str, Group]):
         self._counters = counters
         self._max_groups = max_groups
 
+    def count_in(self, counters: GroupCounters) -> None:
+        """Count all groups there, now and from now on."""
+        self._counters = counters
+        for group in self.values():
+            if isinstance(group, ClassicGroup):
+                counters.created(group.state.value)
+
     @property
     def is_full(self) -> bool:
         return len(self) >= self._max_groups

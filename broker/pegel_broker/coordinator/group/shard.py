@@ -44,6 +44,7 @@ from pegel_broker.coordinator.group.records import (
     GroupMetadataValue,
     OffsetCommitValue,
     OffsetRecord,
+    group_id_of,
     group_record,
     is_offset,
     offset_record,
@@ -94,6 +95,8 @@ class GroupShard:
     """A ``StateMachine``.
 
     Methods with a ``handle`` respond through the effects that they return.
+
+    ``is_standby``: until ``on_loaded``, another broker may coordinate these groups, and count them.
     """
 
     def __init__(
@@ -106,11 +109,14 @@ class GroupShard:
         share_options: Callable[[str], ShareGroupOptions] = lambda _group_id: ShareGroupOptions(),
         offset_metadata_max_bytes: Callable[[], int] = lambda: 4_096,
         initial_rebalance_delay: Callable[[], float] = lambda: 3.0,
+        *,
+        is_standby: bool = False,
     ) -> None:
         self.options = options
         self._offset_metadata_max_bytes = offset_metadata_max_bytes
         self._initial_rebalance_delay = initial_rebalance_delay
-        self.groups = Groups(counters, options.max_groups)
+        self._is_standby = is_standby
+        self.groups = Groups(GroupCounters() if is_standby else counters, options.max_groups)
         self._random = random
         self._counters = counters
         self._timers: Timers[TimerKey] = Timers()
@@ -179,6 +185,16 @@ class GroupShard:
             self._replay_offset(found)
         else:
             self._replay_classic(found.key.group, found.value)
+        if record.value is None and self._is_standby:
+            self._drop_if_vacant(group_id_of(record))
+
+    def _drop_if_vacant(self, group_id: str | None) -> None:
+        """A standby has no timers that would do this, and may follow the log for years."""
+        group = None if group_id is None else self.groups.get(group_id)
+        if group is None or len(group.offsets) or group.offsets.has_open:
+            return
+        if group.is_deleted if isinstance(group, ModernGroup) else group.is_vacant:
+            self.groups.replace(group.group_id, None)
 
     def _replay_classic(self, group_id: str, value: GroupMetadataValue | None) -> None:
         group = self._classic(group_id)
@@ -223,11 +239,16 @@ class GroupShard:
                 continue
             for topic, offset in group.offsets.end(producer_id, committed=committed):
                 self._cleanup.on_offset_removed(group, topic, offset.topic_id)
+            if self._is_standby:
+                self._drop_if_vacant(group_id)
 
     # -- StateMachine
 
     def on_loaded(self, now: Moment) -> Effects:
         effects = Effects()
+        if self._is_standby:
+            self._is_standby = False
+            self.groups.count_in(self._counters)
         for group_id in sorted(self.groups):
             group = self.groups[group_id]
             if isinstance(group, ClassicGroup):

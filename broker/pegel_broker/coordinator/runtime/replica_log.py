@@ -1,4 +1,4 @@
-"""Gives a coordinator access to the partition that holds its log."""
+"""Gives a coordinator and its standbys access to the partition that holds their log."""
 
 from __future__ import annotations
 
@@ -15,15 +15,82 @@ from pegel_broker.replication.partition.replica import LocalReplica
 
 # Seconds between attempts to read after a temporary error.
 READ_RETRY = 0.1
+# The active segment is not closed for compaction before it has this size: 8,000 single commits.
+ROLL_BYTES = 1024 * 1024
 
 
-class ReplicaLog:
+class LocalReplicaLog:
+    """A ``LocalLog``, valid while this broker has the replica."""
+
+    def __init__(self, replica: LocalReplica) -> None:
+        self.replica = replica
+
+    @property
+    def is_current(self) -> bool:
+        log = self.replica.log
+        return log.offline is None and not log.deleted
+
+    @property
+    def start_offset(self) -> int:
+        return self.replica.log.log_start_offset
+
+    @property
+    def high_watermark(self) -> int:
+        return self.replica.core.high_watermark
+
+    async def read(self, offset: int, max_bytes: int) -> tuple[list[memoryview], int]:
+        log = self.replica.log
+        while True:
+            try:
+                found = log.read(offset, max_bytes, limit_offset=self.high_watermark)
+                result = await found if isinstance(found, asyncio.Future) else found
+            except LogError as error:
+                # While the log is online, the cause was temporary, such as too many open files.
+                if error.code is not ErrorCode.KAFKA_STORAGE_ERROR or not self.is_current:
+                    raise
+            else:
+                assert isinstance(result, ReadResult)
+                if result.records or result.next_offset > offset:
+                    return [memoryview(piece) for piece in result.records], result.next_offset
+                if log.truncation is None:
+                    what = f"nothing can be read at {offset}"
+                    raise LogError(ErrorCode.KAFKA_STORAGE_ERROR, what)
+            await asyncio.sleep(READ_RETRY)
+
+    def epoch_at(self, offset: int) -> int | None:
+        log = self.replica.log
+        cut = log.truncation
+        if cut is not None and (cut.fully or cut.offset <= offset):
+            return None
+        if not log.log_start_offset <= offset < log.log_end_offset:
+            return None
+        return log.epochs.epoch_for(offset)
+
+    def may_have_lost_tombstones(self, offset: int, seconds: float) -> bool:
+        log = self.replica.log
+        return log.cleaned_offset > offset and 1000 * seconds >= log.config.delete_retention_ms
+
+    def roll_if_large(self, now_ms: int) -> None:
+        """When it is larger than all others together, whatever ``segment.bytes`` says.
+
+        The log is then due for compaction, which leaves about half of it at most. So the log stays
+        within a few times the size of the state, and each record is rewritten only a few times.
+        """
+        log = self.replica.log
+        active = log.segments[-1].size
+        if active < ROLL_BYTES or not log.config.compact_policy or not self.is_current:
+            return
+        if active > log.size_bytes - active:
+            log.roll(now_ms)
+
+
+class ReplicaLog(LocalReplicaLog):
     """A ``CoordinatorLog``, valid while this broker leads the partition in ``epoch``."""
 
     def __init__(self, replicas: ReplicaManager, replica: LocalReplica) -> None:
         state = replica.core.state
         assert isinstance(state, Leader)
-        self.replica = replica
+        super().__init__(replica)
         self.epoch = state.epoch
         self._replicas = replicas
         self._state = state
@@ -45,37 +112,10 @@ class ReplicaLog:
             and self._replicas.holds_lease(self._replicas.clock.monotonic())
         )
 
-    @property
-    def start_offset(self) -> int:
-        return self.replica.log.log_start_offset
-
-    @property
-    def high_watermark(self) -> int:
-        return self.replica.core.high_watermark
-
     def append(self, batch: bytearray) -> tuple[ErrorCode, int]:
         if not self.is_current:
             return ErrorCode.NOT_LEADER_OR_FOLLOWER, -1
         return self._replicas.append_for_all(self.replica, memoryview(batch))
-
-    async def read(self, offset: int, max_bytes: int) -> tuple[list[memoryview], int]:
-        log = self.replica.log
-        while True:
-            try:
-                found = log.read(offset, max_bytes, limit_offset=self.high_watermark)
-                result = await found if isinstance(found, asyncio.Future) else found
-            except LogError as error:
-                # While the log is online, the cause was temporary, such as too many open files.
-                if error.code is not ErrorCode.KAFKA_STORAGE_ERROR or not self.is_current:
-                    raise
-            else:
-                assert isinstance(result, ReadResult)
-                if result.records or result.next_offset > offset:
-                    return [memoryview(piece) for piece in result.records], result.next_offset
-                if log.truncation is None:
-                    what = f"nothing can be read at {offset}"
-                    raise LogError(ErrorCode.KAFKA_STORAGE_ERROR, what)
-            await asyncio.sleep(READ_RETRY)
 
     def watch(self, on_high_watermark: Callable[[], None] | None) -> None:
         self.replica.on_committed = on_high_watermark

@@ -4,14 +4,16 @@ It has a ``StateMachine`` for each partition of an internal topic that this brok
 of coordinator (groups, transactions, share state) has its own topic, and all of them work the same
 way:
 
-- *Load* on becoming leader: wait until everything in the log is committed, then replay it. Until
-  that is done, requests get COORDINATOR_LOAD_IN_PROGRESS.
+- *Stand by* on every replica: replay what is committed, in the background (``standby.py``).
+- *Load* on becoming leader: wait until everything in the log is committed, then replay what the
+  standby has not. Until that is done, requests get COORDINATOR_LOAD_IN_PROGRESS.
 - *Serve*: a call returns effects. Replies are sent, and each write is appended as one batch and
   replayed once the high watermark has passed it, strictly in log order. A write that is too large
   for a batch is compressed.
 - *Transactions* of producers may include records here. A transaction coordinator has their markers
   appended; the runtime is notified of each one and replays it in its place.
 - *Unload* on losing the partition: pending requests get NOT_COORDINATOR, and the state is dropped.
+  A new standby replays the log.
 """
 
 from __future__ import annotations
@@ -19,14 +21,12 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections import deque
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from typing import Generic, Protocol, TypeVar
 
 from pegel.protocol.errors import ErrorCode
-from pegel.protocol.record_batch.batch import iter_batches
 from pegel.protocol.record_batch.compression import Codec
-from pegel.protocol.record_batch.control import EndMarker, read_marker
-from pegel.protocol.record_batch.decode import decode_batch
+from pegel.protocol.record_batch.control import EndMarker
 from pegel.protocol.record_batch.encode import encode_batch
 from pegel.runtime import Clock
 from pegel.runtime.plurals import counted
@@ -38,20 +38,15 @@ from pegel_broker.coordinator.runtime.effects import (
     Effects,
     InTransactions,
     Moment,
-    Record,
     StateMachine,
     Transaction,
     Write,
 )
-from pegel_broker.coordinator.runtime.loading import NO_TRANSACTION, Stretch
+from pegel_broker.coordinator.runtime.replaying import LOAD_CHUNK_BYTES, replay_batches
+from pegel_broker.coordinator.runtime.standby import Standbys
 
 _log = logging.getLogger("pegel.broker")
 
-LOAD_CHUNK_BYTES = 256 * 1024
-# Batches decoded, or records replayed, before other work of the event loop gets a turn: a few
-# milliseconds. A chunk of single commits has thousands, and the broker has to keep its session with
-# the controller while it loads them.
-LOAD_SLICE = 128
 # Without a lease, a broker may not expire anybody. It checks again after this time.
 NO_LEASE_RETRY = 0.1
 # State machines whose timers run in one iteration of the event loop.
@@ -183,6 +178,9 @@ class CoordinatorRuntime(Generic[S]):
         self._on_loaded = on_loaded
         self._shards: dict[int, LoadedShard[S]] = {}
         self._loading = asyncio.Semaphore(MAX_LOADING)
+        # Clients wait for the partitions that are being replayed, so standbys give way to them.
+        self._replaying = 0
+        self.standbys = Standbys(topic, clock, make, lambda: self._replaying > 0)
         self._timer: asyncio.TimerHandle | None = None
         self._timer_at = float("inf")
 
@@ -228,18 +226,26 @@ class CoordinatorRuntime(Generic[S]):
             committed.clear()
             await committed.wait()
         started = self._clock.monotonic()
-        count = 0
-        async with self._loading:
-            offset, end = log.start_offset, log.high_watermark
+        offset = log.start_offset
+        standby = self.standbys.get(partition)
+        if standby is not None:
+            shard.machine, offset = await standby.take()
+            shard.cumulative = _cumulative(shard.machine)
+        count, end = 0, log.high_watermark
+        self._replaying += 1
+        try:
             while offset < end:
-                try:
+                # For each chunk, so that a short log does not wait for long ones.
+                async with self._loading:
                     pieces, offset = await log.read(offset, LOAD_CHUNK_BYTES)
-                    count += await _replay(shard.machine, pieces)
-                except Exception as error:
-                    # Without this record the state would be wrong, so there is no coordinator.
-                    shard.failed = f"{type(error).__name__}: {error}"
-                    _log.exception("cannot load %s-%d at offset %d", self.topic, partition, offset)
-                    return
+                    count += await replay_batches(shard.machine, pieces)
+        except Exception as error:
+            # Without this record the state would be wrong, so there is no coordinator.
+            shard.failed = f"{type(error).__name__}: {error}"
+            _log.exception("cannot load %s-%d at offset %d", self.topic, partition, offset)
+            return
+        finally:
+            self._replaying -= 1
         took = self._clock.monotonic() - started
         # Markers appended meanwhile, of which those up to this offset have been loaded.
         while shard.pending and shard.pending[0].end_offset <= offset:
@@ -272,6 +278,9 @@ class CoordinatorRuntime(Generic[S]):
                 _send_replies(effects)
         _send_replies(shard.machine.on_unload())
         shard.ready = False
+        standby = self.standbys.get(partition)
+        if standby is not None:
+            standby.resume()
 
     async def close(self) -> None:
         tasks = [h.task for h in self._shards.values() if h.task is not None]
@@ -279,6 +288,7 @@ class CoordinatorRuntime(Generic[S]):
             self.unload(partition)
         if self._timer is not None:
             self._timer.cancel()
+        await self.standbys.close()
         await asyncio.gather(*tasks, return_exceptions=True)
 
     # -- calls
@@ -465,63 +475,6 @@ def _replay_write(machine: StateMachine, write: Write, marker: EndMarker | None)
     elif write.transaction is not None:
         for record in write.records:
             open_to.replay_open(write.transaction.producer_id, record)
-
-
-async def _replay_all(machine: Cumulative, pieces: Sequence[memoryview]) -> int:
-    """Replay these batches, a slice at a time. Returns the number of records."""
-    count = 0
-    for piece in pieces:
-        for position, header in iter_batches(piece):
-            if header.is_control:
-                continue
-            columns = decode_batch(piece, position)
-            for offset, key, value in zip(
-                columns.offsets, columns.keys, columns.values, strict=True
-            ):
-                count += 1
-                if count % LOAD_SLICE == 0:
-                    await asyncio.sleep(0)
-                if key is not None:
-                    machine.replay_at(offset, Record(key, value))
-    return count
-
-
-async def _replay(machine: StateMachine, pieces: Sequence[memoryview]) -> int:
-    """Replay what counts in these batches, a slice at a time. Returns the number of records."""
-    if isinstance(machine, Cumulative):
-        return await _replay_all(machine, pieces)
-    stretch = Stretch()
-    batches = 0
-    open_to = _in_transactions(machine)
-    for piece in pieces:
-        for position, header in iter_batches(piece):
-            batches += 1
-            if batches % LOAD_SLICE == 0:
-                await asyncio.sleep(0)
-            if header.is_control:
-                marker = read_marker(piece, position)
-                if marker is not None:
-                    stretch.end(marker.producer_id, committed=marker.committed)
-                elif header.is_transactional and not header.record_count:
-                    # Compaction has removed its record, because none of the transaction's records
-                    # were left that count.
-                    stretch.end(header.producer_id, committed=False)
-                continue
-            columns = decode_batch(piece, position)
-            is_open = header.is_transactional and open_to is not None
-            producer_id = header.producer_id if is_open else NO_TRANSACTION
-            stretch.add(columns.keys, columns.values, producer_id)
-    if open_to is not None:
-        for producer_id, committed in stretch.ended.items():
-            open_to.replay_end(producer_id, committed=committed)
-    for number, (producer_id, record) in enumerate(stretch.left()):
-        if number % LOAD_SLICE == 0:
-            await asyncio.sleep(0)
-        if producer_id == NO_TRANSACTION or open_to is None:
-            machine.replay(record)
-        else:
-            open_to.replay_open(producer_id, record)
-    return stretch.count
 
 
 def _send_replies(effects: Effects) -> None:

@@ -18,6 +18,7 @@ from typing import NamedTuple, Protocol
 
 from pegel.protocol.errors import ErrorCode
 from pegel.types import TopicPartition
+from pegel_broker.coordinator.runtime import steps
 from pegel_broker.coordinator.runtime.effects import (
     TOO_LARGE,
     Effects,
@@ -40,6 +41,7 @@ from pegel_broker.coordinator.transaction.known import EPOCH_PER_TRANSACTION, Tr
 from pegel_broker.coordinator.transaction.options import TransactionOptions
 from pegel_broker.coordinator.transaction.records import read_record, write_record
 from pegel_broker.coordinator.transaction.states import IDLE, PREPARED, State
+from pegel_broker.coordinator.transaction.table import TransactionTable
 
 # How long a request waits for the one in progress, in seconds. Responses on a connection are sent
 # in order, so requests behind it wait too.
@@ -48,8 +50,6 @@ PATIENCE = 1.0
 MAX_WAITING = 16
 # Seconds until a rejected write that must be made is repeated.
 RETRY = 0.25
-# Per batch.
-MAX_TOMBSTONES = 1_000
 
 
 class Markers(Protocol):
@@ -67,7 +67,8 @@ class _TimerKind(IntEnum):
     TIMEOUT = 0  # of the open transaction
     COMPLETE = 1  # has to be written again
     PATIENCE = 2  # of waiting requests
-    EXPIRY = 3
+    EXPIRY = 3  # a check of all ids begins
+    EXPIRY_STEP = 4
 
 
 class _TimerKey(NamedTuple):
@@ -76,6 +77,7 @@ class _TimerKey(NamedTuple):
 
 
 _EXPIRY = _TimerKey(_TimerKind.EXPIRY)
+_EXPIRY_STEP = _TimerKey(_TimerKind.EXPIRY_STEP)
 
 
 @dataclass(frozen=True, slots=True)
@@ -136,7 +138,7 @@ class TransactionShard:
     ) -> None:
         self.options = options
         # What is committed. Values are replaced as a whole, so readers may keep them.
-        self.known: dict[str, TransactionMetadata] = {}
+        self.known = TransactionTable()
         self._take_id = take_id
         self._level = level
         self._markers = markers
@@ -148,6 +150,8 @@ class TransactionShard:
         self._waiting: dict[str, list[_Waiting]] = {}
         # Ids for which requests have waited in vain since the last progress.
         self._stuck: set[str] = set()
+        # Ids that the current check for expiration has not looked at; the last one is next.
+        self._unchecked: list[str] = []
 
     # -- StateMachine
 
@@ -163,7 +167,7 @@ class TransactionShard:
 
     def on_loaded(self, now: Moment) -> Effects:
         effects = Effects()
-        for transactional_id in sorted(self.known):
+        for transactional_id in self.known.unfinished():
             self._follow_up(now, transactional_id, effects)
         self._schedule_expiry(now)
         return effects
@@ -179,6 +183,7 @@ class TransactionShard:
             self._release(now, (transactional_id,), effects)
         elif isinstance(context, _Expired):
             self._release(now, context.transactional_ids, effects)
+            self._schedule_expiry_step(now.seconds)
         self._schedule_expiry(now)
         return effects
 
@@ -201,6 +206,8 @@ class TransactionShard:
                 self._give_way(now, (transactional_id,), error, effects)
         elif isinstance(context, _Expired):
             self._give_way(now, context.transactional_ids, error, effects)
+            self._unchecked += context.transactional_ids
+            self._schedule_expiry_step(now.seconds + steps.STEP_RETRY)
         return effects
 
     def _give_way(
@@ -222,8 +229,11 @@ class TransactionShard:
         effects = Effects()
         for kind, transactional_id in self._timers.due(now.seconds):
             if kind is _TimerKind.EXPIRY:
+                self._unchecked = self._unchecked or list(self.known)[::-1]
                 self._expire(now, effects)
                 self._schedule_expiry(now)
+            elif kind is _TimerKind.EXPIRY_STEP:
+                self._expire(now, effects)
             elif kind is _TimerKind.PATIENCE:
                 self._stuck.add(transactional_id)
                 self._refuse_waiting(transactional_id, ErrorCode.CONCURRENT_TRANSACTIONS, effects)
@@ -238,7 +248,7 @@ class TransactionShard:
         effects = Effects()
         for transactional_id in list(self._waiting):
             self._refuse_waiting(transactional_id, ErrorCode.NOT_COORDINATOR, effects)
-        self.known = {}
+        self.known = TransactionTable()
         return effects
 
     # -- what producers ask
@@ -457,20 +467,29 @@ class TransactionShard:
             interval = self.options.id_expiration_check_interval_ms / 1000
             self._timers.set(_EXPIRY, now.seconds + interval)
 
+    def _schedule_expiry_step(self, deadline: float) -> None:
+        if self._unchecked:
+            self._timers.set(_EXPIRY_STEP, deadline)
+
     def _expire(self, now: Moment, effects: Effects) -> None:
-        """Delete ids that have not been used for a long time."""
+        """Take one step in deleting the ids that have not been used for a long time."""
         oldest = now.wall_ms - self.options.id_expiration_ms
-        expired = [
-            transactional_id
-            for transactional_id, known in self.known.items()
-            if known.state in IDLE
-            and known.updated_ms <= oldest
-            and transactional_id not in self._writing
-        ]
-        self._writing.update(expired)
-        for at in range(0, len(expired), MAX_TOMBSTONES):
-            ids = tuple(expired[at : at + MAX_TOMBSTONES])
-            effects.write([write_record(each, None, 0) for each in ids], _Expired(ids))
+        expired: list[str] = []
+        for _ in range(min(len(self._unchecked), steps.CHECKS_PER_STEP)):
+            transactional_id = self._unchecked.pop()
+            known = self.known.get(transactional_id)
+            if known is None or known.state not in IDLE or transactional_id in self._writing:
+                continue
+            if known.updated_ms <= oldest:
+                self._writing.add(transactional_id)
+                expired.append(transactional_id)
+            if len(expired) == steps.TOMBSTONES_PER_STEP:
+                break
+        if expired:
+            tombstones = [write_record(each, None, 0) for each in expired]
+            effects.write(tombstones, _Expired(tuple(expired)))
+        else:
+            self._schedule_expiry_step(now.seconds)
 
     # -- one after the other
 

@@ -8,7 +8,7 @@ from typing import NamedTuple
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.record_batch.batch import read_header, write_header
 from pegel.protocol.record_batch.compression import Buffer, CorruptBatchError
-from pegel.protocol.record_batch.decode import decode_batch
+from pegel.protocol.record_batch.decode import RecordColumns, decode_batch
 from pegel.protocol.record_batch.encode import encode_batch
 
 _CONTROL = 0x20
@@ -47,7 +47,11 @@ def read_marker(buffer: Buffer, position: int = 0) -> EndMarker | None:
     Raises:
         CorruptBatchError: it is damaged, or not a control batch.
     """
-    columns = decode_batch(buffer, position)
+    return marker_of(decode_batch(buffer, position))
+
+
+def marker_of(columns: RecordColumns) -> EndMarker | None:
+    """Like ``read_marker``, for a batch that is already decoded."""
     header = columns.header
     if not header.is_control:
         raise CorruptBatchError(ErrorCode.INVALID_RECORD, "not a control batch")

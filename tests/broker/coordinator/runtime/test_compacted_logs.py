@@ -10,7 +10,7 @@ import pytest
 from pegel.protocol.record_batch.batch import iter_batches
 from pegel_broker.coordinator.group.offsets import CommittedOffset, OffsetTable
 from pegel_broker.coordinator.runtime.effects import Record
-from pegel_broker.coordinator.runtime.runtime import _replay
+from pegel_broker.coordinator.runtime.replaying import replay_batches
 from tests.broker.log.compaction_history import History, records_of, table_of
 from tests.broker.log.harness import read_all
 
@@ -61,7 +61,7 @@ class Loaded(History):
             cuts = [at for at, _ in iter_batches(data)][:: self.random.choice((1, 3, 1000))]
             offsets = Offsets()
             for start, end in zip(cuts, [*cuts[1:], len(data)], strict=True):
-                await _replay(offsets, [memoryview(data)[start:end]])  # type: ignore[arg-type]
+                await replay_batches(offsets, [memoryview(data)[start:end]])  # type: ignore[arg-type]
             assert offsets.known() == table_of(records_of(data))
             self.times += 1
 

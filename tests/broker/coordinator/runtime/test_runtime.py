@@ -27,6 +27,8 @@ from pegel_broker.coordinator.runtime.effects import (
     Transaction,
     Write,
 )
+from pegel_broker.coordinator.runtime.loading import Stretch
+from pegel_broker.coordinator.runtime.replaying import LOAD_SLICE
 from pegel_broker.coordinator.runtime.runtime import CoordinatorRuntime
 
 TIMEOUT = 10.0
@@ -208,12 +210,13 @@ def test_replaying_thousands_of_commits_does_not_block_the_event_loop(
     """A broker that sends no heartbeats for seconds is fenced, and the next one has to replay
     them."""
     since_others = longest = 0
+    add = Stretch.add
 
-    def counted(batch: memoryview, position: int) -> Any:
+    def counted(self: Stretch, keys: list[bytes | None], *more: Any) -> None:
         nonlocal since_others, longest
-        since_others += 1
+        since_others += len(keys)
         longest = max(longest, since_others)
-        return decode_batch(batch, position)
+        add(self, keys, *more)
 
     async def others() -> None:
         nonlocal since_others
@@ -227,9 +230,9 @@ def test_replaying_thousands_of_commits_does_not_block_the_event_loop(
         working.cancel()
         assert diary.replayed == [b"%d" % n for n in range(1000)]
 
-    monkeypatch.setattr(runtime_module, "decode_batch", counted)
+    monkeypatch.setattr(Stretch, "add", counted)
     run(main)
-    assert longest == runtime_module.LOAD_SLICE
+    assert longest == LOAD_SLICE
 
 
 def test_only_the_last_record_of_a_key_is_replayed() -> None:

@@ -1,0 +1,208 @@
+"""Keeps a state machine ready on every replica, so that a new coordinator answers at once.
+
+A standby replays what is committed in the local log, about once a second. It takes no requests and
+has no timers. When its broker becomes the leader, only the records since then are left to replay,
+however large the state is.
+
+Only a broker that starts has to replay whole logs. These stay short, because they are rolled early:
+the log cleaner never touches the active segment.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from collections.abc import Callable
+from typing import Generic, Protocol, TypeVar
+
+from pegel.runtime import Clock
+from pegel.runtime.beat import BEAT, next_beat
+from pegel_broker.coordinator.runtime.effects import StateMachine
+from pegel_broker.coordinator.runtime.replaying import LOAD_CHUNK_BYTES, replay_batches
+
+_log = logging.getLogger("pegel.broker")
+
+# Seconds between two rounds in which all standbys catch up.
+INTERVAL = 2 * BEAT
+# Seconds until a standby tries again if its log could not be replayed.
+RETRY = 60.0
+
+S = TypeVar("S", bound=StateMachine)
+
+
+class LocalLog(Protocol):
+    """The replica of one partition of an internal topic on this broker, whoever leads it."""
+
+    @property
+    def start_offset(self) -> int: ...
+
+    @property
+    def high_watermark(self) -> int: ...
+
+    async def read(self, offset: int, max_bytes: int) -> tuple[list[memoryview], int]:
+        """As ``CoordinatorLog.read``."""
+        ...
+
+    def epoch_at(self, offset: int) -> int | None:
+        """The leader epoch of this offset; None if the log does not have it, or is removing it."""
+        ...
+
+    def may_have_lost_tombstones(self, offset: int, seconds: float) -> bool:
+        """Whether compaction may have removed some from ``offset`` on, in the last ``seconds``."""
+        ...
+
+    def roll_if_large(self, now_ms: int) -> None:
+        """Close the active segment if that is worth it for compaction."""
+        ...
+
+
+class Standby(Generic[S]):
+    """A state machine that has replayed ``log`` up to ``offset``.
+
+    Attributes:
+        is_taken: the coordinator has the state machine now.
+        retry_at: do not catch up before this time.
+    """
+
+    def __init__(self, log: LocalLog, clock: Clock, make: Callable[[], S]) -> None:
+        self.log = log
+        self.is_taken = False
+        self.retry_at = float("-inf")
+        self._clock = clock
+        self._make = make
+        self._replaying = asyncio.Lock()
+        self._start_over()
+
+    def _start_over(self) -> None:
+        self.machine = self._make()
+        self.offset = self.log.start_offset
+        # The leader epoch of the last offset replayed, and when all that was committed had been.
+        self._epoch: int | None = None
+        self._caught_up_at: float | None = None
+
+    def _is_outdated(self) -> bool:
+        """Whether the log does not continue what has been replayed.
+
+        Even committed records are truncated after an unclean election, or when the only in-sync
+        replica has lost its page cache. The epoch tells, as it does between replicas (KIP-101).
+        """
+        if self._epoch is None:
+            return self.offset != self.log.start_offset
+        if self.log.epoch_at(self.offset - 1) != self._epoch:
+            return True
+        return self._caught_up_at is not None and self.log.may_have_lost_tombstones(
+            self.offset, self._clock.monotonic() - self._caught_up_at
+        )
+
+    async def step(self, end_offset: int) -> bool:
+        """Replay the next chunk. False if there is none below ``end_offset``, or not now.
+
+        Raises:
+            Exception: the log cannot be read or replayed. The standby starts over.
+        """
+        async with self._replaying:
+            if self.is_taken:
+                return False
+            if self._is_outdated():
+                self._start_over()
+            if self.offset >= min(end_offset, self.log.high_watermark):
+                self._caught_up_at = self._clock.monotonic()
+                return False
+            try:
+                return await self._replay_chunk()
+            except Exception:
+                was_truncated = self._is_outdated() or self.offset >= self.log.high_watermark
+                self._start_over()
+                if was_truncated:
+                    return False
+                raise
+
+    async def _replay_chunk(self) -> bool:
+        """False if the log was truncated during the read."""
+        pieces, offset = await self.log.read(self.offset, LOAD_CHUNK_BYTES)
+        epoch = self.log.epoch_at(offset - 1)
+        if epoch is None or self._is_outdated():
+            return False
+        await replay_batches(self.machine, pieces)
+        self.offset, self._epoch = offset, epoch
+        return True
+
+    async def take(self) -> tuple[S, int]:
+        """The state machine, and the offset from which its coordinator has to replay the log."""
+        async with self._replaying:
+            if self._is_outdated():
+                self._start_over()
+            self.is_taken = True
+            return self.machine, self.offset
+
+    def resume(self) -> None:
+        """This broker is not the coordinator any more.
+
+        Its state machine cannot be kept: it has run ahead of the log.
+        """
+        if self.is_taken:
+            self.is_taken = False
+            self._start_over()
+
+
+class Standbys(Generic[S]):
+    """Those of one internal topic, by partition. They wait while ``is_busy()``."""
+
+    def __init__(
+        self, topic: str, clock: Clock, make: Callable[[int], S], is_busy: Callable[[], bool]
+    ) -> None:
+        self._topic = topic
+        self._clock = clock
+        self._make = make
+        self._is_busy = is_busy
+        self._standbys: dict[int, Standby[S]] = {}
+        self._task: asyncio.Task[None] | None = None
+
+    def get(self, partition: int) -> Standby[S] | None:
+        return self._standbys.get(partition)
+
+    def partitions(self) -> list[int]:
+        return sorted(self._standbys)
+
+    def add(self, partition: int, log: LocalLog) -> None:
+        """This broker has a replica of the partition."""
+        self._standbys[partition] = Standby(log, self._clock, lambda: self._make(partition))
+        if self._task is None:
+            self._task = asyncio.create_task(self._run(), name=f"standbys of {self._topic}")
+
+    def remove(self, partition: int) -> None:
+        del self._standbys[partition]
+
+    async def close(self) -> None:
+        self._standbys.clear()
+        if self._task is not None:
+            self._task.cancel()
+            await asyncio.gather(self._task, return_exceptions=True)
+
+    async def _run(self) -> None:
+        while True:
+            now = self._clock.monotonic()
+            await asyncio.sleep(next_beat(now, INTERVAL) - now)
+            for partition in self.partitions():
+                await self._catch_up(partition)
+
+    async def _catch_up(self, partition: int) -> None:
+        standby = self._standbys.get(partition)
+        if standby is None or self._is_busy() or self._clock.monotonic() < standby.retry_at:
+            return
+        end_offset = standby.log.high_watermark
+        try:
+            while await standby.step(end_offset):
+                await asyncio.sleep(0)
+                if self._is_busy() or self.get(partition) is not standby:
+                    return
+            standby.log.roll_if_large(self._clock.wall_ms())
+        except Exception as error:
+            standby.retry_at = self._clock.monotonic() + RETRY
+            if self.get(partition) is standby:
+                _log.warning(
+                    "cannot replay %s-%d as a standby coordinator: %s",
+                    self._topic,
+                    partition,
+                    error,
+                )
