@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Sequence
+from typing import Any
 
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
@@ -29,10 +30,14 @@ from pegel_broker.handlers.share_offsets import delete_share_group
 from pegel_broker.handlers.values import ALL_GROUP_OPERATIONS, OPERATIONS_NOT_ASKED
 
 SAYS_THAT_A_GROUP_IS_MISSING = 6  # from this version of DescribeGroups on (KIP-1043)
+# After this many, other tasks get a turn.
+LISTED_PER_TURN = 1_000
+# A request that deletes many groups waits whenever it has begun to delete this many offsets.
+DELETED_AT_ONCE = 1_000
 
 
 @handles(ApiKey.LIST_GROUPS)
-def list_groups(request: Request) -> ListGroupsResponse:
+async def list_groups(request: Request) -> ListGroupsResponse:
     """The groups that this broker coordinates. Filters ignore case but match whole words.
 
     While a partition is being loaded, the list would be incomplete: COORDINATOR_LOAD_IN_PROGRESS.
@@ -43,18 +48,21 @@ def list_groups(request: Request) -> ListGroupsResponse:
     types = {kind.lower() for kind in message.types_filter}
     error = ErrorCode.NONE
     groups: list[ListedGroup] = []
+    checked = 0
     for partition in coordinators.groups.partitions():
         problem = coordinators.groups.check(partition)
         if problem:
             if problem is ErrorCode.COORDINATOR_LOAD_IN_PROGRESS:
                 error = problem
             continue
-        groups += [
-            _listed(group)
-            for group in coordinators.groups.machine(partition).groups.values()
-            if (not states or state_of(group).lower() in states)
-            and (not types or type_of(group) in types)
-        ]
+        for group in list(coordinators.groups.machine(partition).groups.values()):
+            checked += 1
+            if checked % LISTED_PER_TURN == 0:
+                await asyncio.sleep(0)
+            if (not states or state_of(group).lower() in states) and (
+                not types or type_of(group) in types
+            ):
+                groups.append(_listed(group))
     return ListGroupsResponse(error_code=error, groups=sorted(groups, key=lambda g: g.group_id))
 
 
@@ -134,12 +142,18 @@ async def delete_groups(request: Request) -> DeleteGroupsResponse:
     assert isinstance(message, DeleteGroupsRequest)
     names = list(dict.fromkeys(message.groups_names))
     shares = {group_id: await delete_share_group(broker, group_id) for group_id in names}
-    found = [
-        ask_group(broker, group_id, lambda s, now, h, g=group_id: s.delete_group(g, h))  # type: ignore[misc]
-        if error is None
-        else error
-        for group_id, error in shares.items()
-    ]
+    found: list[asyncio.Future[Any] | ErrorCode] = []
+    begun = 0
+    for group_id, error in shares.items():
+        if error is not None:
+            found.append(error)
+            continue
+        begun += 1 + _offset_count(broker, group_id)
+        asked = ask_group(broker, group_id, lambda s, now, h, g=group_id: s.delete_group(g, h))  # type: ignore[misc]
+        found.append(asked)
+        if begun >= DELETED_AT_ONCE:
+            begun = 0
+            await (asyncio.wait({asked}) if isinstance(asked, asyncio.Future) else asyncio.sleep(0))
     results = []
     for group_id, handle in zip(names, found, strict=True):
         errors: Sequence[ErrorCode] = (
@@ -147,3 +161,10 @@ async def delete_groups(request: Request) -> DeleteGroupsResponse:
         )
         results.append(DeletableGroupResult(group_id=group_id, error_code=errors[0]))
     return DeleteGroupsResponse(results=results)
+
+
+def _offset_count(broker: Broker, group_id: str) -> int:
+    coordinators = broker.coordinators
+    shard = coordinators.groups.shard(coordinators.group_partition(group_id))
+    group = None if shard is None else shard.machine.groups.get(group_id)
+    return 0 if group is None else len(group.offsets)

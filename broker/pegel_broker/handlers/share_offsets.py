@@ -67,7 +67,11 @@ async def _described(
         return told
     await prepare_persister(broker)
     if asked.topics is None:
-        topics = [(name, sorted(numbers)) for name, numbers in group.state_partitions.values()]
+        topics = [
+            (name, sorted(numbers))
+            for topic_id, (name, numbers) in group.state_partitions.items()
+            if topic_id in broker.image.topics_by_id
+        ]
     else:
         topics = [(topic.topic_name, topic.partitions) for topic in asked.topics]
     told.topics = await _all(_topic(broker, asked.group_id, *topic) for topic in sorted(topics))

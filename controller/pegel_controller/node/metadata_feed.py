@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from bisect import bisect_right
 from collections import deque
 from contextlib import suppress
 
@@ -10,6 +11,10 @@ from pegel_controller.rpc.messages import MetadataEntry
 
 # Brokers that need older entries get a snapshot of the image instead.
 MAX_TAIL_BYTES = 8 * 1024 * 1024
+# Entries in one response. A broker applies them in one go, which takes 20 to 300 microseconds each.
+MAX_FETCHED = 250
+# A broker that starts gets a snapshot too, unless the cluster has no more entries than this.
+MAX_HISTORY = 1_000
 
 
 class MetadataFeed:
@@ -58,17 +63,17 @@ class MetadataFeed:
         """Entries after ``index``, at least one if there is any; None: too old, or unknown."""
         if index < self.base or index > self.index:
             return None
+        if index <= 0 and len(self._entries) > MAX_HISTORY:
+            return None
+        first = bisect_right(self._entries, index, key=lambda entry: entry.index)
         chosen: list[MetadataEntry] = []
         size = 0
-        for entry in reversed(self._entries):
-            if entry.index <= index:
+        for at in range(first, min(first + MAX_FETCHED, len(self._entries))):
+            entry = self._entries[at]
+            size += len(entry.data)
+            if size > max_bytes and chosen:
                 break
             chosen.append(entry)
-        chosen.reverse()
-        for count, entry in enumerate(chosen):
-            size += len(entry.data)
-            if size > max_bytes and count:
-                return tuple(chosen[:count])
         return tuple(chosen)
 
     async def changed(self, timeout: float) -> None:
@@ -77,7 +82,10 @@ class MetadataFeed:
             await self._bell.wait(timeout)
 
     async def collect(self, index: int, timeout: float) -> None:
-        """Return once there is an urgent entry after ``index``, or after ``timeout`` seconds."""
-        if self._urgent_index <= index:
+        """Return once there is an urgent entry after ``index``, or after ``timeout`` seconds.
+
+        Entries that fill a response do not wait for more.
+        """
+        if self._urgent_index <= index and self.index - index < MAX_FETCHED:
             with suppress(TimeoutError):
                 await self._urgent_bell.wait(timeout)

@@ -4,8 +4,46 @@ from __future__ import annotations
 
 import asyncio
 
-from pegel_controller.node.metadata_feed import MetadataFeed
+from pegel_controller.node.metadata_feed import MAX_FETCHED, MAX_HISTORY, MetadataFeed
 from pegel_controller.rpc.messages import MetadataEntry
+from tests.support.calls import counting_calls
+
+
+def feed_of(count: int) -> MetadataFeed:
+    feed = MetadataFeed()
+    for index in range(1, count + 1):
+        feed.append(MetadataEntry(index, 1, b"data"), is_urgent=False)
+    return feed
+
+
+def test_a_broker_that_starts_gets_a_snapshot_instead_of_a_long_history() -> None:
+    assert feed_of(MAX_HISTORY).after(0, 1 << 20)
+    assert feed_of(MAX_HISTORY + 1).after(0, 1 << 20) is None
+
+
+def test_a_broker_that_is_behind_gets_every_entry_once_in_short_responses() -> None:
+    feed, fetched = feed_of(2 * MAX_FETCHED + 2), [1]
+    sizes = []
+    while entries := feed.after(fetched[-1], 1 << 20):
+        sizes.append(len(entries))
+        fetched += [entry.index for entry in entries]
+    assert sizes == [MAX_FETCHED, MAX_FETCHED, 1]
+    assert fetched == list(range(1, feed.index + 1))
+    assert [len(feed.after(1, size) or ()) for size in (1, 8)] == [1, 2]
+
+
+def test_a_fetch_costs_the_same_however_far_behind_its_broker_is() -> None:
+    def calls(count: int) -> int:
+        feed = feed_of(count)
+        with counting_calls() as counted:
+            feed.after(1, 1 << 20)
+        return counted.calls
+
+    assert calls(5_000) < 1.1 * calls(500)
+
+
+def test_changes_of_shared_state_are_not_held_back_once_they_fill_a_response() -> None:
+    asyncio.run(asyncio.wait_for(feed_of(MAX_FETCHED).collect(0, 3_600.0), 60.0))
 
 
 def test_a_wait_that_times_out_as_an_entry_arrives_ends_without_an_error() -> None:

@@ -7,12 +7,14 @@ from contextlib import ExitStack, contextmanager
 from random import Random
 from unittest.mock import patch
 
+from pegel_broker.coordinator.runtime import replaying, steps
 from pegel_broker.log.directory import checkpointing, save_turns
 from pegel_broker.log.loading import epoch_check
 from pegel_broker.log.producers import replay
 from pegel_broker.log.read import timestamp_lookup
 from pegel_broker.log.segments.recovery import BATCH_COST
 from pegel_broker.log.write import saving
+from pegel_controller.node import metadata_feed
 
 
 @contextmanager
@@ -29,6 +31,11 @@ def small_thresholds(seed: int) -> Iterator[None]:
         (checkpointing, "FEW_EPOCHS", epochs),
         (epoch_check, "FEW_EPOCHS", epochs),
         (timestamp_lookup, "STEP_BYTES", 200),
+        (replaying, "LOAD_CHUNK_BYTES", random.choice((300, 5_000))),
+        (replaying, "LOAD_SLICE", 3),
+        (steps, "TOMBSTONES_PER_STEP", 2),
+        (metadata_feed, "MAX_FETCHED", random.choice((3, 250))),
+        (metadata_feed, "MAX_HISTORY", 20),
     )
     with ExitStack() as patched:
         for module, name, value in values if random.random() < 0.75 else ():

@@ -30,6 +30,7 @@ from pegel.protocol.record_batch.control import EndMarker
 from pegel.protocol.record_batch.encode import encode_batch
 from pegel.runtime import Clock
 from pegel.runtime.plurals import counted
+from pegel_broker.coordinator.runtime import replaying
 from pegel_broker.coordinator.runtime.effects import (
     TOO_LARGE,
     WRITE_MAX_BYTES,
@@ -42,7 +43,6 @@ from pegel_broker.coordinator.runtime.effects import (
     Transaction,
     Write,
 )
-from pegel_broker.coordinator.runtime.replaying import LOAD_CHUNK_BYTES, replay_batches
 from pegel_broker.coordinator.runtime.standby import Standbys
 
 _log = logging.getLogger("pegel.broker")
@@ -237,8 +237,8 @@ class CoordinatorRuntime(Generic[S]):
             while offset < end:
                 # For each chunk, so that a short log does not wait for long ones.
                 async with self._loading:
-                    pieces, offset = await log.read(offset, LOAD_CHUNK_BYTES)
-                    count += await replay_batches(shard.machine, pieces)
+                    pieces, offset = await log.read(offset, replaying.LOAD_CHUNK_BYTES)
+                    count += await replaying.replay_batches(shard.machine, pieces)
         except Exception as error:
             # Without this record the state would be wrong, so there is no coordinator.
             shard.failed = f"{type(error).__name__}: {error}"

@@ -17,8 +17,8 @@ from typing import Generic, Protocol, TypeVar
 
 from pegel.runtime import Clock
 from pegel.runtime.beat import BEAT, next_beat
+from pegel_broker.coordinator.runtime import replaying
 from pegel_broker.coordinator.runtime.effects import StateMachine
-from pegel_broker.coordinator.runtime.replaying import LOAD_CHUNK_BYTES, replay_batches
 
 _log = logging.getLogger("pegel.broker")
 
@@ -119,11 +119,11 @@ class Standby(Generic[S]):
 
     async def _replay_chunk(self) -> bool:
         """False if the log was truncated during the read."""
-        pieces, offset = await self.log.read(self.offset, LOAD_CHUNK_BYTES)
+        pieces, offset = await self.log.read(self.offset, replaying.LOAD_CHUNK_BYTES)
         epoch = self.log.epoch_at(offset - 1)
         if epoch is None or self._is_outdated():
             return False
-        await replay_batches(self.machine, pieces)
+        await replaying.replay_batches(self.machine, pieces)
         self.offset, self._epoch = offset, epoch
         return True
 

@@ -12,6 +12,7 @@ from __future__ import annotations
 import asyncio
 import logging
 import random
+from bisect import insort
 from collections.abc import Collection, Iterator, Mapping
 from typing import NamedTuple
 
@@ -199,13 +200,25 @@ class GroupLag:
 
     async def _committed(self) -> dict[Key, dict[int, int]]:
         """Committed offsets by partition, for the groups and topics that are included."""
+        first: list[Group] = []  # by name; each has at least one topic
+        others = 0  # topics of the other groups
+        for number, group in enumerate(self.groups(), 1):
+            if len(group.offsets):
+                insort(first, group, key=lambda one: one.group_id)
+            if len(first) > MAX_SERIES:
+                others += len(first.pop().offsets.topics)
+            if number % _SLICE == 0:
+                await asyncio.sleep(0)
         found: dict[Key, dict[int, int]] = {}
-        for group in self.groups():
-            for topic, partition, offset in list(group.offsets):
+        for group in first:
+            if len(found) >= MAX_SERIES:
+                others += len(group.offsets.topics)
+                continue
+            for topic, partition, offset in group.offsets:
                 found.setdefault((group.group_id, topic), {})[partition] = offset.offset
-            await asyncio.sleep(0)
+            await self._give_way(len(group.offsets))
         shown = sorted(found)[:MAX_SERIES]
-        self.dropped = len(found) - len(shown)
+        self.dropped = others + len(found) - len(shown)
         return {key: found[key] for key in shown}
 
     async def _add_share_groups(self, committed: dict[Key, dict[int, int]]) -> None:
@@ -215,8 +228,10 @@ class GroupLag:
         """
         asked: dict[Key, list[SharePartitionKey]] = {}
         for group in self.groups() if self._persister is not None else ():
-            if isinstance(group, ShareGroup):
-                for topic_id, (name, numbers) in group.state_partitions.items():
+            await self._give_way(1)
+            states = group.state_partitions if isinstance(group, ShareGroup) else {}
+            for topic_id, (name, numbers) in states.items():
+                if topic_id in self._replicas.image.topics_by_id:  # its name may be in use again
                     asked[group.group_id, name] = [
                         SharePartitionKey(group.group_id, topic_id, n) for n in sorted(numbers)
                     ]
