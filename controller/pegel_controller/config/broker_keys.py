@@ -323,7 +323,8 @@ BROKER_CONFIGS = table([
     ConfigKey("offsets.topic.replication.factor", _T.SHORT, "3",
               "Replicas of __consumer_offsets; fewer if there are fewer brokers.", minimum=1),
     ConfigKey("offsets.topic.segment.bytes", _T.INT, "104857600",
-              "Segment size of __consumer_offsets.", minimum=14),
+              "Maximum segment size of __consumer_offsets. Segments of 1 MiB or more are closed "
+              "earlier, to keep the log short.", minimum=14),
     ConfigKey("page.access", _T.STRING, "auto",
               "What the live page may do: none, look (show the state of the cluster), read (also "
               "show records and groups) or change. auto: change if only this machine can reach the "
@@ -474,7 +475,8 @@ BROKER_CONFIGS = table([
     ConfigKey("transaction.state.log.replication.factor", _T.SHORT, "3",
               "Replicas of __transaction_state; fewer if there are fewer brokers.", minimum=1),
     ConfigKey("transaction.state.log.segment.bytes", _T.INT, "104857600",
-              "Segment size of __transaction_state.", minimum=14),
+              "Maximum segment size of __transaction_state. Segments of 1 MiB or more are closed "
+              "earlier, to keep the log short.", minimum=14),
     ConfigKey("transactional.id.expiration.ms", _T.INT, "604800000",
               "How long an unused transactional id is kept.", minimum=1),
     ConfigKey("unclean.recovery.timeout.ms", _T.LONG, "10000",

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import asyncio
+from collections import Counter
+from unittest.mock import patch
 
 import pytest
 
@@ -68,6 +70,9 @@ from pegel.protocol.messages.sync_group import (
     SyncGroupRequestAssignment,
     SyncGroupResponse,
 )
+from pegel_broker.coordinator.group.shard import GroupShard
+from pegel_broker.coordinator.runtime.replica_log import ReplicaLog
+from pegel_broker.handlers import group_admin
 from tests.broker.coordinator.group.harness import subscription
 from tests.support.node import NodeUnderTest, RawClient, produce, records
 from tests.support.node import run as run_node
@@ -455,6 +460,18 @@ def test_deleting_a_topic_deletes_its_offsets() -> None:
     run(main)
 
 
+def test_a_coordinator_without_a_lease_does_not_miss_the_deletion_of_a_topic() -> None:
+    async def main(node: NodeUnderTest, client: RawClient) -> None:
+        assert await commit(client, 42) == 0
+        with patch.object(ReplicaLog, "may_act", False):
+            gone = DeleteTopicsRequest(topics=[DeleteTopicState(name="t")], timeout_ms=10_000)
+            await client.ask(gone, 6, DeleteTopicsResponse)
+            await node.create("t")
+        assert (await fetch(client))[:2] == (0, -1)
+
+    run(main)
+
+
 def test_offsets_of_single_partitions_can_be_deleted() -> None:
     async def main(_node: NodeUnderTest, client: RawClient) -> None:
         assert await commit(client, 42) == 0
@@ -540,6 +557,31 @@ def test_groups_are_deleted_independently() -> None:
         assert await fetch(client, "idle") == (0, -1, -1, "")
 
     run(main)
+
+
+def test_many_groups_are_deleted_a_few_at_a_time(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(group_admin, "DELETED_AT_ONCE", 4)
+    names = [f"group-{number}" for number in range(20)]
+    delete, turn, deleted_in = GroupShard.delete_group, 0, Counter[int]()
+
+    def counted(shard: GroupShard, group_id: str, handle: object) -> object:
+        deleted_in[turn] += 1
+        return delete(shard, group_id, handle)
+
+    async def main(_node: NodeUnderTest, client: RawClient) -> None:
+        nonlocal turn
+        for name in names:
+            await commit(client, 1, group=name)
+        request = DeleteGroupsRequest(groups_names=names)
+        asked = asyncio.create_task(client.ask(request, 2, DeleteGroupsResponse))
+        while not asked.done():
+            turn += 1
+            await asyncio.sleep(0)
+        assert [result.error_code for result in asked.result().results] == [0] * len(names)
+
+    monkeypatch.setattr(GroupShard, "delete_group", counted)
+    run(main)
+    assert max(deleted_in.values()) == 2
 
 
 def test_a_thousand_groups_can_be_listed_and_described() -> None:

@@ -16,6 +16,7 @@ _WRITERS = "tests/broker/replication/test_writers.py"
 _EARLIER_LIFE = "test_requests_and_fetches_of_an_earlier_incarnation_are_ignored"
 _MINIMUM = "tests/controller/control/test_minimum.py"
 _PRODUCER = "tests/client/producer/test_producer.py"
+_CLEANUP = "tests/broker/coordinator/group/test_cleanup.py"
 _OPEN_OFFSETS = "tests/broker/coordinator/group/test_transactions.py"
 _CONSUMER_GROUPS = "tests/broker/coordinator/group/test_consumer_groups.py"
 _TRANSACTIONS = "tests/broker/coordinator/transaction/test_promises.py"
@@ -120,6 +121,16 @@ BY_TESTS = {
     ),
     "a reopened log keeps its start offset": (
         "tests/broker/replication/test_apply_metadata.py::test_a_start_opens_all_replicas_before_it_looks_for_stray_logs"
+    ),
+    "a standby coordinator forgets records that were truncated": (
+        "tests/broker/coordinator/runtime/test_standby.py::"
+        "test_a_standby_notices_a_truncation_during_its_read"
+    ),
+    "a new coordinator finds offsets of topics that were deleted": (
+        f"{_CLEANUP}::test_a_new_coordinator_finds_topics_that_were_created_again"
+    ),
+    "a tombstone never follows a commit that is being replicated": (
+        f"{_CLEANUP}::test_a_tombstone_does_not_delete_a_commit_for_the_new_topic"
     ),
     "a new coordinator loads what was committed": (
         "tests/broker/coordinator/runtime/test_runtime.py::"

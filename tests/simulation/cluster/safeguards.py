@@ -541,6 +541,24 @@ _TABLE: list[tuple[str, str, str, str]] = [
         "pass",
     ),
     (
+        "a standby coordinator forgets records that were truncated",
+        "pegel_broker.coordinator.runtime.standby:Standby._is_outdated",
+        "self.log.epoch_at(self.offset - 1) != self._epoch",
+        "False",
+    ),
+    (
+        "a new coordinator finds offsets of topics that were deleted",
+        "pegel_broker.coordinator.group.cleanup:Cleanup.forget_topics",
+        "if deleted is None:",
+        "if False:",
+    ),
+    (
+        "a tombstone never follows a commit that is being replicated",
+        "pegel_broker.coordinator.group.cleanup:Cleanup._add_tombstone",
+        "tombstone.key not in self._committing",
+        "True",
+    ),
+    (
         "a consumer retries after an error",
         "pegel.consumer.fetcher:Fetcher._on_failed",
         "self._cluster.retry_pause(state.attempts)",

@@ -7,7 +7,7 @@ from contextlib import ExitStack, contextmanager
 from random import Random
 from unittest.mock import patch
 
-from pegel_broker.coordinator.runtime import replaying, steps
+from pegel_broker.coordinator.runtime import replaying, replica_log, steps
 from pegel_broker.log.directory import checkpointing, save_turns
 from pegel_broker.log.loading import epoch_check
 from pegel_broker.log.producers import replay
@@ -33,6 +33,7 @@ def small_thresholds(seed: int) -> Iterator[None]:
         (timestamp_lookup, "STEP_BYTES", 200),
         (replaying, "LOAD_CHUNK_BYTES", random.choice((300, 5_000))),
         (replaying, "LOAD_SLICE", 3),
+        (replica_log, "ROLL_BYTES", random.choice((500, 5_000))),
         (steps, "TOMBSTONES_PER_STEP", 2),
         (metadata_feed, "MAX_FETCHED", random.choice((3, 250))),
         (metadata_feed, "MAX_HISTORY", 20),

@@ -81,17 +81,18 @@ def test_refused_tombstones_are_written_again() -> None:
     assert stored(c) == 0
 
 
-@pytest.mark.parametrize("expires_in_ms", [None, 3_600_000])
-def test_a_new_coordinator_finds_topics_that_were_created_again(expires_in_ms: int | None) -> None:
+def test_a_new_coordinator_finds_topics_that_were_created_again() -> None:
     c = Coordinator()
-    c.commit_offset(7, topic_id=OLD, metadata="größe", expires_in_ms=expires_in_ms)
-    c.commit_offset(8, topic="kept", topic_id=KEPT, expires_in_ms=expires_in_ms)
+    for partition, expires_in_ms in enumerate((None, 3_600_000)):  # records of two versions
+        same = {"partition": partition, "metadata": "größe", "expires_in_ms": expires_in_ms}
+        c.commit_offset(7, topic_id=OLD, **same)
+        c.commit_offset(8, topic="kept", topic_id=KEPT, **same)
     c = c.fail_over()
     c.hold = True
     c.perform(c.shard.forget_offsets(RECREATED.get))
-    assert (c.committed(), c.committed(topic="kept")) == (-1, 8)
+    assert [topic for topic, _, _ in c.shard.all_offsets(GROUP)] == ["kept", "kept"]
     c.commit()
-    assert stored(c) == 1
+    assert stored(c) == 2
 
 
 def test_offsets_without_a_topic_id_are_deleted_by_name() -> None:

@@ -442,6 +442,22 @@ def test_timers_run_when_they_are_due() -> None:
     run(main)
 
 
+def test_timers_of_many_partitions_run_in_turns_the_earliest_first() -> None:
+    async def main(runtime: Runtime) -> None:
+        count = 2 * runtime_module.TIMERS_AT_ONCE
+        for partition in range(count):
+            runtime.load(partition, FakeLog())
+        await until(lambda: not any(map(runtime.check, range(count))))
+        machines = [runtime.machine(partition) for partition in reversed(range(count))]
+        for deadline, machine in enumerate(machines):
+            machine.deadline = deadline - count
+        runtime._on_timer()
+        assert [m.on_time_calls for m in machines] == [1] * (count // 2) + [0] * (count // 2)
+        await until(lambda: all(machine.on_time_calls for machine in machines))
+
+    run(main)
+
+
 def test_transaction_markers_are_not_replayed_as_records() -> None:
     async def main(runtime: Runtime) -> None:
         marker = batch(b"marker")

@@ -13,15 +13,17 @@ import pytest
 
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.record_batch import encode_batch
-from pegel_broker.coordinator.group.offsets import OffsetTable
+from pegel_broker.coordinator.group.offsets import CommittedOffset, OffsetTable
 from pegel_broker.coordinator.group.share.group import ShareGroup
 from pegel_broker.coordinator.manager import CoordinatorManager
 from pegel_broker.coordinator.share.persister import Persister, Summary
 from pegel_broker.coordinator.share_state.records import SharePartitionKey
+from pegel_broker.monitoring.metrics import group_lag
 from pegel_broker.monitoring.metrics.group_lag import INTERVAL, GroupLag, Lag, Progress
 from pegel_broker.replication.results import PartitionProduceResult
 from pegel_controller.metadata import records as r
 from pegel_controller.rpc import messages as m
+from tests.support.calls import counting_calls
 from tests.support.replicas import TOPIC, TOPIC_ID, WALL_MS, LoopClock, Member, Replicas, run, until
 
 # How many seconds after the records are written the lag is computed.
@@ -222,6 +224,28 @@ def test_with_log_append_time_the_age_of_a_record_starts_at_its_append() -> None
                 async with _coordinator(member, {"behind": {1: 0}}) as lag:
                     await lag.look()
                     assert lag.lags["behind", TOPIC] == Lag(2, WRITTEN, None)
+
+    run(main)
+
+
+def test_offsets_of_groups_that_are_not_shown_are_not_read(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(group_lag, "MAX_SERIES", 2)
+
+    async def calls(replicas: Replicas, offsets: int) -> int:
+        async with _coordinator(replicas.members[1], {"b": {0: 0}, "a": {0: 0}}) as lag:
+            table = OffsetTable()
+            for number in range(offsets):
+                table.put(TOPIC, number, CommittedOffset(0, -1, "", 0, -1, TOPIC_ID))
+            groups = lag._coordinators.groups.shard(0).machine.groups
+            groups["c"] = SimpleNamespace(group_id="c", offsets=table)
+            with counting_calls() as counted:
+                committed = await lag._committed()
+            assert (list(committed), lag.dropped) == ([("a", TOPIC), ("b", TOPIC)], 1)
+            return counted.calls
+
+    async def main() -> None:
+        async with Replicas(1) as replicas:
+            assert await calls(replicas, 10) == await calls(replicas, 100)
 
     run(main)
 
