@@ -15,7 +15,7 @@ pytestmark = MARKS
 @tries(
     "",
     look={
-        "pegel cluster health": r"^degraded\n +broker \d .*is (down|fenced)",
+        "pegel cluster health": r"^degraded\n.*\n +broker \d .*is (down|fenced)",
         "pegel cluster events --last 20": r"broker \d was fenced \(its process had exited",
         "pegel explain TOPIC PARTITION":
             r"^Broker \d leads .*because broker \d, the previous leader",
@@ -62,22 +62,22 @@ def test_a_broker_hangs(trial: Trial, stage: Scene) -> None:
     look={
         "ask HOST:9644/healthz": "Failed to connect|Connection refused",
         "journalctl -u pegel -p crit": (
-            r"no log directory is left: .*/log: .*No space left on device"
+            r"no log directory is left: .*/log: .*Read-only file system"
         ),
     },
     do={SERVE: "ready"},
 )
 def test_a_broker_exits_by_itself(trial: Trial, stage: Scene) -> None:
-    """Its only disk is full."""
+    """Its only disk becomes read-only."""
     trial.on(stage)
     victim = stage.another()
     trial.names(victim)
     with disk_of(stage.cluster, victim) as disk:
-        disk.fill()
+        disk.protect()
         trial.gone()  # the alert may still fire for the restart with that disk
         trial.fires()
         trial.look()
-        disk.free()
+        disk.protect(protected=False)
         trial.do("systemctl start")
         trial.clears()
 

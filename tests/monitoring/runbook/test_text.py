@@ -17,8 +17,9 @@ from tests.monitoring.runbook import (  # noqa: F401 (they say what they try)
     test_disks,
     test_replicas,
 )
-from tests.monitoring.runbook.text import head, panel_queries, sections
+from tests.monitoring.runbook.text import RUNBOOK, head, panel_queries, sections
 from tests.monitoring.runbook.trial import untried
+from tests.monitoring.tools import ROOT
 
 
 def test_every_alert_has_a_trial_that_runs_its_whole_section() -> None:
@@ -53,3 +54,12 @@ def test_the_runbook_names_the_port_and_the_paths_of_a_planned_host() -> None:
     assert set(re.findall(r"HOST:(\d+)", text)) == {str(plan.PAGES)}
     assert set(re.findall(r"/(?:etc|var/lib)/\w+", text)) == {plan.CONFIG_DIR, plan.DATA_DIR}
     assert not re.search(r"node\.log|node\.lock|pegel server|http://", text)
+
+
+def test_what_the_runbook_searches_the_journal_for_is_logged() -> None:
+    sources = [*(ROOT / "broker").rglob("*.py"), *(ROOT / "controller").rglob("*.py")]
+    code = "".join(path.read_text() for path in sources)
+    searches = re.findall(r"`journalctl -u pegel \| grep (?:'([^']+)'|(\w+))", RUNBOOK.read_text())
+    wanted = {(quoted or word).strip() for quoted, word in searches}
+    assert len(wanted) > 8
+    assert {words for words in wanted if f'"{words}' not in code} == set()
