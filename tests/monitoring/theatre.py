@@ -169,9 +169,12 @@ class SmallDisk:
         self._ballast.unlink()
 
     def protect(self, *, protected: bool = True) -> None:
-        """Makes every write fail from now on, or ends that."""
-        how = f"remount,{'ro' if protected else 'rw'}"
-        subprocess.run(["mount", "-o", how, str(self.directory)], check=True)
+        """Makes writes fail from now on, or ends that.
+
+        Files become immutable: Linux remounts nothing read-only while it is open for writing.
+        """
+        command = ["chattr", "-R", "+i" if protected else "-i", str(self.directory)]
+        subprocess.run(command, check=False)  # temporary files may vanish meanwhile
 
 
 @contextmanager

@@ -62,7 +62,7 @@ def test_a_broker_hangs(trial: Trial, stage: Scene) -> None:
     look={
         "ask HOST:9644/healthz": "Failed to connect|Connection refused",
         "journalctl -u pegel -p crit": (
-            r"no log directory is left: .*/log: .*Read-only file system"
+            r"no log directory is left: .*/log: .*Operation not permitted"
         ),
     },
     do={SERVE: "ready"},

@@ -28,7 +28,7 @@ RETENTION = "pegel topics alter TOPIC --set retention.bytes=BYTE"
     "PegelLogDirectoryOffline",
     look={
         "journalctl -u pegel | grep log_directory_offline": (
-            r"dir=\S+/log reason=.*Read-only file system"
+            r"dir=\S+/log reason=.*Operation not permitted"
         ),
         "df -h /var/lib/pegel/log": r"% .*/log$",
     },
@@ -57,7 +57,7 @@ def test_a_log_directory_fails(trial: Trial, stage: Scene) -> None:
         stage.cluster.kill(victim)
         trial.run("rm -r log/* log/.lock")
         trial.do("systemctl start")
-        trial.sees("pegel cluster describe", r"^ +{N} .* live +\d+ +(\d+) +\1$", seconds=60)
+        trial.sees("pegel cluster describe", r"^ +{N} .* live +\d+ +(\d+) +\1 ", seconds=60)
 
 
 @tries(
