@@ -154,6 +154,34 @@ def test_no_command_goes_on_without_its_lock(cluster: LocalCluster, tmp_path: Pa
     asyncio.run(main())
 
 
+@pytest.mark.skipif(sys.platform != "linux", reason="reads /proc")
+@pytest.mark.parametrize("number", [signal.SIGKILL, signal.SIGTERM], ids=["killed", "ended"])
+def test_no_step_escapes_in_a_group_or_session_of_its_own(
+    cluster: LocalCluster, number: signal.Signals
+) -> None:
+    step = "sh -c 'echo up; exec sleep 600'"
+    script = f"timeout 600 {step} & (setsid {step} &); env -i setsid {step} & wait"
+
+    async def main() -> None:
+        running = await harness.start(
+            cluster, "locks", "run", number.name, "--", "sh", "-c", script
+        )
+        assert running.stdout is not None
+        assert [await running.stdout.readline() for _ in range(3)] == [b"up\n"] * 3
+        running.send_signal(number)
+        async with asyncio.timeout(120):
+            assert await running.stdout.read() == b""  # each of them had it open
+        await running.wait()
+
+    asyncio.run(main())
+
+
+def test_jobs_that_a_finished_command_leaves_go_on_and_are_named(cluster: LocalCluster) -> None:
+    code, out, error = run(cluster, "a", "--", "sh", "-c", "sleep 600 >&- 2>&- & echo $!")
+    os.kill(int(out), signal.SIGKILL)
+    assert (code, error.endswith(f"without the lock: process {out}")) == (0, True), error
+
+
 class Lock:
     """A lock that is lost once the command has said "up", or while this process stands still."""
 

@@ -1,0 +1,105 @@
+"""Finds and signals all processes that a command has started, also after this process has died.
+
+A process group is not enough: ``timeout`` and shells with job control start new ones, and daemons
+new sessions. So a process belongs to the family if it is in the command's session, has the family's
+mark in its environment, or is the child of a member. Only Linux shows the environment of others.
+
+The guard runs this file as a script, so it imports nothing of Pegel.
+"""
+
+from __future__ import annotations
+
+import os
+import signal
+import subprocess
+import sys
+from collections.abc import Iterator
+from contextlib import suppress
+from pathlib import Path
+
+_PROC = Path("/proc")
+
+
+class ProcessFamily:
+    """``leader`` was started in a new session, with the environment variable ``mark``."""
+
+    def __init__(self, leader: int, mark: str) -> None:
+        self.leader, self.mark = leader, mark
+
+    def members(self) -> list[int]:
+        """Those that are alive, parents before their children."""
+        children: dict[int, list[int]] = {}
+        found = []
+        for pid, parent in _processes():
+            if self._is_marked(pid):
+                found.append(pid)
+            else:
+                children.setdefault(parent, []).append(pid)
+        for pid in found:  # grows meanwhile
+            found += children.pop(pid, ())
+        return found
+
+    def send(self, number: int) -> None:
+        """Signal each member once. SIGKILL and SIGSTOP also reach those born meanwhile."""
+        # First, while their parents are alive and show that they belong to it.
+        members = self.members()
+        with suppress(ProcessLookupError, PermissionError):
+            os.killpg(self.leader, number)
+        reached: set[int] = set()
+        while members:
+            reached.update(members)
+            for pid in members:
+                with suppress(ProcessLookupError, PermissionError):  # ended, or of another user
+                    if os.getpgid(pid) != self.leader:
+                        os.kill(pid, number)
+            if number not in {signal.SIGKILL, signal.SIGSTOP}:
+                return  # what they start now may be their way to clean up
+            members = [pid for pid in self.members() if pid not in reached]
+
+    def _is_marked(self, pid: int) -> bool:
+        with suppress(OSError):
+            if os.getsid(pid) == self.leader:
+                return True
+            return f"{self.mark}=".encode() in (_PROC / str(pid) / "environ").read_bytes()
+        return False
+
+
+def _processes() -> Iterator[tuple[int, int]]:
+    """The id of each process that is alive, and that of its parent."""
+    if not (_PROC / "self" / "stat").exists():
+        command = ["ps", "-A", "-o", "pid=", "-o", "ppid=", "-o", "stat="]
+        for line in subprocess.check_output(command, text=True).splitlines():
+            pid, parent, state = line.split()
+            if not state.startswith("Z"):
+                yield int(pid), int(parent)
+        return
+    for name in filter(str.isdigit, os.listdir(_PROC)):
+        with suppress(OSError, ValueError):  # it has just ended
+            # The name before these fields is in parentheses, and may contain anything.
+            fields = (_PROC / name / "stat").read_bytes().rpartition(b")")[2].split()
+            if fields and fields[0] != b"Z":
+                yield int(name), int(fields[1])
+
+
+class Guard:
+    """Kills a family when this process exits, even by SIGKILL, which runs no ``finally``."""
+
+    def __init__(self, family: ProcessFamily) -> None:
+        self._process = subprocess.Popen(
+            [sys.executable, "-I", "-S", __file__, str(family.leader), family.mark],
+            stdin=subprocess.PIPE,
+            stdout=subprocess.DEVNULL,
+            stderr=subprocess.DEVNULL,
+            cwd="/",
+            start_new_session=True,
+        )
+
+    def dismiss(self) -> None:
+        """The family will not be killed."""
+        self._process.kill()
+        self._process.communicate()
+
+
+if __name__ == "__main__":
+    sys.stdin.buffer.read()  # ends when the guarded process does
+    ProcessFamily(int(sys.argv[1]), sys.argv[2]).send(signal.SIGKILL)
