@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import AsyncGenerator, Coroutine, Iterable, Mapping
-from contextlib import aclosing
-from typing import Any
+import asyncio
+from collections.abc import AsyncGenerator, Awaitable, Callable, Coroutine, Iterable, Mapping
+from contextlib import aclosing, suppress
+from typing import Any, TypeVar
 
 from pegel.cluster.state.entries import (
     Expected,
@@ -20,10 +21,12 @@ from pegel.cluster.state.entries import (
 from pegel.cluster.state.ownership import Ownership
 from pegel.cluster.state.requests import StateRequests
 from pegel.cluster.state.watching import Watch, Watches
-from pegel.errors import OffsetOutOfRangeError
+from pegel.errors import OffsetOutOfRangeError, PegelError
 from pegel.protocol.messages.state_transaction import StateOperation, StateTransactionRequest
 from pegel.protocol.messages.watch_state import StateRange
 from pegel.protocol.shared_state import OperationKind
+
+T = TypeVar("T")
 
 
 class State:
@@ -166,8 +169,9 @@ class State:
                 ``entries``. By default, the changes from now on.
 
         Raises:
-            OffsetOutOfRangeError: the brokers no longer know the changes from there on: read the
-                entries, and watch from then on. ``follow`` does that by itself.
+            OffsetOutOfRangeError: the brokers no longer know the changes from there on, or have
+                never had that revision, as after a restore. Read the entries, and watch from then
+                on. ``follow`` does that by itself.
         """
         async with aclosing(self._changes(prefix, from_revision)) as responses:
             async for events in responses:
@@ -182,45 +186,75 @@ class State:
 
         Changes that follow each other quickly may arrive together.
         """
+        snapshot = await self.entries(prefix)
+        told = None
         while True:
-            snapshot = await self.entries(prefix)
             values = {key: entry.value for key, entry in snapshot.entries.items()}
-            yield dict(values)
-            try:
+            if values != told:
+                yield dict(values)
+            with suppress(OffsetOutOfRangeError):
                 async with aclosing(self._changes(prefix, snapshot.revision + 1)) as responses:
                     async for events in responses:
+                        if not events:  # a restored cluster may have reached the same revision
+                            break
                         for event in events:
                             if event.entry is None:
                                 values.pop(event.key, None)
                             else:
                                 values[event.key] = event.entry.value
                         yield dict(values)
-            except OffsetOutOfRangeError:
-                continue
+            told, snapshot = values, await self._patiently(lambda: self.entries(prefix))
 
     async def _changes(
         self, prefix: str, from_revision: int | None
     ) -> AsyncGenerator[list[StateChange], None]:
-        """As ``watch``; all changes of one transaction come together."""
+        """As ``watch``; all changes of one transaction come together.
+
+        An empty list: the watch was interrupted, and the cluster responds again.
+        """
         if from_revision is None:
             from_revision = await self._revision() + 1
         key, range_end = range_of(prefix)
-        at_least = 0
+        at_least, was_interrupted = 0, False
         with Watch(self._watches, StateRange(key=key, range_end=range_end)) as watch:
             while True:
                 response = await watch.poll(from_revision)
-                if response is None:
-                    continue
-                from_revision = response.revision + 1
-                if response.events:
-                    yield [change_of(event) for event in response.events]
-                    continue
-                # A broker that is cut off from the controllers does not hear of changes.
-                if response.revision < at_least:
-                    watch.move_on()
-                at_least = await self._revision()
+                if response is not None and was_interrupted:
+                    yield []
+                was_interrupted = response is None
+                if response is not None:
+                    from_revision = response.revision + 1
+                    if response.events:
+                        yield [change_of(event) for event in response.events]
+                        continue
+                    # A broker that is cut off from the controllers does not hear of changes.
+                    if response.revision < at_least:
+                        watch.move_on()
+                at_least = await self._patiently(self._revision)
+                # A broker cannot tell this from being behind: it would wait for that revision.
+                if at_least < from_revision - 1:
+                    raise _went_back(at_least, from_revision - 1)
+
+    async def _patiently(self, read: Callable[[], Awaitable[T]]) -> T:
+        """A watch outlasts any outage, and so do the reads that it depends on."""
+        attempts = 0
+        while True:
+            try:
+                return await read()
+            except PegelError as error:
+                if not error.retriable:
+                    raise
+            await asyncio.sleep(self._watches.cluster.retry_pause(attempts))
+            attempts += 1
 
     async def _revision(self) -> int:
         """That of everything that was confirmed before this call."""
         request = StateTransactionRequest(success=[])
         return (await self._requests.transact(request, "reading shared state")).revision
+
+
+def _went_back(revision: int, seen: int) -> OffsetOutOfRangeError:
+    return OffsetOutOfRangeError(
+        f"shared state is at revision {revision}, but this watch has got to {seen}: the cluster "
+        "was restored or replaced. Read the entries again, and watch from their revision"
+    )

@@ -3,12 +3,21 @@
 from __future__ import annotations
 
 import asyncio
+from contextlib import aclosing
 
 import pytest
 
+from pegel.cluster.state.requests import StateRequests
+from pegel.cluster.state.state import State
 from pegel.cluster.state.watching import Watch, Watches
+from pegel.errors import OffsetOutOfRangeError
 from pegel.protocol.api_keys import APIS, ApiKey
 from pegel.protocol.errors import ErrorCode
+from pegel.protocol.messages.state_transaction import (
+    StateEntryData,
+    StateResult,
+    StateTransactionResponse,
+)
 from pegel.protocol.messages.watch_state import (
     StateEventData,
     StateRange,
@@ -19,6 +28,7 @@ from tests.client.cluster.state.test_requests import three_brokers
 from tests.support.fake_broker import Fault
 
 API = ApiKey.WATCH_STATE
+STATE_APIS = {API: APIS[API].max_version, ApiKey.STATE_TRANSACTION: 0}
 FOUND = WatchStateResponse(revision=7, events=[StateEventData(revision=7, key="a")])
 
 
@@ -97,3 +107,44 @@ def test_if_it_fails_this_watch_and_the_next_go_on_at_another(
 def test_a_poll_goes_on_after_a_response_without_changes(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("pegel.cluster.state.watching.POLL_TIME", 3_600.0)
     assert watched(WatchStateResponse(revision=3)) == ([True] * 3, [(3, True)] * 4)
+
+
+def reads(revision: int, value: bytes = b"") -> StateTransactionResponse:
+    entries = [StateEntryData(key="a", value=value, mod_revision=revision)]
+    return StateTransactionResponse(revision=revision, results=[StateResult(entries=entries)])
+
+
+def test_a_watch_that_is_ahead_of_its_cluster_says_so() -> None:
+    """As after a restore; a broker would just wait for that revision."""
+
+    async def main() -> None:
+        async with three_brokers(0, STATE_APIS) as (brokers, cluster):
+            brokers.clear_scripts()
+            brokers.script(API, WatchStateResponse(error_code=ErrorCode.REQUEST_TIMED_OUT))
+            brokers.script(ApiKey.STATE_TRANSACTION, reads(12))
+            changes = State(StateRequests(cluster), Watches(cluster)).watch(from_revision=101)
+            with pytest.raises(OffsetOutOfRangeError, match="restored or replaced"):
+                await anext(changes)
+
+    asyncio.run(main())
+
+
+@pytest.mark.parametrize("revision", [12, 100, 101])
+def test_after_an_interruption_follow_yields_the_values_of_a_restored_cluster(
+    revision: int,
+) -> None:
+    async def main() -> None:
+        async with three_brokers(0, STATE_APIS) as (brokers, cluster):
+            brokers.clear_scripts()
+            failed = WatchStateResponse(error_code=ErrorCode.REQUEST_TIMED_OUT)
+            other = WatchStateResponse(revision=101, events=[StateEventData(revision=101, key="b")])
+            brokers.script(API, failed, other)
+            after = [reads(revision, b"restored")] * 2
+            brokers.script(ApiKey.STATE_TRANSACTION, reads(100, b"old"), *after)
+            async with aclosing(State(StateRequests(cluster), Watches(cluster)).follow()) as values:
+                assert [await anext(values), await anext(values)] == [
+                    {"a": b"old"},
+                    {"a": b"restored"},
+                ]
+
+    asyncio.run(main())
