@@ -16,6 +16,7 @@ from typing import Any, NamedTuple
 from pegel.protocol.api_keys import APIS, ApiKey
 from pegel.protocol.messages.api_versions import ApiVersionsResponse
 from pegel.protocol.schema import Message, Struct, StructType
+from pegel.testing.suite.state_names import StateNames
 
 # Maps the advertised host and port of a broker to where a client can reach it.
 Door = Callable[[str, int], tuple[str, int]]
@@ -87,6 +88,10 @@ class Names:
     def __init__(self, prefix: str) -> None:
         self.prefix = prefix
 
+    @property
+    def state(self) -> StateNames:
+        return StateNames(self.prefix)
+
     # -- requests
 
     def inward(self, message: Message) -> None:
@@ -96,6 +101,7 @@ class Names:
             raise RefusedError(f"{APIS[api_key].name} is refused in a test: {reason}")
         if api_key not in _AS_IT_IS:
             self._enter(message, api_key)
+            self.state.inward(message)
 
     def _enter(self, part: Struct, api_key: ApiKey) -> None:
         named, nested = _plan(type(part))
@@ -138,6 +144,7 @@ class Names:
             _offer(message)
         elif message.api_key not in _AS_IT_IS:
             self._leave(message, door)
+            self.state.outward(message)
 
     def _leave(self, part: Any, door: Door) -> bool:
         """Whether it belongs to the test."""
@@ -151,7 +158,7 @@ class Names:
                 if part.port > 0:
                     part.host, part.port = door(value, part.port)
             elif kind == "text":
-                setattr(part, name, value.replace(self.prefix, ""))
+                setattr(part, name, self.state.stripped(value).replace(self.prefix, ""))
             elif kind in {"subscription", "assignment"}:
                 setattr(part, name, rename_topics(value, kind, self.stripped))
             elif kind in {"topics", "transactions"}:

@@ -20,6 +20,7 @@ from pegel.testing.suite.names import Names
 from pegel.testing.suite.proxy import View
 from pegel.testing.suite.queues import begin_with_the_first
 from pegel.testing.suite.snapshots import Kept
+from pegel.testing.suite.values import delete_values
 
 __tracebackhide__ = True  # pytest shows the line of the test instead
 
@@ -186,6 +187,8 @@ class Session:
 
     async def _clean(self, names: Names, topics: set[str]) -> None:
         admin = self.client.admin
+        with suppress(PegelError):  # a cluster has room for a limited number of keys
+            await delete_values(self.client, names)
         # Whatever remains is harmless, as no other test has its names.
         with suppress(PegelError):
             listed = {topic.name for topic in await admin.list_topics()}

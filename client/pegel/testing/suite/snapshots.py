@@ -1,4 +1,4 @@
-"""Saves and restores the state of a test: topics, their records, and group offsets.
+"""Saves and restores the state of a test: topics, their records, group offsets and shared values.
 
 Everything is read once and kept in this process. It is restored as new topics with another prefix,
 so this works on any cluster. One copy is made in advance: restoring is then just a change of
@@ -11,7 +11,7 @@ import asyncio
 import secrets
 from bisect import bisect_left
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 from pegel.admin.describe_groups import SHARE
 from pegel.admin.types import ConfigResourceType, ConfigSource
@@ -20,6 +20,8 @@ from pegel.consumer.queue.offsets import set_start_offsets
 from pegel.errors import PegelError
 from pegel.testing.suite.contents import committed_contents
 from pegel.testing.suite.names import Names
+from pegel.testing.suite.state_names import FENCING_LOCK
+from pegel.testing.suite.values import put_values, values_of
 from pegel.types import ConsumerRecord, Headers, TopicPartition
 
 Place = tuple[str, int]  # topic, by the test's name, and partition
@@ -58,6 +60,7 @@ class State:
     topics: Mapping[str, _Topic]
     offsets: Mapping[str, Mapping[Place, int]]
     queues: frozenset[str] = frozenset()
+    values: Mapping[str, bytes] = field(default_factory=dict)
 
 
 def new_names() -> Names:
@@ -142,7 +145,7 @@ async def take(client: AsyncClient, names: Names) -> State:
             [_by_column(found[TopicPartition(topic.name, p.partition)][1])
              for p in topic.partitions],
             topic.replication,
-            {e.name: e.value for e in entries
+            {e.name: names.stripped(e.value) for e in entries
              if e.source is ConfigSource.TOPIC and e.value is not None},
         )  # fmt: skip
     offsets, queues = {}, set[str]()
@@ -158,7 +161,7 @@ async def take(client: AsyncClient, names: Names) -> State:
                 for place, one in committed.items()
                 if place in found
             }
-    return State(topics, offsets, frozenset(queues))
+    return State(topics, offsets, frozenset(queues), await values_of(client, names))
 
 
 async def put_back(client: AsyncClient, names: Names, state: State) -> None:
@@ -170,7 +173,7 @@ async def put_back(client: AsyncClient, names: Names, state: State) -> None:
     await asyncio.gather(*(
         client.create_topic(
             names.prefix + name, partitions=len(topic.partitions), replication=topic.replication,
-            config=topic.config,
+            config={key: value for key, value in topic.config.items() if key != FENCING_LOCK},
         )
         for name, topic in state.topics.items()
     ))  # fmt: skip
@@ -195,7 +198,12 @@ async def put_back(client: AsyncClient, names: Names, state: State) -> None:
         for group, at in state.offsets.items()
         if at
     ]  # fmt: skip
-    await asyncio.gather(*writes, *commits)
+    await asyncio.gather(*writes, *commits, put_values(client, names, state.values))
+    for name, topic in state.topics.items():
+        if lock := topic.config.get(FENCING_LOCK):  # only now, or it would reject the records
+            await client.admin.alter_config(
+                ConfigResourceType.TOPIC, names.prefix + name, {FENCING_LOCK: names.prefix + lock}
+            )
 
 
 async def _put_back_offsets(

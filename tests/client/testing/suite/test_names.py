@@ -15,7 +15,7 @@ from pegel.consumer.group_protocol import (
     encode_assignment,
     encode_subscription,
 )
-from pegel.protocol.api_keys import APIS, FIRST_OWN_KEY
+from pegel.protocol.api_keys import APIS, FIRST_OWN_KEY, ApiKey
 from pegel.protocol.messages import REQUESTS, RESPONSES
 from pegel.protocol.messages.api_versions import (
     ApiVersion,
@@ -72,7 +72,11 @@ def structs(cls: type[Struct]) -> list[type[Struct]]:
     return [cls, *(found for one in inner for found in structs(one))]
 
 
-@pytest.mark.parametrize("key", [key for key in APIS if not why_not(key)])
+# Their responses have other fields with keys; test_state_names.py tests them.
+STATE = {ApiKey.STATE_TRANSACTION, ApiKey.WATCH_STATE}
+
+
+@pytest.mark.parametrize("key", [key for key in APIS if not why_not(key) and key not in STATE])
 def test_what_goes_in_comes_out_the_same(key: int) -> None:
     rng = random.Random(key)
     for version in versions_of(REQUESTS[key]):
