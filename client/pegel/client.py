@@ -52,6 +52,7 @@ from pegel.consumer.queue.queue import Queue
 from pegel.consumer.queue.supply import Supply
 from pegel.consumer.topics import parse_topics
 from pegel.errors import ClosedError, PegelError
+from pegel.producer import unclosed
 from pegel.producer.intercepted import InterceptedProducer
 from pegel.producer.interceptors import ProducerInterceptor
 from pegel.producer.producer import Producer
@@ -176,6 +177,7 @@ class AsyncClient:
             closing = [reader.close() for reader in list(self._readers)]
             closing += [queue.close_with_client() for queue in list(self._queues)]
             closing += [producer.close_with_client() for producer in list(self._producers)]
+            closing.append(unclosed.close_dropped(self._cluster))
             for outcome in await asyncio.gather(*closing, return_exceptions=True):
                 if outcome is not None:
                     raise outcome

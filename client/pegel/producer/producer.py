@@ -597,6 +597,9 @@ class Producer(Generic[K, V]):
                 await self._sender.flush()
         except TimeoutError:
             pass  # reported by the errors of the records themselves
+        except asyncio.CancelledError:
+            unclosed.give_up(self._sender)
+            raise
         finally:
             self._sender.close()
             unclosed.forget(self._sender)

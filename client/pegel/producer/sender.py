@@ -282,6 +282,9 @@ class Sender:
         """Whether a broker is throttling this client because it exceeds its quota."""
         return any(broker.not_before > self._loop.time() for broker in self._brokers.values())
 
+    def belongs_to(self, cluster: Cluster) -> bool:
+        return self._cluster is cluster
+
     def close(self) -> None:
         """Fail all remaining batches and stop."""
         if self.loan is not None:

@@ -6,18 +6,21 @@ import asyncio
 import atexit
 import logging
 import os
+import sys
 import threading
 import warnings
 import weakref
 from collections.abc import Iterable
 from concurrent.futures import TimeoutError as NotDone
 from contextlib import suppress
+from functools import cache
 from typing import TYPE_CHECKING
 
 from pegel.errors import PegelError
 from pegel.runtime.plurals import counted
 
 if TYPE_CHECKING:
+    from pegel.cluster.cluster import Cluster
     from pegel.producer.accumulator import PartitionQueue
     from pegel.producer.sender import Sender
 
@@ -25,12 +28,16 @@ _log = logging.getLogger("pegel.producer")
 # Seconds that flushing all producers may take when the process exits.
 EXIT_TIMEOUT = 5.0
 _MOMENT = 0.001
+# Finalizers of multiprocessing with a lower priority run later; its own have -100 and more.
+_AFTER_OTHERS = -1000
 
 # Open producers, their event loops, and the process that created them.
 _open: weakref.WeakKeyDictionary[Sender, tuple[asyncio.AbstractEventLoop, int]] = (
     weakref.WeakKeyDictionary()
 )
 _told: weakref.WeakSet[Sender] = weakref.WeakSet()
+# Their producers were garbage-collected; the event loop keeps those alive that have work to do.
+_dropped: weakref.WeakSet[Sender] = weakref.WeakSet()
 
 
 def _after_fork() -> None:
@@ -45,6 +52,34 @@ os.register_at_fork(after_in_child=_after_fork)
 def watch(sender: Sender) -> None:
     """Watch over ``sender`` until ``forget`` is called. Must be called on its event loop."""
     _open[sender] = (asyncio.get_running_loop(), os.getpid())
+    _prepare_exit(os.getpid())
+
+
+@cache
+def _prepare_exit(process: int) -> None:
+    """Once for each process: forked children of ``multiprocessing`` run no ``atexit`` functions."""
+    multiprocessing = sys.modules.get("multiprocessing")  # a program that has none has no children
+    if multiprocessing is not None and multiprocessing.parent_process() is not None:
+        from multiprocessing.util import Finalize
+
+        Finalize(None, _at_end_of_child, exitpriority=_AFTER_OTHERS)
+
+
+def _at_end_of_child() -> None:
+    """The child's function has returned; it exits once its threads have, which may still send."""
+
+    def others() -> list[threading.Thread]:
+        ours = threading.main_thread(), threading.current_thread()
+        return [one for one in threading.enumerate() if not one.daemon and one not in ours]
+
+    def after_the_others() -> None:
+        while threads := others():
+            threads[0].join()
+        at_exit()
+
+    at_exit()
+    if others():
+        threading.Thread(target=after_the_others, name="pegel-exit", daemon=False).start()
 
 
 def forget(sender: Sender) -> None:
@@ -91,12 +126,29 @@ async def flush_open() -> None:
 
 async def finish(sender: Sender) -> bool:
     """Before a client ends: as ``flush_open``, for one producer. False if records are left."""
-    with suppress(TimeoutError, PegelError):
-        async with asyncio.timeout(EXIT_TIMEOUT):
-            await _flush(sender)
-    left = _left(sender)
-    _tell(sender, left)
-    return not left
+    try:
+        with suppress(TimeoutError, PegelError):
+            async with asyncio.timeout(EXIT_TIMEOUT):
+                await _flush(sender)
+    finally:  # also if the caller is cancelled
+        give_up(sender)
+    return not _left(sender)
+
+
+async def close_dropped(cluster: Cluster) -> None:
+    """Before a client ends: finish for its producers that were garbage-collected."""
+    dropped = [sender for sender in list(_dropped) if sender.belongs_to(cluster)]
+    try:
+        await asyncio.gather(*map(finish, dropped))
+    finally:
+        for sender in dropped:
+            sender.close()
+            forget(sender)
+
+
+def give_up(sender: Sender) -> None:
+    """Nobody waits for its records any more, so nobody would hear of their errors."""
+    _tell(sender, _left(sender))
 
 
 def on_lost(sender: Sender) -> None:
@@ -104,6 +156,7 @@ def on_lost(sender: Sender) -> None:
     loop, process = _open.get(sender, (None, 0))
     if loop is None or process != os.getpid():
         return
+    _dropped.add(sender)
     count = _left(sender)
     warnings.warn(
         f"a producer was not closed, with {counted(count, 'record')} not acknowledged: "
@@ -133,7 +186,7 @@ def at_exit() -> None:
     for sender, (loop, process) in list(_open.items()):
         if process != os.getpid() or not _left(sender):
             continue
-        if loop.is_running() and threading.current_thread() is threading.main_thread():
+        if loop.is_running():
             flushing.append((sender, asyncio.run_coroutine_threadsafe(_flush(sender), loop)))
         else:
             _tell(sender, _left(sender))

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import _thread
 import asyncio
 import atexit
 import logging
@@ -18,6 +19,7 @@ from collections.abc import (
 )
 from contextlib import suppress
 from contextvars import copy_context
+from types import BuiltinFunctionType
 from typing import Any, Generic, TypeVar
 
 import uvloop
@@ -115,6 +117,13 @@ class Portal(Caller):
     """
 
     def __init__(self) -> None:
+        """Raises RuntimeError if the program has no real threads."""
+        # As a greenlet, the event loop would never let another one run.
+        if not isinstance(_thread.get_ident, BuiltinFunctionType):
+            raise RuntimeError(
+                "pegel.Client needs a real thread, but gevent or eventlet has replaced threads: "
+                "use workers with threads or processes, such as `gunicorn -k gthread`"
+            )
         self.has_thread = True
         self._loop = uvloop.new_event_loop()
         self._closed = False

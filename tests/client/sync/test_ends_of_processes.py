@@ -105,6 +105,65 @@ with pegel.Client(sys.argv[1]) as client:
     client.send("t", b"parent again")
     client.producer(linger_ms=0).close()
 """
+_CHILD = """
+import multiprocessing, pegel, sys, threading
+def work():
+    producer = pegel.Client(sys.argv[1]).producer(linger_ms=60_000)
+    producer.send_soon("t", b"function")
+    def outlive_it():
+        threading.main_thread().join()
+        producer.send_soon("t", b"thread")
+    threading.Thread(target=outlive_it).start()
+child = multiprocessing.get_context("fork").Process(target=work)
+child.start()
+child.join()
+"""
+_DROPPED = """
+import gc, pegel, sys
+client = pegel.Client(sys.argv[1])
+client.producer(linger_ms=60_000).send_soon("t", b"dropped")
+client.admin.list_topics()
+gc.collect()
+"""
+_INTERRUPTED_CLOSE = """
+import pegel, signal, sys, threading
+from pegel.producer.sender import Sender
+signal.signal(signal.SIGINT, signal.default_int_handler)
+flush = Sender.flush
+async def interrupted(self):
+    Sender.flush = flush
+    signal.pthread_kill(threading.main_thread().ident, signal.SIGINT)
+    await flush(self)
+try:
+    with pegel.Client(sys.argv[1]) as client, client.producer(linger_ms=60_000) as producer:
+        producer.send_soon("t", b"in doubt")
+        Sender.flush = interrupted
+except KeyboardInterrupt:
+    print("interrupted")
+"""
+_CANCELLED_CLOSE = """
+import asyncio, pegel, sys
+async def main():
+    client = pegel.AsyncClient(sys.argv[1])
+    producer = client.producer(linger_ms=60_000)
+    await producer.send_soon("t", b"in doubt")
+    try:
+        async with asyncio.timeout(0.05):
+            await client.close()
+    except TimeoutError:
+        print("interrupted")
+asyncio.run(main())
+"""
+_GEVENT = """
+from gevent import monkey
+monkey.patch_all(thread={thread})
+import pegel, sys
+try:
+    with pegel.Client(sys.argv[1]) as client:
+        client.send("t", b"1")
+except RuntimeError as error:
+    print(error)
+"""
 
 
 def _run(
@@ -198,3 +257,29 @@ def test_a_child_is_told_to_make_a_client_of_its_own() -> None:
     assert left == ["child left with 0"]
     assert err == ""
     assert values == [b"parent", b"parent again"]
+
+
+def test_a_child_of_multiprocessing_sends_what_it_and_its_threads_hold() -> None:
+    _, err, values = _run(_CHILD)
+    assert (values, err) == ([b"function", b"thread"], "")
+    assert "not acknowledged" in _run(_CHILD, silent=True)[1]
+
+
+@pytest.mark.parametrize("end", ["del client; gc.collect()", "client.close()"])
+def test_records_outlive_a_producer_that_is_garbage_collected(end: str) -> None:
+    _, err, values = _run(_DROPPED + end)
+    assert (values, err) == ([b"dropped"], "")
+
+
+@pytest.mark.parametrize("script", [_INTERRUPTED_CLOSE, _CANCELLED_CLOSE], ids=["Ctrl-C", "cancel"])
+def test_an_interrupted_close_says_what_may_be_lost(script: str) -> None:
+    out, err, _ = _run(script, silent=True)
+    assert out == "interrupted\n"
+    assert "1 record not acknowledged" in err
+
+
+def test_under_gevent_the_client_works_or_says_why_not() -> None:
+    out, _, values = _run(_GEVENT.format(thread=True))
+    assert ("gevent" in out, values) == (True, [])
+    out, _, values = _run(_GEVENT.format(thread=False))
+    assert (out, values) == ("", [b"1"])
