@@ -460,6 +460,7 @@ def test_which_segments_are_merged() -> None:
     assert groups(100, 200, 100, 50, 50) == [[100, 200, 100], [50, 50]]
     assert groups(10, 10, 10, max_offsets=20) == [[10, 10], [10]]
     assert groups(5, 5, 300, 20, 4, 4) == [[5, 5], [300], [20], [4, 4]]
+    assert groups(*[1] * 250, max_offsets=10_000) == [[1] * 100, [1] * 100, [1] * 50]
     assert groups(0, 0, 500) == [[0, 0], [500]]
 
 

@@ -30,6 +30,8 @@ from pegel_broker.log.producers.aborted_transactions import decode_entries
 
 # The default of ``log.cleaner.dedupe.buffer.size``.
 TABLE_BYTES = 128 * 1024 * 1024
+# Segments that are merged at a time: reads of all logs wait while their files are removed.
+MERGED_MAX = 100
 _LATEST_MS = 2**63 - 1
 
 
@@ -407,6 +409,7 @@ def group(
     for span in spans:
         if (
             groups
+            and len(groups[-1]) < MERGED_MAX
             and size + span.size <= max_bytes
             and span.next_base - groups[-1][0].base <= max_offsets
         ):
