@@ -16,7 +16,7 @@ from typing import Any
 from weakref import WeakSet
 
 from pegel.admin.admin import Admin
-from pegel.admin.queue_start import warn_of_skipped_jobs
+from pegel.admin.queue_start import begin_with_oldest, warn_of_skipped_jobs
 from pegel.cluster.client_info import ClientInfo
 from pegel.cluster.cluster import Cluster
 from pegel.cluster.keep_alive import Heart, Hearts, HeartThread
@@ -46,10 +46,14 @@ from pegel.consumer.consumer import Consumer
 from pegel.consumer.deserialized import Deserializers
 from pegel.consumer.group import Hook, Hooks
 from pegel.consumer.interceptors import ConsumerInterceptor, InterceptedConsumer
-from pegel.consumer.queue.configs import attempts_within_limit
+from pegel.consumer.queue.configs import attempts_within_limit, last_delivery_of_work
 from pegel.consumer.queue.dead_letters import DeadLetters
+from pegel.consumer.queue.handler import Handler
+from pegel.consumer.queue.job import Job
 from pegel.consumer.queue.queue import Queue
 from pegel.consumer.queue.supply import Supply
+from pegel.consumer.queue.work_options import WorkOptions
+from pegel.consumer.queue.worker import StopEvent, Worker
 from pegel.consumer.topics import parse_topics
 from pegel.errors import ClosedError, PegelError
 from pegel.producer import unclosed
@@ -129,7 +133,7 @@ class AsyncClient:
         # Those that may still be open.
         self._producers: WeakSet[Producer[Any, Any]] = WeakSet()
         self._readers: WeakSet[Consumer[Any, Any]] = WeakSet()
-        self._queues: WeakSet[Queue] = WeakSet()
+        self._queues: WeakSet[Queue | Worker] = WeakSet()
         self._closed = False
 
     def __del__(self) -> None:
@@ -430,6 +434,69 @@ class AsyncClient:
         queue = Queue(supply, prefetch=prefetch)
         self._queues.add(queue)
         return queue
+
+    async def work(
+        self,
+        topics: str | Sequence[str],
+        handler: Callable[[Job[V]], object],
+        *,
+        group: str,
+        concurrency: int = 1,
+        attempts: int = 10,
+        backoff: tuple[float, float] = (1.0, 60.0),
+        timeout: float | None = None,
+        dead_letters: str | None = None,
+        prefetch: int = 1,
+        value_deserializer: Callable[[bytes], V] | None = None,
+        stop: StopEvent | None = None,
+    ) -> None:
+        """Call ``handler(job)`` for each job of a queue, until SIGTERM or ``stop``.
+
+        A job is done when the handler returns. If it raises, takes too long or calls
+        ``job.release()``, the job is tried again after a pause, and others go on meanwhile. After
+        the last attempt or ``job.reject()`` it is given up. A new group begins with the oldest job.
+
+        On SIGTERM, if the main thread is in this call, the jobs in progress are finished and the
+        call returns. Ctrl-C or a cancellation gives them back.
+
+        Args:
+            topics: the name of a topic, or several.
+            handler: an ``async def`` runs in the client's event loop, others run in threads.
+            concurrency: how many jobs run at a time.
+            attempts: how often a job may fail in this worker.
+            backoff: seconds before the second attempt and before the last one; the pauses between
+                them grow by a constant factor.
+            timeout: seconds after which an attempt has failed. A task is cancelled then, but a
+                thread runs on.
+            dead_letters: an existing topic for the jobs that are given up.
+            prefetch: fetch so many jobs at a time, even if fewer can start.
+            value_deserializer: converts ``job.value``. If it fails, the job is given up at once.
+            stop: an event of ``threading`` or ``asyncio`` that has the effect of SIGTERM.
+
+        Raises:
+            PegelError: the group or a topic cannot be used. Outages are waited out.
+            TypeError, ValueError: an invalid argument.
+        """
+        self._check_open()
+        names = [topics] if isinstance(topics, str) else list(topics)
+        check_text("group", group)
+        if not names or not group:
+            raise ValueError("give a topic and a group")
+        options = WorkOptions(concurrency, attempts, backoff, timeout, prefetch)
+        cluster = self._cluster
+        find_last_delivery = partial(
+            last_delivery_of_work, cluster, group, attempts, cluster.options.request_timeout
+        )
+        worker = Worker(
+            self._supply(names, group, dead_letters, find_last_delivery),
+            Handler(handler, value_deserializer, timeout),
+            options,
+            prepare=partial(begin_with_oldest, self.admin, cluster, group, names),
+            stop=stop,
+            random=cluster.random,
+        )
+        self._queues.add(worker)
+        await worker.run()
 
     def _supply(
         self,

@@ -141,6 +141,7 @@ CORES = [
     "client/pegel/consumer/group_protocol.py",
     "client/pegel/consumer/membership.py",
     "client/pegel/consumer/modern_membership.py",
+    "client/pegel/consumer/queue/work_options.py",
     "client/pegel/consumer/steps.py",
     "client/pegel/operations/balance/leaders.py",
     "client/pegel/operations/balance/model.py",

@@ -20,6 +20,7 @@ _ORDER = (
     "topics",
     "produce",
     "consume",
+    "work",
     "groups",
     "transactions",
     "locks",

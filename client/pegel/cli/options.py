@@ -134,7 +134,7 @@ def json_option(text: str = "Print one JSON document.") -> Callable[[F], F]:
     return click.option("--json", "as_json", is_flag=True, help=text)
 
 
-def connect(bootstrap: str, timeout: float) -> AsyncClient:
+def connect(bootstrap: str, timeout: float, client_id: str = "pegel-cli") -> AsyncClient:
     """Create a client for one command.
 
     Raises:
@@ -144,7 +144,7 @@ def connect(bootstrap: str, timeout: float) -> AsyncClient:
     from pegel.config import ClientOptions
 
     options = ClientOptions(
-        client_id="pegel-cli",
+        client_id=client_id,
         request_timeout=timeout,
         connect_timeout=timeout,
         topic_grace=0.5,  # somebody is waiting for the answer

@@ -23,9 +23,12 @@ from pegel.config import (
 )
 from pegel.consumer.group import Hook
 from pegel.consumer.interceptors import ConsumerInterceptor
+from pegel.consumer.queue.job import Job
+from pegel.consumer.queue.worker import StopEvent
 from pegel.errors import ClosedError
 from pegel.producer.interceptors import ProducerInterceptor
 from pegel.producer.serializers import Serializer
+from pegel.runtime.sigterm import SIGTERM
 from pegel.security.credentials import Credentials
 from pegel.security.tls import Tls
 from pegel.sync.admin import Admin
@@ -328,6 +331,65 @@ class Client:
                 dead_letters=dead_letters,
             ),
         )
+
+    def work(
+        self,
+        topics: str | Sequence[str],
+        handler: Callable[[Job[V]], object],
+        *,
+        group: str,
+        concurrency: int = 1,
+        attempts: int = 10,
+        backoff: tuple[float, float] = (1.0, 60.0),
+        timeout: float | None = None,
+        dead_letters: str | None = None,
+        prefetch: int = 1,
+        value_deserializer: Callable[[bytes], V] | None = None,
+        stop: StopEvent | None = None,
+    ) -> None:
+        """Call ``handler(job)`` for each job of a queue, until SIGTERM or ``stop``.
+
+        A job is done when the handler returns. If it raises, takes too long or calls
+        ``job.release()``, the job is tried again after a pause, and others go on meanwhile. After
+        the last attempt or ``job.reject()`` it is given up. A new group begins with the oldest job.
+
+        On SIGTERM, if the main thread is in this call, the jobs in progress are finished and the
+        call returns. Ctrl-C or a cancellation gives them back.
+
+        Args:
+            topics: the name of a topic, or several.
+            handler: an ``async def`` runs in the client's event loop, others run in threads.
+            concurrency: how many jobs run at a time.
+            attempts: how often a job may fail in this worker.
+            backoff: seconds before the second attempt and before the last one; the pauses between
+                them grow by a constant factor.
+            timeout: seconds after which an attempt has failed. A task is cancelled then, but a
+                thread runs on.
+            dead_letters: an existing topic for the jobs that are given up.
+            prefetch: fetch so many jobs at a time, even if fewer can start.
+            value_deserializer: converts ``job.value``. If it fails, the job is given up at once.
+            stop: an event of ``threading`` or ``asyncio`` that has the effect of SIGTERM.
+
+        Raises:
+            PegelError: the group or a topic cannot be used. Outages are waited out.
+            TypeError, ValueError: an invalid argument.
+        """
+        with SIGTERM.watched():
+            return self._portal.call(
+                self._inner.work(
+                    topics,
+                    handler,
+                    group=group,
+                    concurrency=concurrency,
+                    attempts=attempts,
+                    backoff=backoff,
+                    timeout=timeout,
+                    dead_letters=dead_letters,
+                    prefetch=prefetch,
+                    value_deserializer=value_deserializer,
+                    stop=stop,
+                )
+            )
 
     def lock(self, name: str, *, ttl: float = 10.0, timeout: float | None = None) -> Lock:
         """A lock that one program, thread or task has at a time; see ``Lock``.

@@ -92,6 +92,7 @@ FACADES = (
     Facade(
         "client.py", "Client", "client.AsyncClient", ("client.py",), "A client of one cluster",
         "from dataclasses import replace\n"
+        "from pegel.runtime.sigterm import SIGTERM\n"
         "from pegel.sync.admin import Admin\n"
         "from pegel.sync.consumer import Consumer\n"
         "from pegel.sync.election import Election\n"
@@ -474,6 +475,8 @@ def _method(facade: Facade, function: ast.FunctionDef | ast.AsyncFunctionDef) ->
                 f"inner = self._portal.call({call})\n"
                 "        return PendingCall(self._portal.portal, inner, lambda: inner.done)"
             )
+        elif name == "work":  # only the caller's thread may be the one that gets signals
+            body = f"with SIGTERM.watched():\n            return self._portal.call({call})"
         elif facade.name == "Producer" and "timeout=timeout" in call:
             call = call.replace("timeout=timeout", "timeout=left")
             body = f"return self._portal.call_within(timeout, lambda left: {call})"

@@ -6,6 +6,7 @@ import logging
 import shlex
 
 from pegel.cluster.cluster import Cluster
+from pegel.cluster.network.pool import Endpoint
 from pegel.errors import BrokerError, broker_error
 from pegel.protocol.messages.describe_configs import (
     DescribeConfigsRequest,
@@ -24,8 +25,10 @@ _ATTEMPTS = 4
 _HIGHEST_LIMIT, _HIGHEST = "group.share.max.delivery.count.limit", 10
 
 
-async def _config(cluster: Cluster, group: str, name: str, timeout: float) -> str | None:
-    """None if the brokers do not have it.
+async def group_config(
+    cluster: Cluster, group: str, name: str, timeout: float, broker: Endpoint | None = None
+) -> str | None:
+    """As any broker knows it, or this one; None if the brokers do not have it.
 
     Raises:
         BrokerError: for example, this user may not know.
@@ -33,9 +36,11 @@ async def _config(cluster: Cluster, group: str, name: str, timeout: float) -> st
     resource = DescribeConfigsResource(
         resource_type=_GROUP, resource_name=group, configuration_keys=[name]
     )
-    response = await cluster.ask_any(
-        DescribeConfigsRequest(resources=[resource]), DescribeConfigsResponse, timeout=timeout
-    )
+    request = DescribeConfigsRequest(resources=[resource])
+    if broker is None:
+        response = await cluster.ask_any(request, DescribeConfigsResponse, timeout=timeout)
+    else:
+        response = await cluster.pool.ask(broker, request, DescribeConfigsResponse, timeout=timeout)
     for result in response.results:
         if result.error_code:
             raise broker_error(
@@ -51,10 +56,18 @@ async def begins_at_the_end(cluster: Cluster, group: str, timeout: float) -> boo
     That is the default, and assumed if this client may not know.
     """
     try:
-        told = await _config(cluster, group, "share.auto.offset.reset", timeout)
+        told = await group_config(cluster, group, "share.auto.offset.reset", timeout)
     except BrokerError:
         return True
     return told in {None, "latest"}
+
+
+async def last_delivery_of_work(cluster: Cluster, group: str, attempts: int, timeout: float) -> int:
+    """After which delivery ``client.work`` gives up a job whose workers die.
+
+    Not after the first, if the limit allows: any job that ran beside it may have been the cause.
+    """
+    return min(max(attempts, 2), await attempts_within_limit(cluster, group, None, timeout))
 
 
 async def attempts_within_limit(
@@ -66,7 +79,7 @@ async def attempts_within_limit(
     dead letters, so its workers have to be faster.
     """
     try:
-        told = await _config(cluster, group, _LIMIT, timeout)
+        told = await group_config(cluster, group, _LIMIT, timeout)
     except BrokerError as error:
         if wanted is not None and wanted > _ATTEMPTS:
             _log.warning(

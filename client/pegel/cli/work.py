@@ -1,0 +1,136 @@
+"""``pegel work``: calls a Python function for each job of a queue."""
+
+from __future__ import annotations
+
+import asyncio
+import importlib
+import logging
+import os
+import sys
+import traceback
+from collections.abc import Callable
+from functools import reduce
+from typing import Any
+
+import click
+
+from pegel.cli.options import cluster_options
+from pegel.cli.output import echo
+from pegel.cli.signals import ending_signals
+from pegel.cli.value_types import SECONDS
+
+_COUNT = click.IntRange(min=1)
+_EXAMPLE = "such as billing.tasks:send_invoice"
+
+
+def _imported(_context: click.Context, _parameter: click.Parameter, name: str | None) -> Any:
+    """The function that ``module:function`` names; modules in the current directory come first."""
+    if name is None:
+        return None
+    module_name, _, path = name.partition(":")
+    if not all(part.isidentifier() for part in [*module_name.split("."), *path.split(".")]):
+        raise click.BadParameter(f"{name!r} is not module:function, {_EXAMPLE}")
+    if os.getcwd() not in sys.path:
+        sys.path.insert(0, os.getcwd())
+    try:
+        module = importlib.import_module(module_name)
+    except Exception as error:
+        missing = error.name if isinstance(error, ModuleNotFoundError) else None
+        if missing and f"{module_name}.".startswith(f"{missing}."):
+            hint = "; leave out .py" if module_name.endswith(".py") else ""
+            raise click.BadParameter(
+                f"there is no module {module_name!r}, neither here nor installed{hint}"
+            ) from None
+        traceback.print_exc()
+        raise click.ClickException(f"the module {module_name!r} cannot be imported") from None
+    try:
+        return reduce(getattr, path.split("."), module)
+    except AttributeError:
+        raise click.BadParameter(f"the module {module_name!r} has no {path!r}") from None
+
+
+@click.command()
+@click.argument("handler", metavar="MODULE:FUNCTION", callback=_imported)
+@click.option("--topic", "topics", multiple=True, required=True, help="The jobs. May be repeated.")
+@click.option("--group", required=True, help="The share group: all workers of this queue.")
+@click.option("--concurrency", type=_COUNT, default=1, show_default=True, help="Jobs at a time.")
+@click.option(
+    "--attempts", type=_COUNT, default=10, show_default=True, help="How often a job may fail."
+)
+@click.option(
+    "--backoff",
+    type=(SECONDS, SECONDS),
+    default=(1.0, 60.0),
+    metavar="FIRST LAST",
+    help="Seconds before the second attempt, and before the last one.  [default: 1 60]",
+)
+@click.option(
+    "--job-timeout",
+    type=SECONDS,
+    metavar="SECONDS",
+    help="An attempt that takes longer has failed.  [default: no limit]",
+)
+@click.option("--dead-letters", metavar="TOPIC", help="Where to write jobs that are given up.")
+@click.option(
+    "--prefetch",
+    type=_COUNT,
+    default=1,
+    help="Fetch this many jobs at a time, even if fewer can start.",
+)
+@click.option(
+    "--value-deserializer",
+    metavar="MODULE:FUNCTION",
+    callback=_imported,
+    help="Converts the value of each job, such as pegel:from_json.",
+)
+@cluster_options
+async def work(
+    *,
+    handler: Callable[..., object],
+    topics: tuple[str, ...],
+    group: str,
+    job_timeout: float | None,
+    bootstrap: str,
+    timeout: float,
+    **options: Any,
+) -> None:
+    """Call a Python function for each job of a queue.
+
+    A job is done when the function returns; if it raises, the job is tried again later. SIGTERM or
+    Ctrl-C lets the jobs in progress finish. A second one gives them back, and exits with 1.
+
+    \b
+    pegel work billing:send_invoice --topic invoices --group billing \\
+        --concurrency 8 --dead-letters failed-invoices
+    """
+    from pegel.cli.options import connect
+    from pegel.errors import PegelError
+
+    if not logging.getLogger().handlers:  # unless the function's module has set logging up
+        logging.basicConfig(format="%(asctime)s %(levelname)s %(name)s: %(message)s")
+        logging.getLogger("pegel.worker").setLevel(logging.INFO)
+    stop = asyncio.Event()
+    async with connect(bootstrap, timeout, client_id=f"pegel-work-{os.getpid()}") as client:
+        working = asyncio.create_task(
+            client.work(topics, handler, group=group, timeout=job_timeout, stop=stop, **options)
+        )
+        _stop_on_signals(stop, working)
+        await asyncio.wait([working], timeout=0)  # wrong arguments are refused at once
+        if not working.done():
+            echo(f"working on {', '.join(topics)} in group {group}; Ctrl-C stops", err=True)
+        try:
+            await working
+        except (TypeError, ValueError) as error:
+            raise click.UsageError(str(error)) from None
+        except asyncio.CancelledError:
+            raise PegelError("stopped at once; the jobs in progress were given back") from None
+
+
+def _stop_on_signals(stop: asyncio.Event, working: asyncio.Task[None]) -> None:
+    def on_signal() -> None:
+        if stop.is_set():
+            working.cancel()
+        stop.set()
+
+    for number in ending_signals():
+        asyncio.get_running_loop().add_signal_handler(number, on_signal)

@@ -1,0 +1,70 @@
+"""Threads for a worker's function.
+
+Not a ``ThreadPoolExecutor``: nobody can end a thread that hangs, and an executor would neither
+replace it nor let the process exit.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import threading
+from collections.abc import Callable
+from contextlib import suppress
+from contextvars import copy_context
+from functools import partial
+from queue import SimpleQueue
+from typing import Any, TypeVar, cast
+
+T = TypeVar("T")
+# The result of a call, or its error.
+_Ending = tuple[Any, BaseException | None]
+
+
+class Threads:
+    """Starts a thread when all are busy, and uses it again: it may have connections of its own.
+
+    Attributes:
+        busy: how many are in a call, whether or not somebody still waits for it.
+    """
+
+    def __init__(self) -> None:
+        self.busy = 0
+        self._started = 0
+        self._calls: SimpleQueue[Callable[[], None] | None] = SimpleQueue()
+
+    async def call(self, function: Callable[[], T]) -> T:
+        """Return its result, or raise its error. If this is cancelled, the function goes on."""
+        ended: asyncio.Future[_Ending] = asyncio.get_running_loop().create_future()
+        if self.busy == self._started:
+            name = f"pegel-work-{self._started + 1}"
+            threading.Thread(target=self._serve, name=name, daemon=True).start()
+            self._started += 1
+        self.busy += 1
+        self._calls.put(partial(copy_context().run, self._run, function, ended))
+        result, error = await ended
+        if error is not None:
+            raise error
+        return cast(T, result)
+
+    def _serve(self) -> None:
+        while (call := self._calls.get()) is not None:
+            call()
+
+    def _run(self, function: Callable[[], object], ended: asyncio.Future[_Ending]) -> None:
+        ending: _Ending
+        try:
+            ending = function(), None
+        except BaseException as error:
+            ending = None, error
+        with suppress(RuntimeError):  # the event loop is closed
+            ended.get_loop().call_soon_threadsafe(self._on_ended, ended, ending)
+
+    def _on_ended(self, ended: asyncio.Future[_Ending], ending: _Ending) -> None:
+        self.busy -= 1
+        if not ended.done():
+            ended.set_result(ending)
+
+    def close(self) -> None:
+        """Let each thread end when it is idle."""
+        for _ in range(self._started):
+            self._calls.put(None)

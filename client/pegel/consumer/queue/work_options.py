@@ -1,0 +1,50 @@
+"""The settings of ``client.work``, and the pauses between attempts that follow from them. Pure."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from random import Random
+
+from pegel.runtime.arguments import check_number, check_whole
+
+# Each pause differs by up to this part, so that jobs that failed together do not return together.
+_JITTER = 0.1
+# Seconds that a pause has at least and at most.
+_SHORTEST, _LONGEST = 0.001, 7 * 86_400
+
+
+@dataclass(frozen=True, slots=True)
+class WorkOptions:
+    """See ``AsyncClient.work``. Raises TypeError, ValueError."""
+
+    concurrency: int
+    attempts: int
+    backoff: tuple[float, float]
+    timeout: float | None
+    prefetch: int
+
+    def __post_init__(self) -> None:
+        for name in ("concurrency", "attempts", "prefetch"):
+            check_whole(name, getattr(self, name), least=1)
+        if self.timeout is not None:
+            check_number("timeout", self.timeout, least=_SHORTEST)
+        if not isinstance(self.backoff, tuple | list) or len(self.backoff) != 2:
+            raise TypeError(
+                "backoff is the first and the last pause in seconds, such as (1, 60), not "
+                f"{self.backoff!r:.200}"
+            )
+        first, last = self.backoff
+        check_number("the first pause of backoff", first, most=_LONGEST)
+        check_number("the last pause of backoff", last, least=first, most=_LONGEST)
+
+    def pause(self, failures: int, random: Random) -> float:
+        """Seconds before the next attempt of a job that has failed so often.
+
+        Each pause is longer than the one before by the same factor, so that the last one is reached
+        whatever the number of attempts.
+        """
+        assert 1 <= failures < self.attempts
+        first, last = self.backoff
+        base = max(first, _SHORTEST)
+        pause: float = base * (last / base) ** ((failures - 1) / max(self.attempts - 2, 1))
+        return min(max(pause * random.uniform(1 - _JITTER, 1 + _JITTER), first), last)

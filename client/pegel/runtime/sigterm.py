@@ -1,0 +1,49 @@
+"""Lets workers finish their jobs on SIGTERM, without taking the signal from the program."""
+
+from __future__ import annotations
+
+import signal
+import threading
+from collections.abc import Iterator
+from contextlib import contextmanager
+from types import FrameType
+from typing import Any
+
+
+class _Sigterm:
+    """There is one for the process, as there is one handler."""
+
+    def __init__(self) -> None:
+        self.has_come = False
+        self._watchers = 0  # in the main thread
+        self._previous: Any = None
+
+    @contextmanager
+    def watched(self) -> Iterator[None]:
+        """Within the block, the signal sets ``has_come`` and does not end the process.
+
+        A handler of the program's own is still called. Only the main thread can install a handler:
+        in other threads, this does nothing.
+        """
+        if threading.current_thread() is not threading.main_thread():
+            yield
+            return
+        if not self._watchers:
+            self._previous = signal.signal(signal.SIGTERM, self._on_signal)
+        self._watchers += 1
+        try:
+            yield
+        finally:
+            self._watchers -= 1
+            if not self._watchers:
+                self.has_come = False
+                if signal.getsignal(signal.SIGTERM) == self._on_signal:
+                    signal.signal(signal.SIGTERM, self._previous or signal.SIG_DFL)
+
+    def _on_signal(self, number: int, frame: FrameType | None) -> None:
+        self.has_come = True
+        if callable(self._previous):
+            self._previous(number, frame)
+
+
+SIGTERM = _Sigterm()
