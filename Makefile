@@ -157,6 +157,10 @@ exactly-once: SECONDS := $(if $(filter command line environment,$(origin SECONDS
 exactly-once: $(STAMP) ## check that Kafka Streams and two loops count exactly while all are killed in turn, SECONDS=300 each (WITH=streams)
 	@$(BIN)/python -m tests.exactly_once --seconds $(SECONDS) $(WITH)
 
+.PHONY: jobs
+jobs: $(STAMP) ## check that none of JOBS=10000 jobs is lost while they fail, and workers and brokers die
+	@$(BIN)/python -m tests.jobs --jobs $(or $(JOBS),10000)
+
 .PHONY: one-of-many
 one-of-many: SECONDS := $(if $(filter command line environment,$(origin SECONDS)),$(SECONDS),600)
 one-of-many: $(STAMP) ## kill and pause ten copies of a program like cron at random, for SECONDS=600: never two at once

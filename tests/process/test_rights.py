@@ -8,7 +8,9 @@ import re
 import shlex
 import subprocess
 import sys
+import threading
 from collections.abc import Iterator
+from contextlib import suppress
 from pathlib import Path
 
 import pytest
@@ -196,3 +198,24 @@ def test_a_cluster_without_acls_can_be_migrated(tmp_path: Path) -> None:
                 told = command(cluster, "rights", "allow", *all_)
                 assert "everybody may do everything with all topics" in told
                 alice.send("t", b"2")
+
+
+def test_a_worker_that_may_only_read_begins_with_the_oldest_job(cluster: LocalCluster) -> None:
+    with pegel.Client(cluster.bootstrap, credentials=cluster.credentials) as admin:
+        admin.create_topic("jobs", partitions=1)
+        admin.send("jobs", b"early")
+        admin.admin.set_user("walter", "a secret")
+    command(cluster, "rights", "allow", "walter", "read", "jobs", "--group", "workers")
+    done = threading.Event()
+
+    def works() -> bool:
+        """Not every broker may know the user and the rights yet."""
+        login = pegel.Scram512("walter", "a secret")
+        with (
+            suppress(pegel.AuthenticationError, pegel.AuthorizationError),
+            pegel.Client(cluster.bootstrap, credentials=login) as client,
+        ):
+            client.work("jobs", lambda _job: done.set(), group="workers", stop=done)
+        return done.is_set()
+
+    until(works, "the job is done")

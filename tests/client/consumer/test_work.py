@@ -114,7 +114,7 @@ def test_a_function_that_hangs_has_failed(kind: str) -> None:
     async def body(real: RealQueue) -> None:
         await real.write(b"job")
         handler = handlers.get(kind, hang)
-        async with working(real, handler, attempts=2, backoff=AT_ONCE, timeout=0.02):
+        async with working(real, handler, attempts=2, backoff=AT_ONCE, timeout=0.1):
             await drained(real)
         ((attempts, error),) = (await errors_of(real)).values()
         assert (attempts, error.split(":")[0]) == (2, "TimeoutError")

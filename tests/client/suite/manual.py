@@ -16,7 +16,7 @@ _RUNS_PEGEL = re.compile(r"(^|\| )pegel ")
 # These start, plan, drain, repair, back up or remove nodes, authenticate, name a host, or run until
 # they are stopped: they need their own cluster.
 _NOT_FOR_ANY_CLUSTER = re.compile(
-    r"pegel (up|server|bench|chaos|soak|page|testing|deploy|backup)\b"
+    r"pegel (up|server|work|bench|chaos|soak|page|testing|deploy|backup)\b"
     r"|pegel cluster (add|drain|kill-leader|remove|quorum (add|remove|recover))\b"
     r"| --(user|tls|bootstrap)"
 )

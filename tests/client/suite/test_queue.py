@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from pegel import GroupError, PegelError, TopicNotFoundError, UnsupportedVersionError
+from pegel import GroupError, Job, PegelError, TopicNotFoundError, UnsupportedVersionError
 from pegel.admin.types import ConfigResourceType
 from tests.client.suite.conftest import System
 from tests.client.suite.flavours import connect
@@ -93,6 +93,35 @@ def test_another_worker_gets_what_one_has_left(
         job = next(queue)
         # Only Pegel's brokers know that nobody has begun it.
         assert (job.value, job.deliveries) == (b"1", 1 if system.name == "pegel" else 2)
+
+
+def test_a_worker_calls_a_function(system: System, new_topic: New) -> None:
+    """It begins with the oldest job, and has more attempts than the group has deliveries."""
+    topic, failed = new_topic(partitions=3), new_topic()
+    calls: list[bytes | None] = []
+    stop = threading.Event()
+
+    def handle(job: Job) -> None:
+        calls.append(job.value)
+        if len(calls) == 2 + 7:
+            stop.set()
+        if job.value == b"0":
+            raise ZeroDivisionError
+
+    with connect("sync", system.bootstrap) as client:
+        try:
+            client.admin.describe_config(ConfigResourceType.GROUP, topic)
+        except PegelError as error:
+            pytest.skip(f"this system has no share groups: {error}")
+        for partition in range(3):
+            client.send(topic, b"%d" % partition, partition=partition)
+        client.work(
+            topic, handle, group=topic, attempts=7, backoff=(0, 0), dead_letters=failed, stop=stop
+        )
+        with client.consumer(failed, offset_reset="earliest") as consumer:
+            letter = next(consumer)
+    assert (letter.value, dict(letter.headers)["pegel.attempts"]) == (b"0", b"7")
+    assert sorted(calls) == [*[b"0"] * 7, b"1", b"2"]
 
 
 def test_jobs_of_aborted_transactions_are_left_out(client: Any, new_topic: New) -> None:

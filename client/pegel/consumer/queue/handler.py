@@ -55,24 +55,19 @@ class Handler:
     async def attempt(self, job: Job, failures: int) -> Failure | None:
         """None if the function has returned in time, and neither released nor rejected the job.
 
-        It gets a copy: after a timeout, it may still be running beside the next attempt.
+        It gets a copy: after a timeout, it may still be running beside the next attempt. A
+        cancellation is a failure too, whoever has caused it.
         """
         given = replace(job, deliveries=job.deliveries + failures)
         limit = asyncio.timeout(self._timeout)
         try:
             async with limit:
                 failure = await self._deserialize(given) or await self._call(given)
-        except BaseException as error:  # also ``sys.exit``, and a cancellation of its own
+        except (Exception, SystemExit, asyncio.CancelledError, BaseExceptionGroup) as error:
             failure = Failure(describe_error(error), error, given.outcome is Outcome.REJECT)
         given.is_settled = True
-        # The function may have caught either cancellation, and returned without doing its work.
-        task = asyncio.current_task()
-        if task is not None and task.cancelling():
-            raise asyncio.CancelledError
-        if limit.expired():
+        if limit.expired():  # even if the function has caught the cancellation, and returned
             return Failure(f"TimeoutError: it was not done after {span(self._timeout or 0)}")
-        if failure is not None and isinstance(failure.error, KeyboardInterrupt):
-            raise failure.error
         return failure
 
     async def _deserialize(self, job: Job[Any]) -> Failure | None:

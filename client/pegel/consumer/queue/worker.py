@@ -87,6 +87,7 @@ class Worker:
         self._tasks: dict[asyncio.Task[None], None] = {}
         self._changed = Bell()
         self._is_stopping = False
+        self._is_aborted = False  # the jobs in progress are given back
         self._error: BaseException | None = None  # why it stops, if nobody has asked it to
         self._ended = asyncio.Event()
 
@@ -97,7 +98,7 @@ class Worker:
                 await self._until_stopped(self._dispatch())
                 await self._finish()
             finally:
-                self._is_stopping = True
+                self._is_stopping = self._is_aborted = True
                 try:
                     await end_tasks(self._tasks)
                     self._handler.threads.close()
@@ -110,6 +111,7 @@ class Worker:
     async def close_with_client(self) -> None:
         """Give back the jobs in progress: without the client, their functions may fail."""
         self._fail(ClosedError("the client was closed while it worked on jobs"))
+        self._is_aborted = True
         for task in self._tasks:
             task.cancel()
         await self._ended.wait()
@@ -224,18 +226,16 @@ class Worker:
             if not await self._supply.begin(held):
                 return
             failure = await self._handler.attempt(held.job, work.failures)
-            if failure is None:
-                self._supply.settle(held, Outcome.ACCEPT)
-                held.keeper.tell_soon()
-                return
-        except asyncio.CancelledError:
-            if self._is_stopping:
-                raise
-            failure = Failure("CancelledError: its task was cancelled")
         finally:
             self._running.remove(work)
             self._changed.ring()
-        await self._on_failure(work, failure)
+        if self._is_aborted:  # the function may have caught its cancellation, and returned
+            return
+        if failure is None:
+            self._supply.settle(held, Outcome.ACCEPT)
+            held.keeper.tell_soon()
+        else:
+            await self._on_failure(work, failure)
 
     async def _on_failure(self, work: _Work, failure: Failure) -> None:
         work.failures += 1
