@@ -14,6 +14,10 @@ OFFSET = f"{PREFIX}offset"
 GROUP = f"{PREFIX}group"
 DELIVERY_COUNT = f"{PREFIX}delivery.count"
 MESSAGE = f"{PREFIX}message"
+# Pegel's workers add these: where the job is, such as jobs-0@17, and how often it has failed.
+# Earlier releases wrote only the first, and none of the above.
+ORIGIN = "pegel.origin"
+ATTEMPTS = "pegel.attempts"
 
 # What brokers write as the message, in Kafka's words.
 REJECTED = "Offset rejected by client."

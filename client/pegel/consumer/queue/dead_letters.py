@@ -8,6 +8,7 @@ from typing import Protocol
 
 from pegel.consumer.queue.job import Headers, Job
 from pegel.errors import RecordTooLargeError
+from pegel.protocol import dead_letters as names
 from pegel.types import RecordMetadata
 
 _log = logging.getLogger("pegel.consumer")
@@ -37,14 +38,14 @@ def describe_error(error: BaseException) -> str:
 def letter_headers(job: Job, group: str, error: str, attempts: int) -> Headers:
     """Pegel's own, and those that brokers write (KIP-1191): one reader understands both kinds."""
     texts = {
-        "pegel.origin": job.origin,
-        "pegel.attempts": attempts,
-        "__dlq.errors.topic": job.topic,
-        "__dlq.errors.partition": job.partition,
-        "__dlq.errors.offset": job.offset,
-        "__dlq.errors.group": group,
-        "__dlq.errors.delivery.count": job.deliveries,
-        "__dlq.errors.message": error[:_ERROR_MAX],
+        names.ORIGIN: job.origin,
+        names.ATTEMPTS: attempts,
+        names.TOPIC: job.topic,
+        names.PARTITION: job.partition,
+        names.OFFSET: job.offset,
+        names.GROUP: group,
+        names.DELIVERY_COUNT: job.deliveries,
+        names.MESSAGE: error[:_ERROR_MAX],
     }
     return tuple((name, str(text).encode(errors="replace")) for name, text in texts.items())
 

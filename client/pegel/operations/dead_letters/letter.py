@@ -12,8 +12,6 @@ from pegel.protocol.record_batch.decode import Record
 from pegel.protocol.record_batch.plain import RecordHeaders
 from pegel.types import TopicPartition
 
-# Headers that workers add beside those of brokers. Earlier releases wrote only the first.
-_ORIGIN, _ATTEMPTS = "pegel.origin", "pegel.attempts"
 # A job that was sent back has one for each of its letters, with the letter's place.
 SENT_BACK = "pegel.dead-letter"
 _PLACE = re.compile(r"([\w.-]{1,249})-(\d{1,9})@(\d{1,18})", re.ASCII)
@@ -73,13 +71,13 @@ def letter_of(tp: TopicPartition, record: Record) -> Letter | None:
     """None if the record is not a dead letter."""
     # A job may have such headers of its own; those of its letter come last.
     told = {name: (value or b"").decode(errors="replace") for name, value in record.headers}
-    text = told.get(_ORIGIN)
+    text = told.get(names.ORIGIN)
     if text is None:
         text = f"{told.get(names.TOPIC, '')}-{told.get(names.PARTITION)}@{told.get(names.OFFSET)}"
     origin = parse_place(text)
     if origin is None:
         return None
-    attempts = told.get(_ATTEMPTS, told.get(names.DELIVERY_COUNT, ""))
+    attempts = told.get(names.ATTEMPTS, told.get(names.DELIVERY_COUNT, ""))
     has_copy = names.TOPIC not in told or _content(record) != Content(None, None, ())
     return Letter(
         Place(*tp, record.offset),
@@ -102,7 +100,8 @@ def _content(record: Record) -> Content:
     own = tuple(
         (name, value)
         for name, value in record.headers
-        if not name.startswith(names.PREFIX) and name not in {_ORIGIN, _ATTEMPTS, SENT_BACK}
+        if not name.startswith(names.PREFIX)
+        and name not in {names.ORIGIN, names.ATTEMPTS, SENT_BACK}
     )
     return Content(record.key, record.value, own)
 
