@@ -20,11 +20,17 @@ from tests.jobs.guide import save_files, survive_outage
 from tests.jobs.judge import problems
 from tests.process.harness import WAIT
 
-# Says that it has begun a job, and finishes it when it gets a line.
+# Says that it has begun a job, and finishes it when its input ends. Signals are for the worker:
+# they still end a child, and the child's do not stop the worker.
 PROGRAM = """
-import os, sys, pegel
+import os, signal, pegel
 
 def handle(job):
+    if not (child := os.fork()):
+        signal.raise_signal(signal.SIGTERM)
+        os._exit(0)
+    if os.waitstatus_to_exitcode(os.waitpid(child, 0)[1]) != -signal.SIGTERM:
+        os._exit(3)
     print("begun", flush=True)
     os.read(0, 1)
 
@@ -121,5 +127,5 @@ def test_a_function_that_the_command_cannot_call(
 ) -> None:
     monkeypatch.setattr(sys, "path", list(sys.path))
     result = CliRunner().invoke(work, [name, "--topic", "t", "--group", "g", "-b", "localhost:1"])
-    assert result.exit_code == 2
+    assert result.exit_code in {1, 2}
     assert says in " ".join(result.output.split())

@@ -6,15 +6,17 @@ import asyncio
 import importlib
 import logging
 import os
+import signal
 import sys
 import traceback
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 from functools import reduce
 from typing import Any
 
 import click
 
-from pegel.cli.options import cluster_options
+from pegel.cli.options import arguments_checked, cluster_options, connect, run
 from pegel.cli.output import echo
 from pegel.cli.signals import ending_signals
 from pegel.cli.value_types import SECONDS
@@ -23,10 +25,8 @@ _COUNT = click.IntRange(min=1)
 _EXAMPLE = "such as billing.tasks:send_invoice"
 
 
-def _imported(_context: click.Context, _parameter: click.Parameter, name: str | None) -> Any:
+def _imported(name: str) -> Any:
     """The function that ``module:function`` names; modules in the current directory come first."""
-    if name is None:
-        return None
     module_name, _, path = name.partition(":")
     if not all(part.isidentifier() for part in [*module_name.split("."), *path.split(".")]):
         raise click.BadParameter(f"{name!r} is not module:function, {_EXAMPLE}")
@@ -50,7 +50,7 @@ def _imported(_context: click.Context, _parameter: click.Parameter, name: str | 
 
 
 @click.command()
-@click.argument("handler", metavar="MODULE:FUNCTION", callback=_imported)
+@click.argument("handler", metavar="MODULE:FUNCTION")
 @click.option("--topic", "topics", multiple=True, required=True, help="The jobs. May be repeated.")
 @click.option("--group", required=True, help="The share group: all workers of this queue.")
 @click.option("--concurrency", type=_COUNT, default=1, show_default=True, help="Jobs at a time.")
@@ -80,13 +80,31 @@ def _imported(_context: click.Context, _parameter: click.Parameter, name: str | 
 @click.option(
     "--value-deserializer",
     metavar="MODULE:FUNCTION",
-    callback=_imported,
     help="Converts the value of each job, such as pegel:from_json.",
 )
 @cluster_options
-async def work(
+def work(*, handler: str, value_deserializer: str | None, **options: Any) -> None:
+    """Call a Python function for each job of a queue.
+
+    A job is done when the function returns; if it raises, the job is tried again later. SIGTERM or
+    Ctrl-C lets the jobs in progress finish. A second one gives them back, and exits with 1.
+
+    \b
+    pegel work billing:send_invoice --topic invoices --group billing
+    """
+    # Before the event loop runs: a module may do things on import that are not allowed in one.
+    function = _imported(handler)
+    if value_deserializer is not None:
+        options["value_deserializer"] = _imported(value_deserializer)
+    if not logging.getLogger().handlers:  # unless the function's module has set logging up
+        logging.basicConfig(format="%(asctime)s %(levelname)s %(name)s: %(message)s")
+        logging.getLogger("pegel.worker").setLevel(logging.INFO)
+    run(_work(function, **options))
+
+
+async def _work(
+    function: Callable[..., object],
     *,
-    handler: Callable[..., object],
     topics: tuple[str, ...],
     group: str,
     job_timeout: float | None,
@@ -94,43 +112,44 @@ async def work(
     timeout: float,
     **options: Any,
 ) -> None:
-    """Call a Python function for each job of a queue.
-
-    A job is done when the function returns; if it raises, the job is tried again later. SIGTERM or
-    Ctrl-C lets the jobs in progress finish. A second one gives them back, and exits with 1.
-
-    \b
-    pegel work billing:send_invoice --topic invoices --group billing \\
-        --concurrency 8 --dead-letters failed-invoices
-    """
-    from pegel.cli.options import connect
     from pegel.errors import PegelError
 
-    if not logging.getLogger().handlers:  # unless the function's module has set logging up
-        logging.basicConfig(format="%(asctime)s %(levelname)s %(name)s: %(message)s")
-        logging.getLogger("pegel.worker").setLevel(logging.INFO)
     stop = asyncio.Event()
     async with connect(bootstrap, timeout, client_id=f"pegel-work-{os.getpid()}") as client:
         working = asyncio.create_task(
-            client.work(topics, handler, group=group, timeout=job_timeout, stop=stop, **options)
+            client.work(topics, function, group=group, timeout=job_timeout, stop=stop, **options)
         )
-        _stop_on_signals(stop, working)
-        await asyncio.wait([working], timeout=0)  # wrong arguments are refused at once
-        if not working.done():
+        with _stopped_by_signals(stop, working):
+            await asyncio.sleep(0)  # it checks its arguments before anything else
+            if working.done():
+                with arguments_checked():
+                    working.result()
             echo(f"working on {', '.join(topics)} in group {group}; Ctrl-C stops", err=True)
-        try:
-            await working
-        except (TypeError, ValueError) as error:
-            raise click.UsageError(str(error)) from None
-        except asyncio.CancelledError:
-            raise PegelError("stopped at once; the jobs in progress were given back") from None
+            try:
+                await working
+            except asyncio.CancelledError:
+                raise PegelError("stopped at once; the jobs in progress were given back") from None
 
 
-def _stop_on_signals(stop: asyncio.Event, working: asyncio.Task[None]) -> None:
-    def on_signal() -> None:
+@contextmanager
+def _stopped_by_signals(stop: asyncio.Event, working: asyncio.Task[None]) -> Iterator[None]:
+    """Not with the event loop's handlers: they would also get the signals of forked children."""
+
+    def on_signal(_number: int, _frame: object) -> None:
+        working.get_loop().call_soon_threadsafe(escalate)
+
+    def escalate() -> None:
         if stop.is_set():
             working.cancel()
         stop.set()
 
-    for number in ending_signals():
-        asyncio.get_running_loop().add_signal_handler(number, on_signal)
+    def restore() -> None:
+        while previous:
+            signal.signal(*previous.pop())
+
+    previous = [(number, signal.signal(number, on_signal)) for number in ending_signals()]
+    os.register_at_fork(after_in_child=restore)
+    try:
+        yield
+    finally:
+        restore()

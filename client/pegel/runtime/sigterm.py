@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import signal
 import threading
 from collections.abc import Iterator
@@ -17,6 +18,7 @@ class _Sigterm:
         self.has_come = False
         self._watchers = 0  # in the main thread
         self._previous: Any = None
+        os.register_at_fork(after_in_child=self._uninstall)  # or nobody could terminate a child
 
     @contextmanager
     def watched(self) -> Iterator[None]:
@@ -35,10 +37,13 @@ class _Sigterm:
             yield
         finally:
             self._watchers -= 1
-            if not self._watchers:
-                self.has_come = False
-                if signal.getsignal(signal.SIGTERM) == self._on_signal:
-                    signal.signal(signal.SIGTERM, self._previous or signal.SIG_DFL)
+            if self._watchers <= 0:
+                self._uninstall()
+
+    def _uninstall(self) -> None:
+        self.has_come, self._watchers = False, 0
+        if signal.getsignal(signal.SIGTERM) == self._on_signal:
+            signal.signal(signal.SIGTERM, self._previous or signal.SIG_DFL)
 
     def _on_signal(self, number: int, frame: FrameType | None) -> None:
         self.has_come = True
