@@ -51,9 +51,9 @@ def examples(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return folder
 
 
-def _run(*command: str) -> None:
+def _run(*command: str, cwd: Path | None = None) -> None:
     checked = subprocess.run(
-        [sys.executable, "-m", *command], capture_output=True, text=True, check=False
+        [sys.executable, "-m", *command], cwd=cwd, capture_output=True, text=True, check=False
     )
     assert checked.returncode == 0, checked.stdout + checked.stderr
 
@@ -65,4 +65,4 @@ def test_mypy(examples: Path) -> None:
 
 @pytest.mark.long
 def test_pyright(examples: Path) -> None:
-    _run("pyright", "--pythonpath", sys.executable, str(examples))
+    _run("pyright", "--pythonpath", sys.executable, str(examples), cwd=examples)

@@ -109,3 +109,20 @@ def test_a_line_for_each_fault_and_the_cause_first(tmp_path: Path) -> None:
     assert f"{tmp_path}/orders.csv" in said
     assert "nothing was ever written" not in said
     assert "4 failed, 1 passed, 1 skipped" in said
+
+
+EARLY_JOBS = """
+import pegel
+
+def test_early(kafka):
+    kafka.write("orders", b"1", b"2")
+    with pegel.Client(**kafka.pegel()) as client, client.queue("orders", group="billing") as queue:
+        assert next(queue).value == b"1"
+"""
+
+
+@pytest.mark.long
+def test_jobs_that_real_brokers_would_skip_get_a_warning_and_fail_no_test(tmp_path: Path) -> None:
+    said = pytest_says(tmp_path, EARLY_JOBS, "--kafka-brokers=1", "-W", "error::UserWarning")
+    assert "share group 'billing' gets 2 jobs written before its first worker started" in said
+    assert "1 passed, 1 warning" in said
