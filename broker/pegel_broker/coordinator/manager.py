@@ -39,7 +39,7 @@ from pegel_broker.coordinator.transaction.sender import MarkerSender
 from pegel_broker.coordinator.transaction.shard import TransactionShard
 from pegel_broker.replication.manager import ReplicaManager
 from pegel_broker.replication.partition.partition import Leader
-from pegel_controller.metadata import MetadataDelta, MetadataImage
+from pegel_controller.metadata import MetadataDelta, MetadataImage, PartitionState
 from pegel_controller.rpc.framing import RpcError
 from pegel_controller.rpc.messages import CreatableTopic
 
@@ -130,8 +130,8 @@ class CoordinatorManager:
             self._drop_partitions(runtime)
             topic = image.topics_by_name.get(runtime.topic)
             changed = None if topic is None else delta.topics_changed.get(topic.topic_id)
-            for partition in () if changed is None else changed.partitions:
-                self._take_partition(runtime, partition)
+            for partition, change in () if changed is None else changed.partitions.items():
+                self._take_partition(runtime, partition, change.new)
         self.markers.on_metadata()
         if delta.topics_deleted:
             deleted = {topic_id: topic.name for topic_id, topic in delta.topics_deleted.items()}
@@ -157,12 +157,15 @@ class CoordinatorManager:
         assert isinstance(log, LocalReplicaLog)
         return self._replicas.replica(topic, partition) is log.replica and log.is_current
 
-    def _take_partition(self, runtime: CoordinatorRuntime[Any], partition: int) -> None:
+    def _take_partition(
+        self, runtime: CoordinatorRuntime[Any], partition: int, state: PartitionState
+    ) -> None:
         replica = self._replicas.replica(runtime.topic, partition)
         if replica is None or replica.log.offline is not None:
             return
-        if runtime.standbys.get(partition) is None:
-            runtime.standbys.add(partition, LocalReplicaLog(replica))
+        standbys = runtime.standbys
+        standby = standbys.get(partition) or standbys.add(partition, LocalReplicaLog(replica))
+        standby.is_preferred = state.replicas[0] == self._replicas.node_id
         if isinstance(replica.core.state, Leader) and runtime.shard(partition) is None:
             runtime.load(partition, ReplicaLog(self._replicas, replica))
 

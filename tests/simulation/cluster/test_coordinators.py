@@ -143,6 +143,6 @@ def test_a_new_topic_never_inherits_offsets_whatever_fails_around_the_deletion(s
         expected = {("orders", number): 3 for number in range(PARTITIONS)}
         assert [committed(told, group) for group in NAMES] == [expected] * len(NAMES)
         _mend(told)
-        told.pass_time(3.0)
+        told.pass_time(10.0)  # leaders move back, and their predecessors replay the log again
         stored = sum(len(g.offsets) for shard in machines(told) for g in shard.groups.values())
         assert stored == 3 * len(NAMES) * PARTITIONS

@@ -60,12 +60,14 @@ class Standby(Generic[S]):
     """A state machine that has replayed ``log`` up to ``offset``.
 
     Attributes:
+        is_preferred: this broker is the preferred leader of the partition.
         is_taken: the coordinator has the state machine now.
         retry_at: do not catch up before this time.
     """
 
     def __init__(self, log: LocalLog, clock: Clock, make: Callable[[], S]) -> None:
         self.log = log
+        self.is_preferred = False
         self.is_taken = False
         self.retry_at = float("-inf")
         self._clock = clock
@@ -164,11 +166,13 @@ class Standbys(Generic[S]):
     def partitions(self) -> list[int]:
         return sorted(self._standbys)
 
-    def add(self, partition: int, log: LocalLog) -> None:
+    def add(self, partition: int, log: LocalLog) -> Standby[S]:
         """This broker has a replica of the partition."""
-        self._standbys[partition] = Standby(log, self._clock, lambda: self._make(partition))
+        standby = Standby(log, self._clock, lambda: self._make(partition))
+        self._standbys[partition] = standby
         if self._task is None:
             self._task = asyncio.create_task(self._run(), name=f"standbys of {self._topic}")
+        return standby
 
     def remove(self, partition: int) -> None:
         del self._standbys[partition]
@@ -183,8 +187,12 @@ class Standbys(Generic[S]):
         while True:
             now = self._clock.monotonic()
             await asyncio.sleep(next_beat(now, INTERVAL) - now)
-            for partition in self.partitions():
+            # A broker that has just started gets its own partitions back within seconds.
+            for partition in sorted(self._standbys, key=self._priority):
                 await self._catch_up(partition)
+
+    def _priority(self, partition: int) -> tuple[bool, int]:
+        return not self._standbys[partition].is_preferred, partition
 
     async def _catch_up(self, partition: int) -> None:
         standby = self._standbys.get(partition)

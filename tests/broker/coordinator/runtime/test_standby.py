@@ -148,6 +148,18 @@ def test_a_former_coordinator_stands_by_again() -> None:
     run(main)
 
 
+def test_partitions_that_will_move_here_are_replayed_first() -> None:
+    async def main(runtime: Runtime) -> None:
+        other, preferred = FollowedLog(b"a"), FollowedLog(b"a")
+        other.held = asyncio.Event()
+        runtime.standbys.add(0, other)
+        runtime.standbys.add(1, preferred).is_preferred = True
+        await until(lambda: other.reads > 0)
+        assert preferred.reads == 1
+
+    run(main)
+
+
 def test_a_log_that_cannot_be_replayed_is_not_read_again_and_again(
     caplog: pytest.LogCaptureFixture,
 ) -> None:
