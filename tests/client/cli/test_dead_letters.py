@@ -53,7 +53,9 @@ class System(SimpleNamespace):
 
 def run(body: Callable[[System], Awaitable[None]]) -> None:
     async def main() -> None:
-        async with running_node() as node:
+        async with running_node(
+            share_coordinator_state_topic_num_partitions=1, offsets_topic_num_partitions=1
+        ) as node:
             assert node.node.addresses.client is not None
             bootstrap = "{}:{}".format(*node.node.addresses.client)
             async with pegel.AsyncClient(bootstrap) as client:

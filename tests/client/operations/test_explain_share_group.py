@@ -55,6 +55,8 @@ def explain(
         ((A,), PartitionLag("t", 0, None, None, None, None, None), "having no leader"),
         ((A,), lag(200, 60, held=100), "worker a at ::1 has 100 of them"),
         ((A,), lag(0, given_up=3, last_given_up=2), "3 jobs of t-0 given up, the last one at"),
+        ((A,), lag(0, given_up=3, dead_letter_topic="dlq.t"), "`pegel topics dead-letters dlq.t`"),
+        ((A,), lag(2, 60, archiving=2, archiving_problem="why"), "of t-0 cannot be written: why"),
         ((A,), lag(0, held=1, failing=7, failed_deliveries=2), "the job at offset 7 of t-0 was "),
         ((A,), lag(0, given_up=3, last_given_up=2, lock_timeouts=15), "Locks of 15 jobs have run "),
         ((A,), lag(5, 60, held=1), "5 jobs left in t-0, the oldest 60 s old: its workers are busy"),
