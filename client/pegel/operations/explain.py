@@ -45,6 +45,7 @@ CAUSES: Mapping[str, str] = {
     "unclean allowed": "an operator allowed unclean elections (unclean.leader.election.enable)",
     "reassigned": "its replicas are being moved",
     "replaced": "a replica's broker is lost for good, and a new replica takes its place",
+    "rack is back": "two replicas shared a rack while another rack was away; one moves back",
     "moved": "the move of its replicas has finished",
     "the leader moves away": "the previous leader's replica is being moved to another broker",
     "reassignment cancelled": "the move of its replicas was cancelled",
@@ -377,7 +378,7 @@ def _change(e: ClusterEvent) -> str:
         told.append(f"{_numbers(left)} left the in-sync replicas")
     if joined:
         told.append(f"{_numbers(joined)} joined the in-sync replicas")
-    if e.reason in {"reassigned", "replaced", "moved", "reassignment cancelled"}:
+    if e.reason in {"reassigned", "replaced", "rack is back", "moved", "reassignment cancelled"}:
         told.append(f"replicas are now {_numbers(e.replicas)}")
     if not told:
         told.append(f"epoch {e.leader_epoch}")

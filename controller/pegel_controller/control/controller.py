@@ -18,6 +18,7 @@ from pegel_controller.control.mutations import Mutations
 from pegel_controller.control.options import ControllerOptions, ControllerResult
 from pegel_controller.control.proposed_state import ProposedState
 from pegel_controller.control.quotas import plan_quotas
+from pegel_controller.control.rack_return import RackReturn
 from pegel_controller.control.recovery import Recoveries
 from pegel_controller.control.rights import plan_rights
 from pegel_controller.control.shared_state import StateControl
@@ -95,6 +96,7 @@ class Controller:
         self.brokers = BrokerControl(self.options)
         self.handovers = handover.Handovers()
         self.replacements = replacement.Replacements()
+        self.rack_return = RackReturn()
         self.move_limit = MoveLimit()
         self.recoveries = Recoveries(self.options.recovery_timeout)
         self.mutations = Mutations(self.options.mutation_span)
@@ -503,6 +505,7 @@ class Controller:
             records += self.recoveries.advance(now, self.proposed)
             records += reassignment.advance_all(self.proposed, self.handovers)
             records += self.replacements.plan(now, self.proposed, self.handovers)
+            records += self.rack_return.plan(self.proposed, self.handovers, self._unfit(now))
             records += self.move_limit.expire(now, self.proposed)
         if now >= self._next_balance:
             self._next_balance = now + self.options.balance_interval
@@ -510,13 +513,12 @@ class Controller:
             full, most = self.brokers.full(), self.options.balance_batch_max
             elections.relieve(self.proposed, most, self.handovers, full)
             if elections.balances(self.proposed):
-                elections.balance(
-                    self.proposed,
-                    most,
-                    self.handovers,
-                    full | self.brokers.crash_loops.waiting(now),
-                )
+                elections.balance(self.proposed, most, self.handovers, self._unfit(now))
         return ControllerResult(tuple(records))
+
+    def _unfit(self, now: float) -> frozenset[int]:
+        """Live brokers that get no further work for now."""
+        return self.brokers.full() | self.brokers.crash_loops.waiting(now)
 
     def next_deadline(self) -> float | None:
         if self._proposed is None:

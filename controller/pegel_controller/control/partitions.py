@@ -37,10 +37,10 @@ def change_to(
     assert set(new.isr) <= set(new.replicas)
     assert set(new.elr) <= set(new.replicas)
     assert last_holders(new) or not last_holders(old), "nobody could ever be elected safely again"
-    moved = (new.replicas, new.adding, new.removing, new.original)
-    if moved == (old.replicas, old.adding, old.removing, old.original):
-        moved = ((), (), (), ())
-    replicas, adding, removing, original = moved
+    moved = (new.replicas, new.adding, new.removing, new.original, new.stand_ins)
+    if moved == (old.replicas, old.adding, old.removing, old.original, old.stand_ins):
+        moved = ((), (), (), (), ())
+    replicas, adding, removing, original, stand_ins = moved
     # A removed replica may be added back with an empty log before its leader hears of either
     # change. In a new epoch the leader forgets that replica's old fetch position (as in Kafka).
     goes = not set(old.replicas) <= set(new.replicas)
@@ -48,7 +48,8 @@ def change_to(
         topic_id, number, new.isr, new.elr, new.last_known_elr, new.leader,
         next_epoch(old, new.leader, resigned=resigned or goes), old.partition_epoch + 1,
         new.leader_recovery_state, new.reason,
-        replicas=replicas, adding=adding, removing=removing, original=original,
+        replicas=replicas, adding=adding, removing=removing, original=original, stand_ins=stand_ins,
+        is_last_known_empty=new.is_last_known_empty and bool(new.last_known_elr),
     )  # fmt: skip
 
 
@@ -64,7 +65,7 @@ def election_inputs(state: PartitionState) -> tuple[object, ...]:
     """Everything `next_partition` depends on: if this is equal, so is the resulting change."""
     return (
         state.replicas, state.isr, state.leader, state.elr, state.last_known_elr,
-        state.leader_recovery_state, state.adding, state.original,
+        state.leader_recovery_state, state.adding, state.original, state.is_last_known_empty,
     )  # fmt: skip
 
 
@@ -76,7 +77,7 @@ def change_like(
     return PartitionChangeRecord(
         topic_id, number, other.isr, other.elr, other.last_known_elr, other.leader,
         next_epoch(old, other.leader), old.partition_epoch + 1,
-        other.leader_recovery_state, other.reason,
+        other.leader_recovery_state, other.reason, is_last_known_empty=other.is_last_known_empty,
     )  # fmt: skip
 
 
@@ -133,12 +134,14 @@ def next_partition(
         elr = known = ()
     else:
         elr = tuple(r for r in trusted if r not in isr)
+    was_empty = old.is_last_known_empty
+    is_empty = (emptied and known == (lost,)) or (was_empty and known == old.last_known_elr)
     before = (old.isr, old.leader, old.elr, old.last_known_elr, old.leader_recovery_state)
-    if (isr, leader, elr, known, recovery) == before:
+    if (isr, leader, elr, known, recovery) == before and is_empty == was_empty:
         return None
     new = PartitionState(
         old.replicas, isr, leader, old.leader_epoch, old.partition_epoch, elr, known, recovery,
-        old.adding, old.removing, reason, old.original,
+        old.adding, old.removing, reason, old.original, old.stand_ins, is_empty,
     )  # fmt: skip
     return change_to(topic_id, number, old, new)
 

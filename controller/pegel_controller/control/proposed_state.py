@@ -301,4 +301,9 @@ def _with_who_is_needed(change: PartitionChangeRecord) -> PartitionChangeRecord:
     told = (
         f"log ends are compared when broker {first} is back, and the others are or had their time"
     )
+    if change.is_last_known_empty:
+        told = (
+            f"broker {first} has lost its disk; log ends are compared when a replica with records "
+            "is back, or all are"
+        )
     return replace(change, detail=told)

@@ -40,8 +40,12 @@ def alter(
     *,
     allow_replication_factor_change: bool = True,
     reason: str = STARTED,
+    stand_ins: tuple[int, ...] = (),
 ) -> list[Record]:
     """Start, change or (target None) cancel one partition's reassignment; applied to `proposed`.
+
+    An operator's request leaves no `stand_ins`, even if it names the current replicas: they are
+    where somebody wants them from then on.
 
     Raises:
         TopicError: the request is rejected; the message says what would be possible.
@@ -60,11 +64,13 @@ def alter(
             )
             raise TopicError(ErrorCode.INVALID_REPLICATION_FACTOR, message)
         if target == old.target and (old.reassigning or target == old.replicas):
-            return []
-        if target == old.original:
+            if stand_ins == old.stand_ins:
+                return []
+            change = change_to(*key, old, replace(old, stand_ins=stand_ins, reason=reason))
+        elif target == old.original:
             change = _cancel(proposed, key, old)
         else:
-            change = _start(key, old, target, reason)
+            change = _start(key, old, target, reason, stand_ins)
     proposed.apply([change])
     return [change, *advance(proposed, handovers, key)]
 
@@ -129,7 +135,11 @@ def _names(brokers: Iterable[int]) -> str:
 
 
 def _start(
-    key: PartitionKey, old: PartitionState, target: tuple[int, ...], reason: str
+    key: PartitionKey,
+    old: PartitionState,
+    target: tuple[int, ...],
+    reason: str,
+    stand_ins: tuple[int, ...],
 ) -> PartitionChangeRecord:
     original = old.original or old.replicas
     leaving = tuple(r for r in old.replicas if r not in target)
@@ -138,7 +148,7 @@ def _start(
         original = ()  # only the order changes
     new = replace(
         old, replicas=target + leaving, adding=adding, removing=leaving, original=original,
-        reason=reason,
+        reason=reason, stand_ins=stand_ins,
     )  # fmt: skip
     return change_to(*key, old, new)
 
@@ -158,7 +168,12 @@ def _cancel(
     # The live leader is being removed: it must resign before another is elected.
     leaving = tuple(r for r in old.replicas if r not in old.original)
     new = replace(
-        old, replicas=old.original + leaving, adding=(), removing=leaving, reason=CANCELLED
+        old,
+        replicas=old.original + leaving,
+        adding=(),
+        removing=leaving,
+        reason=CANCELLED,
+        stand_ins=(),
     )
     return change_to(*key, old, new)
 
@@ -214,5 +229,6 @@ def _settle(
         old, replicas=replicas, adding=(), removing=(), original=(), isr=isr,
         elr=() if enough else tuple(r for r in old.elr if r in replicas),
         last_known_elr=tuple(r for r in old.last_known_elr if r in replicas), reason=reason,
+        stand_ins=old.stand_ins if reason == COMPLETED else (),
     )  # fmt: skip
     return change_to(*key, old, new)

@@ -13,7 +13,9 @@ Whom it waits for:
 - the *first* of the last known ELR, indefinitely: it was the last to have everything;
 - every other replica, up to `timeout` seconds after the first one could lead. That bounds the delay
   if a disk never returns. A live replica whose log has failed has no log end, and is not waited
-  for.
+  for;
+- every other replica indefinitely, if the first has lost its disk and no replica with records has
+  reported yet: an empty leader would make the one that may have the last copy delete it.
 
 Log ends are soft state. Each is valid for one incarnation of its broker and one leader epoch, in
 which there is no leader and no log changes. A new active controller asks again and restarts the
@@ -185,8 +187,10 @@ class Recoveries:
         late = [r for r in state.replicas if r not in ends and _may_have_an_end(proposed, key, r)]
         if late and now < round_.since + self.timeout:
             return None
+        if late and state.is_last_known_empty and not any(offset for _, offset in ends.values()):
+            return None
         ranking = self.ranking(proposed, key)
-        if first not in ends:
+        if first not in ends and not state.is_last_known_empty:
             # It is alive but does not report: it runs an older release, or its disk hangs. It was
             # the last to have everything, so it is preferred.
             ranking = (first, *ranking)

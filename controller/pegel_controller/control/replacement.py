@@ -53,7 +53,7 @@ class Replacements:
         lost = {b for b, since in self._gone_since.items() if now >= since + timeout}
         if not lost or self._was_in_vain(lost, proposed.image):
             return []
-        records = _rebuild(proposed, handovers, lost, proposed.number_now(MOVES_KEY))
+        records = _rebuild(proposed, handovers, lost)
         self._in_vain = None if records else (lost, proposed.image)
         return records
 
@@ -85,15 +85,18 @@ def _timeout(proposed: ProposedState) -> float:
     return NEVER if milliseconds < 0 else milliseconds / 1000
 
 
-def _rebuild(
-    proposed: ProposedState, handovers: Handovers, lost: set[int], moves_max: int
-) -> list[Record]:
+def room_for_moves(proposed: ProposedState) -> int:
+    """How many more replicas the controller may begin to copy of its own accord."""
+    return proposed.number_now(MOVES_KEY) - _receiving(proposed).total()
+
+
+def _receiving(proposed: ProposedState) -> Counter[int]:
+    return Counter(broker for key in proposed.moving for broker in proposed.partition(key).adding)
+
+
+def _rebuild(proposed: ProposedState, handovers: Handovers, lost: set[int]) -> list[Record]:
     """Plan for every lost replica, then start with the most endangered partitions."""
-    receiving: Counter[int] = Counter()
-    for key in proposed.moving:
-        receiving.update(proposed.partition(key).adding)
-    room = moves_max - receiving.total()
-    if room <= 0:
+    if room_for_moves(proposed) <= 0:
         return []
     slots = [
         Slot(key, old.target, place, _able(proposed, old, lost))
@@ -102,6 +105,14 @@ def _rebuild(
         for place, replica in enumerate(old.target)
         if replica in lost
     ]
+    return start_moves(proposed, handovers, slots, "replaced")
+
+
+def start_moves(
+    proposed: ProposedState, handovers: Handovers, slots: Sequence["Slot"], reason: str
+) -> list[Record]:
+    """Fill the first slots that the limits allow; applied to `proposed`."""
+    receiving, room = _receiving(proposed), room_for_moves(proposed)
     brokers = proposed.image.brokers
     load = {b: len(proposed.partitions_of(b)) for b, state in brokers.items() if state.eligible}
     targets: dict[PartitionKey, list[int]] = {}
@@ -115,13 +126,27 @@ def _rebuild(
             room -= 1
     records: list[Record] = []
     for key, chosen in targets.items():
+        old = proposed.partition(key)
+        if tuple(chosen) == old.target:
+            continue
+        stand_ins = _stand_ins(proposed, old, chosen)
         try:
             records += reassignment.alter(
-                proposed, handovers, key, tuple(chosen), reason="replaced"
+                proposed, handovers, key, tuple(chosen), reason=reason, stand_ins=stand_ins
             )
         except TopicError:
             continue  # no suitable broker; health checks report it
     return records
+
+
+def _stand_ins(
+    proposed: ProposedState, old: PartitionState, target: Sequence[int]
+) -> tuple[int, ...]:
+    """The replicas of `target` that the controller has chosen, and that share a rack."""
+    racks = {r: proposed.brokers[r].rack for r in target if r in proposed.brokers}
+    shared = {rack for rack, count in Counter(racks.values()).items() if count > 1} - {None}
+    chosen = (r for r in target if r in old.stand_ins or r not in old.target)
+    return tuple(r for r in chosen if racks.get(r) in shared)
 
 
 def _able(proposed: ProposedState, old: PartitionState, lost: set[int]) -> tuple[int, ...]:
@@ -135,7 +160,7 @@ def _able(proposed: ProposedState, old: PartitionState, lost: set[int]) -> tuple
 
 @dataclass(frozen=True, slots=True)
 class Slot:
-    """One lost replica: its position in the target, and the brokers that could replace it.
+    """One replica to replace: its position in the target, and the brokers that could replace it.
 
     The replacement takes the same position in the order of preference, so that leadership stays as
     evenly spread as before.

@@ -63,7 +63,10 @@ class PartitionState(Wire):
 
     `last_known_elr`: replicas that left ISR or ELR because they lost their page cache, while
     nothing more was acknowledged (KIP-966); the last one to leave comes first. It leads if both are
-    empty.
+    empty. `is_last_known_empty`: the only one in it has lost its disk as well.
+
+    `stand_ins`: replicas of the target that the controller put on a rack that had one already,
+    because no other rack was available.
     """
 
     replicas: tuple[int, ...]
@@ -78,6 +81,8 @@ class PartitionState(Wire):
     removing: tuple[int, ...] = ()
     reason: str = ""
     original: tuple[int, ...] = ()
+    stand_ins: tuple[int, ...] = ()
+    is_last_known_empty: bool = False
 
     @property
     def preferred_leader(self) -> int:
@@ -117,6 +122,8 @@ def changed_partition(old: PartitionState, r: PartitionChangeRecord) -> Partitio
         r.removing if moves else old.removing,
         r.reason,
         r.original if moves else old.original,
+        r.stand_ins if moves else old.stand_ins,
+        r.is_last_known_empty,
     )
 
 

@@ -185,7 +185,8 @@ class PartitionChangeRecord(Record):
     cache lost, unclean, reassigned, moved …
 
     Empty `replicas`: the replicas, and any reassignment in progress, stay as they are. `original`
-    has the replicas from before the reassignment, in case it is cancelled.
+    has the replicas from before the reassignment, in case it is cancelled. `stand_ins` goes with
+    `replicas` too.
     """
 
     topic_id: UUID
@@ -203,6 +204,8 @@ class PartitionChangeRecord(Record):
     removing: tuple[int, ...] = ()
     original: tuple[int, ...] = ()
     detail: str = ""
+    stand_ins: tuple[int, ...] = ()
+    is_last_known_empty: bool = False
 
 
 @_declare(23)

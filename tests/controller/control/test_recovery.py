@@ -387,3 +387,40 @@ def test_enabling_unclean_elections_chooses_the_best_known_log_end() -> None:
     h.answer(third, 6)
     h.configure("unclean.leader.election.enable", "true", "t")
     assert h.partition().leader == third
+
+
+# -- replicas that have lost their disks
+
+
+def _with_two_empty_disks() -> Harness:
+    """Broker 3 is off, and had left the ISR. The others are back with empty disks."""
+    h = Harness()
+    h.start(1, 2, 3)
+    assert not h.create("t", 1, 3, min_insync_replicas="2").error
+    for broker in (3, 1, 2):
+        h.kill(broker)
+    h.start(1, 2, disk=2)
+    for broker in (1, 2):
+        h.answer(broker, 0, epoch=-1)
+    h.let_pass(3 * wait(h), 1, 2)
+    return h
+
+
+def test_empty_replicas_do_not_lead_while_another_may_have_the_last_copy() -> None:
+    """One led after the timeout, and the returning replica deleted its records to follow it."""
+    h = _with_two_empty_disks()
+    assert h.partition().leader == -1
+    h.start(3)
+    h.answer(3, 20)
+    assert (h.partition().leader, h.partition().is_last_known_empty) == (3, False)
+
+
+@pytest.mark.parametrize("how", ["remove the broker", "order an election"])
+def test_an_operator_can_give_up_the_last_copy(how: str) -> None:
+    h = _with_two_empty_disks()
+    if how == "remove the broker":
+        h.unregister(3)
+    else:
+        h.elect_uncleanly()
+    h.let_pass(2.0, 1, 2)
+    assert h.partition().leader in {1, 2}

@@ -35,6 +35,7 @@ class Shape:
     drift: float = 0.0  # clock rates differ by up to this share
     latency: tuple[float, float] = (0.0001, 0.0006)
     power_victim: int = 1  # without flush_each, the only node that may lose power
+    racks: tuple[str, ...] = ()  # nodes get them in turn
 
 
 class Cluster:
@@ -89,7 +90,13 @@ class Cluster:
         for n in ids:
             roles = frozenset({"broker", "controller"} if n in controllers else {"broker"})
             config = NodeConfig(
-                n, "/data", controllers, roles, listen=(f"n{n}", CLIENT_PORT), settings=settings
+                n,
+                "/data",
+                controllers,
+                roles,
+                listen=(f"n{n}", CLIENT_PORT),
+                settings=settings,
+                rack=shape.racks[(n - 1) % len(shape.racks)] if shape.racks else None,
             )
             machine = NodeMachine(self.scheduler, self.network, config, seed, self.note)
             machine.clock.rate = 1.0 + shape.drift * (random.random() - 0.5)

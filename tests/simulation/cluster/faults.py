@@ -39,6 +39,7 @@ class FaultKind:
     # Kinds that were added later have random streams of their own: most old seeds stay unchanged.
     is_late = False
     is_latest = False
+    is_of_site = False
 
     def draw(self, r: Random, cluster: Cluster) -> Arguments:
         raise NotImplementedError

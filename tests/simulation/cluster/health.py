@@ -30,8 +30,10 @@ def _out_of_reach(state: PartitionState, but_for: int | None) -> bool:
     """Whether only the broken node can become leader.
 
     That is so if it is the only member of ISR ∪ ELR or, if both are empty, the first of the last
-    known ELR.
+    known ELR. If that one has lost its disk, any replica may be the only one with records.
     """
+    if state.is_last_known_empty and but_for in state.replicas:
+        return True
     may_lead = state.isr + state.elr or state.last_known_elr[:1]
     return but_for is not None and {*may_lead} == {but_for}
 
@@ -80,6 +82,8 @@ def unhealthy(cluster: Cluster, but_for: int | None = None, *, quiet: bool = Tru
                 continue
             if (state.adding or state.removing) and but_for not in state.replicas:
                 return f"{name}-{number} is still moved ({state.adding}, {state.removing})"
+            if state.stand_ins and but_for is None and not damaged:
+                return f"{name}-{number} has two replicas on one rack: {state.replicas}"
             if state.leader < 0:
                 return f"{name}-{number} has no leader (ISR {state.isr}, ELR {state.elr})"
             if not wanted <= set(state.isr):

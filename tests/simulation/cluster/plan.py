@@ -3,23 +3,37 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from dataclasses import replace
 from random import Random
 
 import tests.simulation.cluster.controller_faults
 import tests.simulation.cluster.device_faults  # noqa: F401 (registers them)
 from tests.simulation.cluster.cluster import Cluster, Shape
 from tests.simulation.cluster.faults import FAULTS, Fault, later
+from tests.simulation.cluster.site_faults import LostMajority, RackFailure
 
 FAULTS_FROM = 2.0  # by then, the cluster is up and its topics exist
 FAULTS_FOR = 16.0
 LATE_SHARE = 0.4  # of the seeds also have faults of kinds that were added later
 LATEST_SHARE = 0.1  # of the seeds also have each fault that was added last
+# By a seed's remainder: its fault of several nodes. No seed that once found a bug has these.
+SITE_PERIOD = 25
+SITE_FAULTS = {22: RackFailure.name, 24: LostMajority.name}
+# Beside a lost majority: faults that lose nothing more, and leave the voters alone.
+LOSE_NOTHING = frozenset(
+    {"cut-controllers", "cut-links", "flap", "isolate", "kill", "pause", "reset", "split", "stop"}
+)
+
+
+def site_fault(seed: int) -> str | None:
+    """The name of the fault of several nodes that this seed has, if any."""
+    return SITE_FAULTS.get(seed % SITE_PERIOD)
 
 
 def draw_shape(seed: int) -> Shape:
     r = Random(f"{seed}-shape")
     flush = r.random() < 0.3
-    return Shape(
+    shape = Shape(
         nodes=r.choice((3, 3, 3, 3, 4, 5)),
         flush_each=flush,
         lag_ms=r.choice((1_000, 4_000, 10_000)),
@@ -27,12 +41,18 @@ def draw_shape(seed: int) -> Shape:
         latency=r.choice(((0.00005, 0.0003), (0.0001, 0.002), (0.002, 0.02))),
         power_victim=r.randint(1, 3),
     )
+    if site_fault(seed) == RackFailure.name:
+        settings = {"replica.replacement.timeout.ms": "1500"}
+        return replace(shape, nodes=r.choice((5, 6)), racks=("a", "b", "c"), settings=settings)
+    return replace(shape, nodes=3) if site_fault(seed) and r.random() < 0.7 else shape
 
 
 def draw_faults(seed: int, cluster: Cluster) -> list[Fault]:
     """The faults of a seed, ordered by time."""
     r = Random(f"{seed}-faults")
-    names = sorted(n for n, kind in FAULTS.items() if not (kind.is_late or kind.is_latest))
+    names = sorted(
+        n for n, kind in FAULTS.items() if not (kind.is_late or kind.is_latest or kind.is_of_site)
+    )
     chosen = r.sample(names, min(r.choice((1, 2, 3, 3, 5, 8)), len(names)))
     weights = [FAULTS[name].weight for name in chosen]
     count = r.choice((1, 3, 6, 10, 16))
@@ -45,7 +65,18 @@ def draw_faults(seed: int, cluster: Cluster) -> list[Fault]:
         kind = r.choices(chosen, weights)[0]
         faults.append(Fault(round(at, 3), kind, FAULTS[kind].draw(r, cluster)))
     faults += [*_draw_late(seed, cluster), *_draw_latest(seed, cluster)]
-    return sorted(faults, key=lambda fault: fault.at)
+    return sorted(_with_site_fault(seed, cluster, faults), key=lambda fault: fault.at)
+
+
+def _with_site_fault(seed: int, cluster: Cluster, faults: list[Fault]) -> list[Fault]:
+    name = site_fault(seed)
+    if name is None:
+        return faults
+    if name == LostMajority.name:
+        faults = [fault for fault in faults if fault.kind in LOSE_NOTHING]
+    r = Random(f"{seed}-site-fault")
+    at = round(FAULTS_FROM + FAULTS_FOR / 2 * r.random(), 3)
+    return [*faults, Fault(at, name, FAULTS[name].draw(r, cluster))]
 
 
 def _draw_late(seed: int, cluster: Cluster) -> list[Fault]:

@@ -432,6 +432,14 @@ BY_TESTS = {
         "tests/simulation/cluster/test_formation.py::"
         "test_a_broker_with_data_does_not_join_controllers_that_were_all_replaced[running]"
     ),
+    "an empty replica does not lead while another may have the last copy": (
+        "tests/controller/control/test_recovery.py::"
+        "test_empty_replicas_do_not_lead_while_another_may_have_the_last_copy"
+    ),
+    "replicas that a replacement put on one rack move apart again": (
+        "tests/controller/control/test_rack_return.py::"
+        "test_replicas_return_evenly_to_a_rack_that_is_back"
+    ),
     "files of a topic that the metadata never contained are not deleted": (
         "tests/broker/replication/test_strays.py::"
         "test_logs_of_topics_unknown_to_the_metadata_are_kept"

@@ -856,6 +856,18 @@ _TABLE: list[tuple[str, str, str, str]] = [
         "if False:",
     ),
     (
+        "an empty replica does not lead while another may have the last copy",
+        "pegel_controller.control.recovery:Recoveries._elect",
+        "if late and state.is_last_known_empty and",
+        "if False and",
+    ),
+    (
+        "replicas that a replacement put on one rack move apart again",
+        "pegel_controller.control.rack_return:RackReturn.plan",
+        "if state.stand_ins and",
+        "if False and",
+    ),
+    (
         "files of a topic that the metadata never contained are not deleted",
         "pegel_broker.replication.metadata.open_replica:drop_log",
         "log.topic_id not in image.removed_topics",

@@ -42,6 +42,7 @@ from tests.simulation.cluster.progress import (
     readers_behind,
     write_one,
 )
+from tests.simulation.cluster.site_faults import LostMajority
 from tests.simulation.cluster.thresholds import small_thresholds
 from tests.simulation.cluster.transactions import Copying, copies
 from tests.simulation.cluster.workload import (
@@ -71,6 +72,7 @@ LOSE_COMMITS = {
     "misdirected-write",
     "power",
 }
+LOSE_VOTES = {LostDisk.name, LostMajority.name, RestoredDisk.name}
 LIVENESS_SHARE = 0.2  # of the seeds: a minority stays broken permanently
 
 
@@ -162,7 +164,7 @@ class _Run:
                     self.advance(cluster.now + 0.1)
                 self._become_healthy()
         if self.broken is not None:
-            if any(fault.kind in {LostDisk.name, RestoredDisk.name} for fault in self.chosen):
+            if any(fault.kind in LOSE_VOTES for fault in self.chosen):
                 self._become_healthy()  # until it votes again, the other two are both needed
             break_for_ever(cluster, self.broken, self.random.choice(BREAKAGES))
         self._become_healthy()

@@ -1,0 +1,62 @@
+"""Moves replicas back to separate racks after a replacement had to put two on one rack.
+
+While a whole rack is away, a second replica on another rack is better than none. Such a replica is
+recorded as a *stand-in* (`PartitionState.stand_ins`), and moves on once a rack without a replica
+has a live broker. No other replica is touched: an operator may have wanted it where it is.
+"""
+
+from collections.abc import Set
+
+from pegel_controller.control.handover import Handovers
+from pegel_controller.control.proposed_state import PartitionKey, ProposedState
+from pegel_controller.control.replacement import TIMEOUT_KEY, Slot, room_for_moves, start_moves
+from pegel_controller.metadata.image import PartitionState
+from pegel_controller.metadata.records import Record
+
+REASON = "rack is back"
+
+
+class RackReturn:
+    """Soft state: the metadata in which nothing could be moved, so that it is scanned only once."""
+
+    def __init__(self) -> None:
+        self._in_vain: tuple[object, object, Set[int]] | None = None
+
+    def plan(self, proposed: ProposedState, handovers: Handovers, unfit: Set[int]) -> list[Record]:
+        """Start as many moves as the limits of replacements allow; applied to `proposed`.
+
+        `unfit`: brokers that get no replicas for now, such as those whose disk is full.
+        """
+        has_racks = any(broker.rack is not None for broker in proposed.brokers.values())
+        if not has_racks or proposed.number_now(TIMEOUT_KEY) < 0 or room_for_moves(proposed) <= 0:
+            return []
+        topics, brokers, before = proposed.image.topics_by_id, proposed.brokers, self._in_vain
+        if before and before[0] is topics and before[1] is brokers and before[2] == unfit:
+            return []
+        slots = [
+            slot
+            for topic_id, topic in topics.items()
+            for number, state in enumerate(topic.partitions)
+            if state.stand_ins and (slot := _slot(proposed, (topic_id, number), state, unfit))
+        ]
+        records = start_moves(proposed, handovers, slots, REASON)
+        self._in_vain = None if records else (topics, brokers, unfit)
+        return records
+
+
+def _slot(
+    proposed: ProposedState, key: PartitionKey, state: PartitionState, unfit: Set[int]
+) -> Slot | None:
+    """The next stand-in to move. A move could not finish unless all replicas are in sync."""
+    brokers = proposed.brokers
+    if state.reassigning or not all(r in state.isr and r in brokers for r in state.replicas):
+        return None
+    racks = {brokers[replica].rack for replica in state.replicas}
+    able = tuple(
+        node_id
+        for node_id, broker in sorted(brokers.items())
+        if broker.eligible and broker.rack not in {*racks, None} and node_id not in unfit
+    )
+    if not able or len(racks) == len(state.replicas):
+        return None
+    return Slot(key, state.replicas, state.replicas.index(state.stand_ins[0]), able)
