@@ -6,6 +6,7 @@ import os
 import sys
 import time
 from collections.abc import Callable
+from pathlib import Path
 from typing import TYPE_CHECKING, TypeVar
 
 import click
@@ -23,6 +24,7 @@ from pegel.cli.options import (
 )
 from pegel.cli.output import echo, print_json, print_table, show_progress
 from pegel.cli.rates import size_text
+from pegel.cli.salvage_report import report_salvaged
 from pegel.cli.value_types import PAST_TIME, RATE
 from pegel.runtime.plurals import counted
 
@@ -175,6 +177,47 @@ def _row(moment: Moment) -> list[object]:
         sum(extent.end - extent.start for extent in partitions), _groups(moment),
         len({user.user for user in moment.users}),
     ]  # fmt: skip
+
+
+@backup.command(short_help="Make a backup from replicas that were set aside.")
+@_place
+@click.argument(
+    "directories",
+    metavar="DIRECTORY...",
+    nargs=-1,
+    required=True,
+    type=click.Path(exists=True, file_okay=False, path_type=Path),
+)
+@click.option(
+    "--all", "everything", is_flag=True, help="Take all replicas: for the files of a stopped node."
+)
+@json_option()
+def salvage(place: str, directories: tuple[Path, ...], everything: bool, as_json: bool) -> None:
+    """Make a new backup from replicas that were set aside, to restore their records.
+
+    DIRECTORY is a broker's data directory, a copy of it, or the folder of one replica. It is only
+    read, and no cluster is needed. Of several replicas of a partition, the most recent is taken.
+    The files contain no settings and no offsets of groups, so restored topics keep all their
+    records until you change that. Exits with 1 if files are damaged.
+
+    \b
+    pegel backup salvage /backup/salvaged /var/lib/pegel          folders that end in -stray
+    pegel backup salvage /backup/salvaged node-1.old node-2.old --all
+    pegel backup restore /backup/salvaged
+    """
+    from pegel.operations.backup.salvage import salvage
+
+    os.umask(_ONLY_OWNER)
+    store = _open(place, create=True)
+
+    async def work() -> None:
+        now_ms, show = time.time_ns() // 1_000_000, _shown(as_json)
+        done = await salvage(
+            directories, store, now_ms, only_strays=not everything, on_progress=show
+        )
+        report_salvaged(done, place, as_json=as_json)
+
+    _with(store, lambda: run(work()))
 
 
 @backup.command()

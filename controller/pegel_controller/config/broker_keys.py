@@ -363,8 +363,9 @@ BROKER_CONFIGS = table([
               "have no effect.", dynamic=True, minimum=1),
     ConfigKey("replica.replacement.timeout.ms", _T.LONG, "600000",
               "How long a broker must be gone before its replicas are rebuilt on others; -1: "
-              "never. A new active controller starts counting again. Values for single brokers "
-              "have no effect.", dynamic=True, minimum=-1),
+              "never, nor do they move back to separate racks. A new active controller starts "
+              "counting again. Values for single brokers have no effect.",
+              dynamic=True, minimum=-1),
     ConfigKey("request.slow.log.ms", _T.LONG, "1000",
               "Requests that take longer are logged; 0: none.", dynamic=True, minimum=0),
     ConfigKey("sasl.bootstrap.users.file", _T.STRING, None,

@@ -32,7 +32,7 @@ def drop_log(logs: LogManager, image: MetadataImage, log: PartitionLog) -> None:
     if keeps_files:
         _log.error(
             "%s is set aside as %s-%d.ID-stray: the metadata do not know its topic. Are they older "
-            "than these files, or was the cluster formed again?",
+            "than these files? `pegel backup salvage` brings the records back",
             log.folder, log.topic, log.partition,
         )  # fmt: skip
     logs.delete(log.topic, log.partition, keeps_files=keeps_files)
