@@ -549,8 +549,13 @@ class Installer:
         others = [address for one, address in node.controllers.items() if one != node.node_id]
         absent = [address[0] for address in others if not self._system.listens(address)]
         no_majority = 2 * len(absent) >= len(node.controllers)
-        is_forming = seconds >= FORMING_TIMEOUT and not self._identity(node.settings)
+        is_forming = seconds >= FORMING_TIMEOUT and not self._has_joined(node)
         return ", ".join(absent) if no_majority or is_forming else ""
+
+    def _has_joined(self, node: Node) -> bool:
+        """Not by its identity: a broker stores that while it still waits for its first cluster."""
+        log = self._root / node.settings["data.dir"].lstrip("/") / "log"
+        return (log / "metadata-log-id").exists() or any(p.is_dir() for p in log.glob("*-*"))
 
     def _remove_old_releases(self) -> None:
         """Keeps the one before the current one: commands may still be running from it."""

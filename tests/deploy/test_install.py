@@ -128,7 +128,7 @@ def empty(tmp_path: Path) -> FakeHost:
 def host(empty: FakeHost) -> FakeHost:
     """With a running node and its data."""
     assert empty.install() == ""
-    (empty.root / "var/lib/pegel/log").mkdir(parents=True)
+    (empty.root / "var/lib/pegel/log/orders-0").mkdir(parents=True)
     shutil.copy(_installed(empty), empty.root / "var/lib/pegel/log/meta.properties")
     return empty
 
@@ -147,6 +147,13 @@ def test_the_first_hosts_do_not_wait_for_the_others(empty: FakeHost, listening: 
     assert empty.install() == ""
     assert empty.said.endswith("h3: install there next\n")
     assert (empty.root / "usr/local/bin/pegel").readlink() == empty.root / "opt/pegel/bin/pegel"
+
+
+def test_a_node_that_has_only_its_identity_waits_for_the_last_host(host: FakeHost) -> None:
+    (host.root / "var/lib/pegel/log/orders-0").rmdir()
+    host.listening, host.pages = {"h2"}, ["waiting for controller 3"]
+    assert host.install() == ""
+    assert host.said.endswith("h3: install there next\n")
 
 
 def test_it_returns_when_the_replicas_are_in_sync(host: FakeHost) -> None:

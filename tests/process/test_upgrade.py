@@ -121,6 +121,9 @@ def test_an_upgrade(release: str, tmp_path: Path) -> None:
                     while None in {v.directory_id for v in before.voters}:
                         await asyncio.sleep(0.1)
                         before = await client.admin.describe_quorum()
+                    while len(ids := list(tmp_path.glob("*/log/metadata-log-id"))) < 3:
+                        await asyncio.sleep(0.1)
+            assert len({file.read_text() for file in ids}) == 1
             assert len({v.directory_id for v in before.voters}) == 3
             assert await load.missing() == []
 
