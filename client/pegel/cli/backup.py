@@ -186,7 +186,7 @@ def _row(moment: Moment) -> list[object]:
     metavar="DIRECTORY...",
     nargs=-1,
     required=True,
-    type=click.Path(exists=True, file_okay=False, path_type=Path),
+    type=click.Path(file_okay=False, path_type=Path),
 )
 @click.option(
     "--all", "everything", is_flag=True, help="Take all replicas: for the files of a stopped node."

@@ -126,3 +126,8 @@ def test_no_damaged_byte_makes_records_disappear_without_notice(tmp_path: Path) 
         data[position] ^= 1 << random.randrange(8)
         segment.write_bytes(data)
         assert examine(folder, sizes.append).damage or sum(sizes) == len(whole), position
+
+
+def test_a_directory_that_does_not_exist_is_named(tmp_path: Path) -> None:
+    result = _salvage(tmp_path, tmp_path / "typo")
+    assert (result.exit_code, "typo cannot be read: No such file" in result.output) == (1, True)
