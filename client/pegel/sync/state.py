@@ -2,7 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import (
+    Iterable,
+    Iterator,
+    Mapping,
+)
 
 from pegel.cluster.state.entries import (
     Expected,
@@ -135,8 +139,9 @@ class State:
                 ``entries``. By default, the changes from now on.
 
         Raises:
-            OffsetOutOfRangeError: the brokers no longer know the changes from there on: read the
-                entries, and watch from then on. ``follow`` does that by itself.
+            OffsetOutOfRangeError: the brokers no longer know the changes from there on, or have
+                never had that revision, as after a restore. Read the entries, and watch from then
+                on. ``follow`` does that by itself.
         """
         return self._portal.iterate(self._inner.watch(prefix, from_revision=from_revision))
 

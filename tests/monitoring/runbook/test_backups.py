@@ -12,7 +12,7 @@ pytestmark = MARKS
 
 @tries(
     "PegelBackupTooOld",
-    look={"pegel backup list BACKUP": r"\btopics\b"},
+    look={"pegel backup list BACKUP": r"\bTOPICS\b"},
     do={"pegel backup create BACKUP": "^backed up", "pegel state delete pegel/last-backup": ""},
 )
 def test_backups_have_stopped(trial: Trial, tmp_path: Path) -> None:
