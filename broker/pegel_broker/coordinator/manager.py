@@ -191,6 +191,10 @@ class CoordinatorManager:
         state = self.image.topics_by_name.get(topic)
         return None if state is None else state.topic_id
 
+    def is_loading(self) -> bool:
+        """Whether the controller should wait before it makes this broker a coordinator again."""
+        return any(runtime.standbys.is_loading() for runtime in self.runtimes)
+
     def group_states(self) -> Counter[str]:
         """How many groups are in each state; can be called from another thread.
 

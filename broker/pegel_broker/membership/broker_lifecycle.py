@@ -69,7 +69,8 @@ class BrokerSession:
     something before it may elect this broker. ``unreachable()`` returns the nodes that do not
     respond to this one. ``image_at(index, term)`` returns the image after a metadata entry if this
     process already has it. ``reads_state()`` says whether clients of this broker read or watch
-    shared state. ``on_failed(reason)`` is called if the session cannot continue.
+    shared state, ``is_loading()`` whether its standby coordinators are still replaying their logs.
+    ``on_failed(reason)`` is called if the session cannot continue.
     """
 
     def __init__(
@@ -92,6 +93,7 @@ class BrokerSession:
         unreachable: Callable[[], tuple[int, ...]] = lambda: (),
         disk_timeout: float = DISK_STALL_MAX,
         reads_state: Callable[[], bool] = lambda: True,
+        is_loading: Callable[[], bool] = lambda: False,
     ) -> None:
         self.image = MetadataImage()
         self.broker_epoch = -1
@@ -111,6 +113,7 @@ class BrokerSession:
         self._arriving = arriving
         self._log_ends = log_ends
         self._disk_full = disk_full
+        self._is_loading = is_loading
         self._acknowledge = acknowledge
         self._image_at = image_at
         self._unreachable = unreachable
@@ -269,6 +272,7 @@ class BrokerSession:
             wants_fence=wants_fence, wants_shutdown=self._wants_shutdown,
             disk_full=self._disk_full(), features=self._registration.features,
             clock_ahead_ms=self.clock_ahead_ms, unreachable=self._unreachable(),
+            is_loading=self._is_loading(),
         )  # fmt: skip
         self._expect_response()
         try:

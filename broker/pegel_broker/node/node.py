@@ -497,6 +497,7 @@ class Node:
             self.controller.image_at if self.controller else lambda _index, _term: None,
             self._unreachable,
             config.number_at_start("broker.disk.timeout.ms") / 1000, self.broker.state.is_read,
+            self.broker.coordinators.is_loading,
         )  # fmt: skip
         self.replicas.pending_replicas.on_all_here = self.session.wake
         self.replicas.pending_replicas.on_failed = self.session.on_untaken

@@ -49,6 +49,7 @@ class Session:
     applied_index: int = -1
     connection_lost: bool = False
     disk_full: bool = False
+    is_loading: bool = False
     features: levels.Abilities | None = None
     clock_ahead_ms: int = 0
     unreachable: tuple[int, ...] = ()
@@ -177,6 +178,7 @@ class BrokerControl:
         session.connection_lost = False
         session.applied_index = max(session.applied_index, request.applied_index)
         session.disk_full = request.disk_full
+        session.is_loading = request.is_loading
         session.clock_ahead_ms = request.clock_ahead_ms
         session.unreachable = request.unreachable[:UNREACHABLE_MAX]
         caught_up = request.applied_index >= session.serve_from_index
@@ -269,6 +271,10 @@ class BrokerControl:
     def full(self) -> frozenset[int]:
         """Brokers that reject records because their disk is full."""
         return frozenset(broker for broker, s in self.sessions.items() if s.disk_full)
+
+    def loading(self) -> frozenset[int]:
+        """Brokers whose standby coordinators are still replaying their logs."""
+        return frozenset(broker for broker, s in self.sessions.items() if s.is_loading)
 
     def replayed(self, record: Record, index: int) -> None:
         """Note at which index registrations, fences, unfencings and shutdowns were committed."""

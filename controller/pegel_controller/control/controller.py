@@ -513,7 +513,8 @@ class Controller:
             full, most = self.brokers.full(), self.options.balance_batch_max
             elections.relieve(self.proposed, most, self.handovers, full)
             if elections.balances(self.proposed):
-                elections.balance(self.proposed, most, self.handovers, self._unfit(now))
+                unfit, loading = self._unfit(now), self.brokers.loading()
+                elections.balance(self.proposed, most, self.handovers, unfit, loading)
         return ControllerResult(tuple(records))
 
     def _unfit(self, now: float) -> frozenset[int]:

@@ -19,6 +19,7 @@ from pegel_controller.control.proposed_state import PartitionKey, ProposedState
 from pegel_controller.control.recovery import Recoveries
 from pegel_controller.control.topics import MIN_ISR
 from pegel_controller.metadata.image import (
+    INTERNAL_TOPICS,
     NO_LEADER,
     BrokerState,
     MetadataImage,
@@ -281,11 +282,16 @@ def relieve(proposed: ProposedState, limit: int, handovers: Handovers, full: Set
 
 
 def balance(
-    proposed: ProposedState, limit: int, handovers: Handovers, unfit: Set[int] = frozenset()
+    proposed: ProposedState,
+    limit: int,
+    handovers: Handovers,
+    unfit: Set[int] = frozenset(),
+    loading: Set[int] = frozenset(),
 ) -> None:
     """Ask leaders to hand over to eligible preferred replicas, at most `limit` at a time.
 
     `unfit`: brokers that get their partitions back later, such as those whose disk is full.
+    `loading`: those that get internal topics back later, because their clients would have to wait.
     """
     asked = 0
     for topic_id, topic in proposed.image.topics_by_id.items():
@@ -293,7 +299,7 @@ def balance(
             preferred = old.preferred_leader
             if old.leader in (preferred, NO_LEADER) or preferred not in old.isr:
                 continue
-            if preferred in unfit:
+            if preferred in unfit or (preferred in loading and topic.name in INTERNAL_TOPICS):
                 continue
             if proposed.eligible_for((topic_id, number))(preferred):
                 handovers.ask((topic_id, number), old.leader_epoch)

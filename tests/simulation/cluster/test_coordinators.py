@@ -11,7 +11,7 @@ import pytest
 
 from pegel.errors import PegelError
 from pegel_broker.coordinator.group.shard import GroupShard
-from pegel_broker.coordinator.runtime import replica_log, steps
+from pegel_broker.coordinator.runtime import replica_log, standby, steps
 from pegel_broker.coordinator.runtime.kinds import GROUPS
 from tests.simulation.cluster.cluster import Shape
 from tests.simulation.cluster.test_scripted import Story, story
@@ -95,6 +95,24 @@ def test_groups_are_counted_once_and_forgotten_by_standbys_too() -> None:
             told.cluster.complete(told.loop, told.client.admin.delete_group(group), 10.0)
         told.pass_time(2.0)
         assert sum(len(shard.groups) for shard in machines(told)) == 0
+
+
+def test_a_broker_that_returns_becomes_a_coordinator_only_when_it_has_loaded() -> None:
+    def leader(topic: str, partition: int = 0) -> int:
+        return told.cluster.image().topics_by_name[topic].partitions[partition].leader
+
+    with with_groups() as told, patch.object(standby, "FEW_RECORDS", 0):
+        for group in NAMES:
+            commit(told, group, "orders", 1)
+        node_id = leader(GROUPS.topic)
+        told.cluster.nodes[node_id].kill()
+        with patch.object(standby.Standbys, "_catch_up"):  # it takes very long
+            told.cluster.nodes[node_id].start()
+            told.pass_time(12.0)
+            assert node_id in [leader("orders", number) for number in range(PARTITIONS)]
+            assert leader(GROUPS.topic) != node_id
+        told.pass_time(7.0)
+        assert leader(GROUPS.topic) == node_id
 
 
 def _break(told: Story, random: Random) -> None:

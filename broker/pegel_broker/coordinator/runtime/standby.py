@@ -26,6 +26,8 @@ _log = logging.getLogger("pegel.broker")
 INTERVAL = 2 * BEAT
 # Seconds until a standby tries again if its log could not be replayed.
 RETRY = 60.0
+# A new coordinator replays this many records without a noticeable wait.
+FEW_RECORDS = 1_000
 
 S = TypeVar("S", bound=StateMachine)
 
@@ -81,6 +83,13 @@ class Standby(Generic[S]):
         # The leader epoch of the last offset replayed, and when all that was committed had been.
         self._epoch: int | None = None
         self._caught_up_at: float | None = None
+
+    @property
+    def is_loading(self) -> bool:
+        """Whether it has yet to catch up for the first time, and has much to replay until then."""
+        if self.is_taken or self._caught_up_at is not None or self.retry_at > float("-inf"):
+            return False
+        return self.log.high_watermark - self.offset > FEW_RECORDS
 
     def _is_outdated(self) -> bool:
         """Whether the log does not continue what has been replayed.
@@ -166,6 +175,10 @@ class Standbys(Generic[S]):
     def partitions(self) -> list[int]:
         return sorted(self._standbys)
 
+    def is_loading(self) -> bool:
+        """Whether clients would have to wait if this broker got its preferred partitions now."""
+        return any(one.is_preferred and one.is_loading for one in self._standbys.values())
+
     def add(self, partition: int, log: LocalLog) -> Standby[S]:
         """This broker has a replica of the partition."""
         standby = Standby(log, self._clock, lambda: self._make(partition))
@@ -187,7 +200,7 @@ class Standbys(Generic[S]):
         while True:
             now = self._clock.monotonic()
             await asyncio.sleep(next_beat(now, INTERVAL) - now)
-            # A broker that has just started gets its own partitions back within seconds.
+            # A broker that has just started gets its own partitions back once they are loaded.
             for partition in sorted(self._standbys, key=self._priority):
                 await self._catch_up(partition)
 
