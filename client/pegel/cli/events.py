@@ -112,10 +112,11 @@ def health(bootstrap: str, timeout: float, as_json: bool) -> None:
             if isinstance(error, AuthorizationError | AuthenticationError) or is_shut_out(error):
                 refused = one_line(error)
                 return
-            text = f"the cluster does not respond: {one_line(error)}"
-            command = "check the address, the network, and on the hosts: systemctl status pegel"
-            if bootstrap.startswith(("localhost", "127.")):
-                command = "pegel up"
+            why, command = one_line(error), "pegel up"
+            if not bootstrap.startswith(("localhost", "127.")):
+                why = str(error)  # without the advice to start a local cluster
+                command = "check the address, the network, and on the hosts: systemctl status pegel"
+            text = f"the cluster does not respond: {why}"
             found = Examination([Problem(Health.UNAVAILABLE, text, command)])
 
     run(work())

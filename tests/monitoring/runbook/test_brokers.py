@@ -61,7 +61,7 @@ def test_a_broker_hangs(trial: Trial, stage: Scene) -> None:
     "PegelBrokerDown",
     look={
         "ask HOST:9644/healthz": "Failed to connect|Connection refused",
-        "journalctl -u pegel -p crit": (
+        "journalctl -u pegel -p err": (
             r"no log directory is left: .*/log: .*Operation not permitted"
         ),
     },

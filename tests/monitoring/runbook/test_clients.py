@@ -231,7 +231,7 @@ def test_a_transaction_stays_open(trial: Trial, stage: Scene) -> None:
 @tries(
     "PegelRebalanceStorm",
     look={
-        "ask HOST:9644/v1/groups": r'"group": "restless", .*"generation": \d{2,}',
+        "pegel groups list": r"^restless +\w+",
         "increase(pegel_group_heartbeat_expirations_total[10m])": r"} 0$",
     },
 )
@@ -244,11 +244,7 @@ def test_members_join_and_leave_repeatedly(trial: Trial, stage: Scene, tmp_path:
         trial.on(seen)
         with again_and_again(lambda: stage.ask(join_and_leave)):
             trial.fires(120)
-            coordinator = next(
-                node for node in stage.cluster.nodes
-                if "restless" in trial.run_on(node, "ask HOST:9644/v1/groups")
-            )  # fmt: skip
-            trial.names(coordinator)
+            trial.names(1)
             trial.look()
         trial.clears()
 

@@ -36,7 +36,7 @@ _LOCAL = {
     "systemctl stop pegel": "pkill -L -F node.lock",
     "systemctl kill -s KILL pegel": "pkill -9 -L -F node.lock",
     "systemctl status pegel": "curl -sS -m 5 http://HOST:9644/readyz",
-    "journalctl -u pegel -p crit": "grep CRITICAL node.log",
+    "journalctl -u pegel -p err": "grep -E 'ERROR|CRITICAL' node.log",
     "journalctl -u pegel -p warning": "grep -E 'WARNING|ERROR|CRITICAL' node.log",
     "journalctl -u pegel": "cat node.log",
     "ask ": "curl -sS -m 5 http://",
@@ -185,11 +185,6 @@ class Trial:
             env=self._environment(), cwd=self._node.data_dir, timeout=120, check=False,
         )  # fmt: skip
         return done.returncode, done.stdout
-
-    def run_on(self, node: int, item: str) -> str:
-        """Like ``run``, on that node, with its values for placeholders."""
-        self.names(node)
-        return self._run(item)
 
     def gone(self) -> None:
         """Waits until the node has exited."""

@@ -75,6 +75,12 @@ def test_the_last_node_of_three_says_that_it_may_be_outdated() -> None:
         told.pass_time(3.0)
         assert not _is_in_sync(told, 1)
         assert _admits_to_be_outdated(told, 1)
+        machine = told.cluster.nodes[1]
+        machine.power_off()
+        machine.start()
+        told.pass_time(3.0)
+        assert machine.node is not None
+        assert service_status(machine.node).startswith("not ready: no active controller answers")
 
 
 def test_a_restarted_node_is_in_sync_only_once_the_cluster_agrees() -> None:

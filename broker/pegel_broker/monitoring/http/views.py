@@ -26,6 +26,9 @@ from pegel_controller.node.node import ControllerNode
 Entry = dict[str, object]
 # After this many partitions, the thread yields to the event loop.
 _SLICE = 50
+_OUT_OF_TOUCH = (
+    "no active controller answers it: it is cut off, or the controllers have no majority"
+)
 
 
 def health(node: Parts) -> Page:
@@ -53,7 +56,9 @@ def why_not_ready(node: Parts) -> str:
     elif node.logs is not None and node.logs.loading:
         missing = f"it is {node.logs.loading}"
     elif session is not None and not session.caught_up.is_set():
-        missing = "it has not caught up with the metadata"
+        missing = (
+            _OUT_OF_TOUCH if node.is_out_of_touch else "it has not caught up with the metadata"
+        )
     elif session is not None and session.fenced:
         missing = "the controller has fenced it"
     elif not node.ready:
@@ -86,7 +91,7 @@ def readiness(node: Parts, *, in_sync: bool = False) -> Page:
 def why_not_in_sync(node: Parts) -> str:
     """Why the cluster cannot rely on this ready node if another one stops; "" if it can."""
     if node.is_out_of_touch:
-        return "no active controller answers it: it is cut off, or the controllers have no majority"
+        return _OUT_OF_TOUCH
     if node.controller is not None and not node.knows_raft_leader:
         return "its controller is not in contact with the active one"
     behind = _out_of_sync(node)
