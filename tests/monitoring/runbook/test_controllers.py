@@ -21,7 +21,7 @@ QUORUM = "ask HOST:9644/v1/quorum"
 @tries(
     "PegelNoActiveController",
     look={QUORUM: '"role": "precandidate"'},
-    do={"systemctl start --no-block pegel": "ready"},
+    do={"systemctl start --no-block pegel": "ready", "systemctl status pegel": "may_be_outdated"},
 )
 def test_two_of_three_controllers_are_down(trial: Trial, stage: Scene) -> None:
     trial.on(stage)
@@ -32,6 +32,7 @@ def test_two_of_three_controllers_are_down(trial: Trial, stage: Scene) -> None:
     trial.fires()
     trial.look()
     trial.sees("pegel produce orders < /dev/null", "")
+    trial.do("systemctl status", seconds=10)
     trial.names(first)
     trial.do("systemctl start")  # two of three: a majority
     trial.clears()
