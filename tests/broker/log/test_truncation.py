@@ -239,7 +239,7 @@ def test_an_emptied_log_keeps_few_snapshots() -> None:
             await settle(log)
             log.high_watermark = number + 1
         names = [name for name in harness.disk.files if name.endswith(".snapshot")]
-        assert names == [f"{PATH}/t-0/{offset:020d}.snapshot" for offset in (3, 4)]
+        assert names == [f"{PATH}/t-0/{4:020d}.snapshot"]
 
     run(main)
 

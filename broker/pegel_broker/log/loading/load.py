@@ -62,8 +62,9 @@ from pegel_broker.log.segments.segment import (
     write_tail,
 )
 
+_INDEXES = (TRANSACTION_INDEX_SUFFIX, OFFSET_INDEX_SUFFIX, TIME_INDEX_SUFFIX)
 # In the order of renaming: once the ``.log`` file is there, the others are too.
-_SWAPPED = (TRANSACTION_INDEX_SUFFIX, OFFSET_INDEX_SUFFIX, TIME_INDEX_SUFFIX, LOG_SUFFIX)
+_SWAPPED = (*_INDEXES, LOG_SUFFIX)
 _LEFTOVERS = (".tmp", ".deleted", CLEANED_SUFFIX)
 
 
@@ -275,6 +276,10 @@ class _Loader:
             elif parsed := parse_segment_name(name):
                 offset, suffix = parsed
                 files[suffix].append(offset)
+        # Of a removal that was interrupted. A later segment with this base offset would get them.
+        indexed = {offset for suffix in _INDEXES for offset in files[suffix]}
+        for offset in sorted(indexed.difference(files[LOG_SUFFIX])):
+            remove_segment_files(self._disk, Segment(self._folder, offset, 0))
         return files
 
     # --- producers and transactions ---
@@ -320,7 +325,7 @@ class _Loader:
                 data = read_if_there(self._disk, path) or b""
                 kept = entries_below(intact_entries(data, base), min(replay.start, end))
             again = entries_between(replay.aborted, base, end)
-            if kept + again != data:
+            if again or kept != data:  # even if the file has ``again``, it may not be synced
                 write_tail(self._disk, path, len(kept), again, sync=True)
             pieces += kept, again
         return b"".join(pieces)
@@ -379,6 +384,8 @@ class _Loader:
     def _load_segments(self) -> None:
         options = self._options
         segments = self._segments
+        # A flush moves the recovery point too. Only a snapshot shows that the indexes are complete.
+        saved = min(options.recovery_point, self._replay.start)
         for number, segment in enumerate(segments):
             following = segments[number + 1] if number + 1 < len(segments) else None
             try:
@@ -390,7 +397,7 @@ class _Loader:
             try:
                 segment.size = segment.written = file.size()
                 trusted = following is not None and (
-                    options.clean or following.base_offset <= options.recovery_point
+                    options.clean or following.base_offset <= saved
                 )
                 if trusted and self._trust_sealed(segment, file):
                     continue
@@ -447,13 +454,18 @@ class _Loader:
             segment.first_timestamp = read_header(read(0, HEADER_SIZE)).newest_ms
         replay.catch_up(resumed.offset)
         newest = NO_EPOCH
+        # Assigning an epoch drops the later ones, which only a scan of all later batches restores.
+        is_tail = following is None or (
+            not options.clean and following.base_offset > options.recovery_point
+        )
 
         def on_batch(at: int, header: BatchHeader) -> None:
             nonlocal newest
             if header.partition_leader_epoch != newest:
                 check_epoch_order(segment, at, header, newest)
                 newest = header.partition_leader_epoch
-                epochs.assign(newest, header.base_offset)
+                if is_tail or newest > epochs.latest:
+                    epochs.assign(newest, header.base_offset)
             replay.take(segment, read, at, header)
 
         end = index_rest(

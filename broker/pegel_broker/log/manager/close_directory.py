@@ -72,7 +72,10 @@ async def close_directory(
         done.set_result(None)
 
     def write_finals(_future: object) -> None:
-        directory.writes.submit(finish).add_done_callback(on_done)
+        if directory.offline is None:
+            directory.writes.submit(finish).add_done_callback(on_done)
+        else:  # for example an earlier save has failed, and these would vouch for its files
+            done.set_result(None)
 
     # After everything in the background queue, and in the write queue, which owns the writers.
     directory.background.submit(lambda: None).add_done_callback(write_finals)

@@ -42,7 +42,7 @@ class ProducerReplay:
     Attributes:
         start: the offset up to which the snapshot describes the log.
         snapshots: offsets of that snapshot and the older ones.
-        unusable: offsets of the newer ones, which are invalid or do not describe this log.
+        unusable: offsets of the others, which are invalid or do not describe this log.
         aborted: the transactions whose abort markers are at or after ``start``.
         cost: of the batches after ``start``; see ``recovery.BATCH_COST``.
     """
@@ -72,9 +72,13 @@ class ProducerReplay:
         self._unpacked = 0
 
     def _load_snapshot(self, at_most: int) -> Snapshot:
+        """One from before the first segment is of no use: the batches in between are gone.
+
+        A transaction whose marker was among them would stay open forever.
+        """
         while self.snapshots:
             offset = self.snapshots[-1]
-            if offset <= at_most:
+            if self._segments[0].base_offset <= offset <= at_most:
                 data = read_if_there(self._disk, snapshot_path(self._segments[0].folder, offset))
                 try:
                     return Snapshot.decode(data or b"")

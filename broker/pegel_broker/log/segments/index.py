@@ -179,7 +179,7 @@ class SegmentIndex:
     def add_time_entry(self) -> None:
         """Add an entry for the largest timestamp so far, if there is none.
 
-        Also called when a segment is closed.
+        Also called for each save.
         """
         if self.max_timestamp > last_time_entry(self.times)[0]:
             self.times += TIME_ENTRY.pack(self.max_timestamp, self.max_timestamp_offset)

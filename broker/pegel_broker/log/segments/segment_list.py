@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from bisect import bisect_right
+from bisect import bisect_left, bisect_right
 from collections.abc import Sequence
 from operator import attrgetter
 
@@ -82,8 +82,7 @@ class SegmentList:
         Returns them and the snapshots that are no longer needed.
         """
         gone, self.all = self.all[:count], self.all[count:]
-        first = self.first_offset
-        return gone, self._keep_snapshots({o for o in self.snapshots if o >= first})
+        return gone, self._take_snapshots(0, self.first_offset)
 
     def replace(self, old: Sequence[Segment], new: Segment) -> list[int]:
         """Replace the neighbouring segments ``old``.
@@ -92,11 +91,13 @@ class SegmentList:
         """
         at = self.all.index(old[0])
         self.all[at : at + len(old)] = [new]
-        return self._keep_snapshots({segment.base_offset for segment in self.all})
+        # The newest snapshot always stays: it may be all that is known about a producer.
+        end = min(self.all[at + 1].base_offset, max(self.snapshots, default=0))
+        return self._take_snapshots(new.base_offset + 1, end)
 
-    def _keep_snapshots(self, needed: set[int]) -> list[int]:
-        """The newest snapshot always stays: it may be all that is known about a producer."""
-        needed.add(max(self.snapshots, default=0))
-        stale = [offset for offset in self.snapshots if offset not in needed]
-        self.snapshots = [offset for offset in self.snapshots if offset in needed]
+    def _take_snapshots(self, start: int, end: int) -> list[int]:
+        """Remove those from ``start`` to before ``end``."""
+        within = slice(bisect_left(self.snapshots, start), bisect_left(self.snapshots, end))
+        stale = self.snapshots[within]
+        del self.snapshots[within]
         return stale

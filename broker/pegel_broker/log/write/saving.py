@@ -59,6 +59,7 @@ class SavePoint:
         """It has to be written, after all earlier ones: its index entries count as saved now."""
         active = state.segments.all[-1]
         assert active.index is not None
+        active.index.add_time_entry()  # if nothing more is appended, the index is complete
         return cls(
             segment=active,
             size=active.size,
@@ -75,12 +76,14 @@ class SavePoint:
         Each file is synced before the next is written, because it vouches for those before it: an
         index entry for its batch, and the snapshot for the aborted transactions below its offset.
 
-        Returns None if retention has removed the segment meanwhile.
+        Returns None if the segment has no file, unless it is closed. Retention may remove it while
+        the save waits for disk space, and then only the snapshot knows its producers.
         """
         segment = self.segment
         if not disk.exists(segment.path()):
-            return None
-        if self.size:
+            if not self.closes:
+                return None
+        elif self.size:
             sync_path(disk, segment.path())
             save_unsaved(disk, segment, self.unsaved)
             save_aborted(disk, segment, self.aborted)
@@ -96,7 +99,7 @@ class LogSaver:
         unwritten: save points that wait for their batches to be written, in order.
     """
 
-    __slots__ = ("_checkpoints", "_due_at", "_on_saved", "_state", "unwritten")
+    __slots__ = ("_checkpoints", "_due_at", "_on_saved", "_state", "_writing", "unwritten")
 
     def __init__(
         self,
@@ -108,15 +111,20 @@ class LogSaver:
         self._checkpoints = checkpoints
         self._on_saved = on_saved
         self._due_at = 0  # the cost of the tail at which to consider a save again
+        self._writing: SavePoint | None = None  # begun, and not finished; of the background queue
         self.unwritten: list[SavePoint] = []
 
     # --- when ---
 
     def on_loaded(self) -> None:
-        """If a crash came before a closed segment was saved, it is not compacted until it is."""
+        """Also catches up on the save of a segment that was closed just before a crash.
+
+        Compaction waits for its recovery point, and retention needs its snapshot.
+        """
         self.consider()
-        state = self._state
-        if state.recovery_point < state.segments.all[-1].base_offset:
+        state, segments = self._state, self._state.segments
+        saved = min(state.recovery_point, segments.saved_up_to(state.log_end_offset))
+        if len(segments.all) > 1 and saved < segments.all[-1].base_offset:
             self._checkpoints.saves.request(self)
 
     def on_appended(self, size: int) -> None:
@@ -164,7 +172,13 @@ class LogSaver:
             directory.run("background", partial(self._write, point), partial(self._saved, point))
 
     def _write(self, point: SavePoint) -> FrozenProducers | None:
-        return None if self._state.deleted else point.write(self._checkpoints.directory.disk)
+        """If a save fails for good, those queued behind it must not vouch for its files."""
+        if self._state.deleted or (self._writing or point) is not point:
+            return None
+        self._writing = point
+        packed = point.write(self._checkpoints.directory.disk)
+        self._writing = None
+        return packed
 
     def _saved(self, point: SavePoint, packed: FrozenProducers | None) -> None:
         state = self._state

@@ -101,11 +101,8 @@ class LogWriter:
     def roll(self, now_ms: int) -> None:
         """Close the active segment, unless it is empty, and start the next one at the log end."""
         state, segments = self._state, self._segments
-        active = segments.all[-1]
-        if not active.size:
+        if not segments.all[-1].size:
             return
-        assert active.index is not None
-        active.index.add_time_entry()
         self.saver.save(closes=True)
         fresh = Segment(state.folder, state.log_end_offset, now_ms)
         fresh.index = SegmentIndex()
