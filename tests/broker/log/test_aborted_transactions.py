@@ -58,3 +58,20 @@ def test_truncated_transactions_are_forgotten() -> None:
         assert harness.disk.read_file(INDEX) == entry(7, 0, 1, 2)
 
     run(main)
+
+
+def test_a_damaged_entry_takes_the_log_offline_and_the_file_stays_as_it_is() -> None:
+    async def main() -> None:
+        harness = Harness()
+        manager = await harness.manager(config())
+        log = manager.create("t", 0, TOPIC_ID)
+        for offset in range(6):
+            log.append_as_follower(marker(offset, 0, 7, commit=False))
+        await manager.close()
+        damaged = entry(7, 0, 1, 2) + entry(7, 2, 0, 4) + entry(7, 4, 5, 6)
+        harness.disk.write_file(INDEX, damaged)
+        _, log = await reopen(harness.disk)
+        assert INDEX in str(log.offline)
+        assert harness.disk.read_file(INDEX) == damaged
+
+    run(main)

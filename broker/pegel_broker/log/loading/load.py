@@ -314,6 +314,9 @@ class _Loader:
 
         Up to the last producer snapshot, which was written after them, the files are right. The
         rest is taken from the log, which has just been read.
+
+        Raises:
+            CorruptLogError: a file that has to be right is damaged.
         """
         pieces: list[bytes] = []
         segments = self._segments
@@ -323,7 +326,11 @@ class _Loader:
             data = kept = b""
             if base in self._has_aborted:
                 data = read_if_there(self._disk, path) or b""
-                kept = entries_below(intact_entries(data, base), min(replay.start, end))
+                intact = intact_entries(data, base)
+                if intact != data and end <= replay.start:  # synced as a whole, so it is not torn
+                    problem = "an aborted transaction is invalid; its records would be visible"
+                    raise CorruptLogError(path, len(intact), problem)
+                kept = entries_below(intact, min(replay.start, end))
             again = entries_between(replay.aborted, base, end)
             if again or kept != data:  # even if the file has ``again``, it may not be synced
                 write_tail(self._disk, path, len(kept), again, sync=True)
