@@ -87,7 +87,7 @@ def test_a_topic_fills_the_disk(trial: Trial, tmp_path: Path) -> None:
 @tries(
     "PegelDiskFull",
     look={
-        "pegel cluster health": r"the disk of \S+/log of broker {N} is full",
+        "pegel cluster health": r"the disk with \S+/log on broker {N} is full",
         "topk(5, sum by (topic) (pegel_partition_size_bytes))": r'^{topic="big"} [1-9]\d{7}',
     },
     do={"pegel topics delete TOPIC": "^deleted topic"},
