@@ -87,7 +87,6 @@ AIMS = (
         "{:.1%}",
         0.2,
         is_count=True,
-        of_kafka=False,  # it maps files, and that is not counted
     ),
     Aim(
         "longest pause of an event loop, in processor time",
