@@ -111,12 +111,16 @@ class LogView:
             index -= 1
         return term, index
 
+    def between(self, after: int, last: int) -> list[Entry]:
+        """All entries after the index ``after``, up to ``last``."""
+        assert after + 1 >= self.first_index
+        return self._entries[after + 1 - self.first_index : last + 1 - self.first_index]
+
     def slice(self, start: int, end: int, bytes_max: int) -> list[Entry]:
         """Entries from ``start`` to ``end``, up to ``bytes_max``, but at least one."""
-        assert start >= self.first_index
         chosen: list[Entry] = []
         size = 0
-        for entry in self._entries[start - self.first_index : end - self.first_index + 1]:
+        for entry in self.between(start - 1, end):
             size += len(entry.data)
             if chosen and size > bytes_max:
                 break

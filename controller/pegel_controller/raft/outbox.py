@@ -5,6 +5,10 @@ from __future__ import annotations
 from pegel_controller.raft.log_view import Entry, EntryKind, LogView
 from pegel_controller.raft.ready import Envelope, HardState, ReadResult, Ready, Snapshot
 
+# Entries to apply in one Ready. A server that restarts or catches up has thousands, and has to
+# answer heartbeats between them.
+COMMITTED_MAX = 200
+
 
 class Outbox:
     """``now`` may be sent at once, ``after_sync`` once everything in this Ready is durable."""
@@ -42,7 +46,8 @@ class Outbox:
         """All effects since the last call; None if there are none."""
         handed, last, commit = self._hard, log.last_index, log.commit_index
         entries = _between(log, self._entries_to, last) if last > self._entries_to else ()
-        committed = _between(log, self._applied_to, commit) if commit > self._applied_to else ()
+        unapplied = _between(log, self._applied_to, commit) if commit > self._applied_to else ()
+        committed = unapplied[:COMMITTED_MAX]
         voted = (term, vote, directory, knows_cluster) != (
             handed.term, handed.vote, handed.directory, handed.knows_cluster
         )  # fmt: skip
@@ -55,7 +60,7 @@ class Outbox:
             HardState(term, vote, commit, directory, is_new, knows_cluster) if changed else handed
         )
         # After a restart, it must be known that a membership is committed (``deciding``).
-        renewed = changed and any(entry.kind is EntryKind.MEMBERSHIP for entry in committed)
+        renewed = changed and any(entry.kind is EntryKind.MEMBERSHIP for entry in unapplied)
         result = Ready(
             hard if changed else None,
             self._snapshot,
@@ -68,10 +73,10 @@ class Outbox:
             bool(voted or renewed or entries or self._snapshot or self._truncate_from is not None),
         )
         self._hard, self._snapshot, self._truncate_from = hard, None, None
-        self._entries_to, self._applied_to = last, commit
+        self._entries_to, self._applied_to = last, self._applied_to + len(committed)
         self.now, self.after_sync, self.reads = [], [], []
         return result
 
 
 def _between(log: LogView, after: int, last: int) -> tuple[Entry, ...]:
-    return tuple(log.slice(after + 1, last, 1 << 62))
+    return tuple(log.between(after, last))

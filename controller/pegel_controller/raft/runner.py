@@ -382,6 +382,8 @@ class RaftRunner:
             self._unapplied = ready
         elif ready is not None:
             self._apply(ready)
+            if self._applied_index < self._node.log.commit_index:  # more than fit into one Ready
+                self._schedule_pump()
         self._tell()
         self._arm()
 

@@ -5,15 +5,17 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import errno
+import sys
 from collections.abc import Awaitable, Callable, Iterator
 from functools import partial
-from itertools import chain
+from itertools import chain, pairwise
 from pathlib import Path
 
 import pytest
 
 from pegel.runtime.disk import RealDisk
 from pegel.runtime.held_room import HELD_ROOM_FILE
+from pegel_controller.raft import outbox
 from pegel_controller.raft.errors import NotLeaderError, RaftClosedError
 from pegel_controller.raft.messages import AppendRequest, decode
 from pegel_controller.raft.options import RaftOptions
@@ -154,6 +156,29 @@ def test_a_restarted_cluster_has_all_entries(tmp_path: Path) -> None:
 
     run(tmp_path, first)
     run(tmp_path, second)
+
+
+def test_a_long_log_is_applied_in_steps_after_a_restart(tmp_path, monkeypatch):
+    commands = [b"%d" % i for i in range(100)]
+
+    async def first(cluster):
+        leader = await cluster.leader()
+        await asyncio.gather(*map(leader.propose, commands))
+
+    async def second(cluster):
+        await cluster.start(1)
+        applied, counts = cluster.machines[1].commands, [0]
+        async with asyncio.timeout(120):
+            while len(applied) < len(commands):
+                await asyncio.sleep(0)
+                counts.append(len(applied))
+        assert applied == commands
+        assert max(after - before for before, after in pairwise(counts)) == 10
+
+    monkeypatch.setattr(outbox, "COMMITTED_MAX", 10)
+    monkeypatch.setattr(sys.modules[__name__], "VOTERS", {1: VOTERS[1]})
+    run(tmp_path, first, nodes=(1,))
+    run(tmp_path, second, nodes=())
 
 
 def test_an_isolated_leader_is_replaced_and_its_proposals_fail(tmp_path: Path) -> None:

@@ -718,7 +718,7 @@ _TABLE: list[tuple[str, str, str, str]] = [
     (
         "a broker without support for transactions cannot join a cluster that uses them",
         "pegel_controller.control.features:why_not",
-        "if level > max(0, abilities.get(name, NOT_OFFERED)):",
+        "if level > able and _level_in_use(proposed, name) > able:",
         "if False:",
     ),
     (

@@ -15,6 +15,7 @@ from pegel_broker.log.read import timestamp_lookup
 from pegel_broker.log.segments.recovery import BATCH_COST
 from pegel_broker.log.write import saving
 from pegel_controller.node import metadata_feed
+from pegel_controller.raft import outbox
 
 
 @contextmanager
@@ -37,6 +38,7 @@ def small_thresholds(seed: int) -> Iterator[None]:
         (steps, "TOMBSTONES_PER_STEP", 2),
         (metadata_feed, "MAX_FETCHED", random.choice((3, 250))),
         (metadata_feed, "MAX_HISTORY", 20),
+        (outbox, "COMMITTED_MAX", random.choice((1, 4))),
     )
     with ExitStack() as patched:
         for module, name, value in values if random.random() < 0.75 else ():
