@@ -103,7 +103,8 @@ class SameOffsets:
                     is_ours = await self._ends_with(batch)
             size += _size(portion)
             await told(portion[-1].header.next_offset, _size(portion))
-        return CheckedPartition(stored.end, size, oldest_ms, has_others=not is_ours)
+        has_deleted = at > 0 and await self._offset(EARLIEST) > stored.start
+        return CheckedPartition(stored.end, size, oldest_ms, not is_ours, has_deleted)
 
     async def write(self, stored: StoredPartition, at: int, told: Told) -> None:
         await self._cluster.metadata.topic(self._tp.topic, timeout=self._timeout, needs="write")
@@ -251,11 +252,15 @@ class NewOffsets:
             self._count += len(columns)
             size += _size(portion)
             await told(next_offset, _size(portion))
-        return CheckedPartition(self._count, size, oldest_ms, has_others=not is_ours)
+        has_deleted = at > 0 and await self._start() > 0
+        return CheckedPartition(self._count, size, oldest_ms, not is_ours, has_deleted)
+
+    async def _start(self) -> int:
+        return await _offset(self._client._cluster, self._tp, EARLIEST, self._timeout)
 
     async def _ends_with(self, ours: RecordColumns, end: int) -> bool:
         """Whether the last record of the log is the first of ``ours``."""
-        if await _offset(self._client._cluster, self._tp, EARLIEST, self._timeout) == end:
+        if await self._start() == end:
             return True  # retention has deleted it
         async with self._client.consumer(partitions=[self._tp]) as consumer:
             consumer.seek(self._tp, end - 1)

@@ -4,12 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
+from functools import partial
 from typing import NamedTuple
 
 from pegel.operations.backup.format import BackupError, GroupOffset, Moment, TopicBackup
 from pegel.operations.backup.topic_settings import (
     CLEANUP_POLICY,
     FENCING_LOCK,
+    RETENTION_BYTES,
     RETENTION_MS,
     Changes,
     TopicSettings,
@@ -21,6 +23,7 @@ from pegel.runtime.plurals import counted
 from pegel.types import TopicPartition
 
 _NAMES_SHOWN = 5
+_KEEP = f"--set {RETENTION_MS}=-1 --set {RETENTION_BYTES}=-1"
 
 
 class RestoreRefusedError(BackupError):
@@ -68,13 +71,15 @@ class CheckedPartition(NamedTuple):
     """``end``: the end offset of the complete partition in the cluster.
 
     ``has_others``: it has records that are not from the backup. ``oldest_ms``: the time of the
-    oldest batch to restore, if there is one.
+    oldest batch to restore, if there is one. ``has_deleted``: its log begins later than the backup,
+    and records can only be appended.
     """
 
     end: int
     size: int
     oldest_ms: int | None = None
     has_others: bool = False
+    has_deleted: bool = False
 
 
 class CheckedTopic(NamedTuple):
@@ -84,6 +89,10 @@ class CheckedTopic(NamedTuple):
     topic: TopicBackup
     partitions: tuple[CheckedPartition, ...]
 
+    @property
+    def has_deleted(self) -> bool:
+        return any(partition.has_deleted for partition in self.partitions)
+
 
 @dataclass(frozen=True, slots=True)
 class TopicPlan:
@@ -91,6 +100,7 @@ class TopicPlan:
 
     ``is_complete``: it has all its records, and may be in use. It keeps its settings, and groups
     keep their offsets in it, so that a repeated restore takes nothing back.
+    ``keeps_all``: with the settings of the backup and the operator, retention would delete nothing.
     """
 
     checked: CheckedTopic
@@ -99,6 +109,7 @@ class TopicPlan:
     settings: Mapping[str, str]
     meanwhile: Mapping[str, str]
     is_complete: bool
+    keeps_all: bool
 
     @property
     def name(self) -> str:
@@ -135,7 +146,7 @@ def plan_restore(
     now_ms: int,
 ) -> Plan:
     """What to change in the cluster; ``obstacles`` says whether that is possible."""
-    topics = tuple(_plan_topic(topic, survey, asked) for topic in checked)
+    topics = tuple(_plan_topic(topic, survey, asked, now_ms) for topic in checked)
     # A group that reads the original has no business in a copy under another name.
     in_place = {topic.name: topic for topic in topics if topic.name == topic.checked.topic.name}
     return Plan(
@@ -145,11 +156,11 @@ def plan_restore(
         topics,
         _offsets_to_set(moment.groups, in_place, survey),
         _offsets_to_set(moment.share_groups, in_place, survey),
-        tuple(_notes(topics, survey, now_ms)),
+        tuple(_notes(topics, survey)),
     )
 
 
-def _plan_topic(checked: CheckedTopic, survey: Survey, asked: Changes) -> TopicPlan:
+def _plan_topic(checked: CheckedTopic, survey: Survey, asked: Changes, now_ms: int) -> TopicPlan:
     existing = survey.topics.get(checked.name)
     replication = min(checked.topic.replication, survey.brokers)
     now = TopicSettings({}, survey.defaults) if existing is None else existing.settings
@@ -157,16 +168,29 @@ def _plan_topic(checked: CheckedTopic, survey: Survey, asked: Changes) -> TopicP
     is_pending = any(ends) or now.is_being_restored
     # Only the fence tells a finished restore from one that was interrupted after its last record.
     is_unfinished = now.is_being_restored or not survey.can_fence
+    settings = restored_settings(checked.topic, replication, now, asked)
+    keeps_all = _keeps_all(checked, {**now.inherited, **settings}, now_ms)
+    plan = partial(TopicPlan, checked, existing, replication, keeps_all=keeps_all)
     if existing is not None and existing.ends == ends and any(ends) and not is_unfinished:
         settings = changed(now.own, asked)
-        return TopicPlan(checked, existing, replication, settings, settings, is_complete=True)
-    settings = restored_settings(checked.topic, replication, now, asked)
+        return plan(settings, settings, is_complete=True)
     if not survey.same_offsets:  # these brokers have no locks
         settings.pop(FENCING_LOCK, None)
     meanwhile = while_restoring(
         settings, now, same_offsets=survey.same_offsets, fenced=survey.can_fence and is_pending
     )
-    return TopicPlan(checked, existing, replication, settings, meanwhile, is_complete=False)
+    return plan(settings, meanwhile, is_complete=False)
+
+
+def _keeps_all(checked: CheckedTopic, settings: Mapping[str, str], now_ms: int) -> bool:
+    if "delete" not in settings.get(CLEANUP_POLICY, "delete"):
+        return True
+    size_max = settings.get(RETENTION_BYTES, "").strip()
+    if size_max.isdecimal() and any(p.size > int(size_max) for p in checked.partitions):
+        return False
+    retention = settings.get(RETENTION_MS, "").strip()
+    times = [p.oldest_ms for p in checked.partitions if p.oldest_ms is not None]
+    return not (retention.isdecimal() and times and min(times) < now_ms - int(retention))
 
 
 def _offsets_to_set(
@@ -187,12 +211,17 @@ def _offsets_to_set(
     return {group: offsets for group, offsets in found.items() if offsets}
 
 
-def _notes(topics: Sequence[TopicPlan], survey: Survey, now_ms: int) -> Iterator[str]:
+def _notes(topics: Sequence[TopicPlan], survey: Survey) -> Iterator[str]:
     pending = [topic for topic in topics if not topic.is_complete]
     if names := [topic.name for topic in topics if topic.is_complete]:
         yield (
-            f"{some(names)}: all records are there already; settings and the offsets that groups "
-            "have there are not taken back"
+            f"{some(names)}: there is nothing to add; settings and the offsets that groups have "
+            "there are not taken back"
+        )
+    if names := [topic.name for topic in topics if topic.checked.has_deleted]:
+        yield (
+            f"{some(names)}: retention has deleted the oldest records of the backup; to get them, "
+            f"restore with --topic, --as NAME and {_KEEP}"
         )
     if names := [t.name for t in pending if t.replication < t.checked.topic.replication]:
         yield (
@@ -204,21 +233,11 @@ def _notes(topics: Sequence[TopicPlan], survey: Survey, now_ms: int) -> Iterator
             f"{some(names)}: this backup does not know the old brokers' defaults, such as their "
             f"{RETENTION_MS}; those of this cluster apply, unless you give others with --set"
         )
-    if names := [t.name for t in pending if _has_expired_records(t, survey, now_ms)]:
+    if names := [t.name for t in pending if not t.keeps_all]:
         yield (
             f"{some(names)}: retention will soon delete the oldest restored records; "
-            f"--set {RETENTION_MS}=-1 keeps them"
+            f"{_KEEP} keeps them"
         )
-
-
-def _has_expired_records(topic: TopicPlan, survey: Survey, now_ms: int) -> bool:
-    inherited = survey.defaults if topic.existing is None else topic.existing.settings.inherited
-    settings = {**inherited, **topic.settings}
-    retention = settings.get(RETENTION_MS, "").strip()
-    if "delete" not in settings.get(CLEANUP_POLICY, "delete") or not retention.isdecimal():
-        return False
-    times = [p.oldest_ms for p in topic.checked.partitions if p.oldest_ms is not None]
-    return bool(times) and min(times) < now_ms - int(retention)
 
 
 def obstacles(plan: Plan, survey: Survey) -> Iterator[str]:
@@ -260,6 +279,8 @@ def _topic_obstacle(topic: TopicPlan) -> str:
         )
     if any(partition.has_others for partition in partitions):
         return f"topic {topic.name!r} has records that are not from this backup"
+    if topic.checked.has_deleted and topic.keeps_all:
+        return f"topic {topic.name!r} no longer has the oldest records of this backup"
     if existing.replication < topic.replication and not topic.is_complete:
         return (
             f"topic {topic.name!r} exists with {counted(existing.replication, 'replica')}, and "

@@ -15,9 +15,9 @@ FENCING_LOCK = "fencing.lock"
 # Nobody takes this lock, so a topic that demands it rejects producers. Their records would take the
 # offsets of those that are still to be restored.
 RESTORE_LOCK = "restore-in-progress"
-RETENTION_MS, CLEANUP_POLICY = "retention.ms", "cleanup.policy"
+RETENTION_MS, RETENTION_BYTES, CLEANUP_POLICY = "retention.ms", "retention.bytes", "cleanup.policy"
 # They decide which records are kept, and every broker knows them.
-_ESSENTIAL = (CLEANUP_POLICY, RETENTION_MS, "retention.bytes")
+_ESSENTIAL = (CLEANUP_POLICY, RETENTION_MS, RETENTION_BYTES)
 _MIN_IN_SYNC = "min.insync.replicas"
 _LONG_MAX = str(2**63 - 1)
 # Brokers that assign offsets may also change or refuse timestamps, unless topics are set like this.

@@ -216,6 +216,25 @@ def test_a_second_restore_takes_nothing_back(place: Path) -> None:
     asyncio.run(main())
 
 
+@pytest.mark.parametrize("new_start", [1, 3])
+def test_records_that_were_deleted_do_not_count_as_restored(place: Path, new_start: int) -> None:
+    """The log still ends where the backup does, as after a mistake with its retention."""
+
+    async def main() -> None:
+        async with new_cluster() as client:
+            await restored(client, place)
+            await client.admin.delete_records({("orders", 0): new_start})
+            with pytest.raises(RestoreRefusedError, match="'orders' no longer has the oldest"):
+                await restored(client, place, only=["orders"])
+            # With these settings, they would be gone again at once.
+            expiring = {"retention.ms": "86400000"}
+            store = DirectoryStore(str(place))
+            plan = (await check(client, store, timeout=TIMEOUT, settings=expiring)).plan
+            assert any(note.startswith("orders: retention has deleted") for note in plan.notes)
+
+    asyncio.run(main())
+
+
 def test_a_backup_of_the_emptied_cluster_is_not_restored_by_default(tmp_path: Path) -> None:
     async def main() -> None:
         async with new_cluster() as client:
