@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import gc
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Iterable, Iterator
 from contextlib import closing, suppress
 from itertools import islice
 from typing import Any
@@ -33,6 +33,10 @@ def fail(_job: pegel.Job) -> None:
     raise ZeroDivisionError
 
 
+def passed_on(jobs: Iterable[pegel.Job]) -> Iterator[pegel.Job]:
+    yield from jobs
+
+
 @ends_with(ACCEPT)
 def breaks(client: pegel.Client) -> None:
     with client.queue("t", group="g") as queue:
@@ -52,6 +56,26 @@ def takes_a_slice(client: pegel.Client) -> None:
     with client.queue("t", group="g") as queue:
         for _ in islice(queue, 1):
             pass
+
+
+@ends_with(ACCEPT)
+def takes_a_slice_with_zip(client: pegel.Client) -> None:
+    with client.queue("t", group="g") as queue:
+        for _ in zip(range(1), queue, strict=False):
+            pass
+
+
+@ends_with(ACCEPT)
+def takes_a_slice_behind_yield_from(client: pegel.Client) -> None:
+    with client.queue("t", group="g") as queue:
+        for _ in passed_on(islice(queue, 1)):
+            pass
+
+
+@ends_with(ACCEPT)
+def takes_a_slice_as_a_list(client: pegel.Client) -> None:
+    with client.queue("t", group="g") as queue:
+        list(islice(queue, 1))
 
 
 @ends_with(ACCEPT)
@@ -95,6 +119,51 @@ def fails_behind_a_generator(client: pegel.Client) -> None:
     with client.queue("t", group="g") as queue, suppress(ZeroDivisionError):
         for job in (job for job in queue):
             fail(job)
+
+
+@ends_with(RELEASE)
+def fails_behind_yield_from(client: pegel.Client) -> None:
+    with client.queue("t", group="g") as queue, suppress(ZeroDivisionError):
+        for job in passed_on(queue):
+            fail(job)
+
+
+@ends_with(RELEASE)
+def fails_in_map(client: pegel.Client) -> None:
+    with client.queue("t", group="g") as queue, suppress(ZeroDivisionError):
+        for _ in map(fail, queue):
+            pass
+
+
+@ends_with(RELEASE)
+def fails_in_a_slice_of_map(client: pegel.Client) -> None:
+    with client.queue("t", group="g") as queue, suppress(ZeroDivisionError):
+        for _ in islice(map(fail, queue), 1):
+            pass
+
+
+@ends_with(RELEASE)
+def fails_in_map_without_a_loop(client: pegel.Client) -> None:
+    with client.queue("t", group="g") as queue, suppress(ZeroDivisionError):
+        list(map(fail, queue))
+
+
+@ends_with(RELEASE)
+def lets_zip_drop_the_job(client: pegel.Client) -> None:
+    with client.queue("t", group="g") as queue:
+        for _ in zip(queue, range(0), strict=False):
+            pass
+
+
+@ends_with(RELEASE)
+def starts_the_loop_again_with_its_iterator(client: pegel.Client) -> None:
+    with client.queue("t", group="g", prefetch=2) as queue:
+        jobs = iter(queue)
+        with suppress(ZeroDivisionError):
+            for job in jobs:
+                fail(job)
+        for _ in jobs:
+            break
 
 
 @ends_with(RELEASE)

@@ -23,6 +23,10 @@ from pegel.runtime.patience import retrieve
 _log = logging.getLogger("pegel.consumer")
 
 _INTERRUPTED = "the loop over the queue was interrupted, probably by an exception"
+_INTERCEPTED = (
+    "the loop ended before it got the job, perhaps by an exception in map() or the like; loop over "
+    "the queue itself, or use client.work"
+)
 _STILL_IN_BODY = "the loop that got it has not come back for the next job"
 _NOT_CLOSED = "the queue was not closed; use it in a `with` block"
 
@@ -128,6 +132,8 @@ class Queue:
                 return _STILL_IN_BODY
             case Progress.INTERRUPTED:
                 return _INTERRUPTED
+            case Progress.INTERCEPTED:
+                return _INTERCEPTED
 
     async def _finish(self, doubt: str, error: BaseException | None = None) -> None:
         """Decide what became of the current job; the next request tells the broker."""
