@@ -7,6 +7,7 @@ import signal
 import subprocess
 import sys
 from collections import Counter
+from contextlib import suppress
 from pathlib import Path
 
 import pytest
@@ -37,6 +38,15 @@ def handle(job):
 if __name__ == "__main__":
     with pegel.Client(os.environ["PEGEL_BOOTSTRAP"]) as client:
         client.work("jobs", handle, group="g")
+"""
+BLOCKING_PROGRAM = """
+import os
+
+async def handle(job):
+    if job.value != b"blocks":
+        raise ValueError(job.value.decode())
+    print("begun", flush=True)
+    os.read(0, 1)
 """
 SCRIPT = ["program.py"]
 COMMAND = ["-m", "pegel", "work", "program:handle", "--topic", "jobs", "--group", "g"]
@@ -109,6 +119,45 @@ def test_a_signal_finishes_the_job_or_gives_it_back(
             worker.kill()
     with pegel.Client(**kafka.pegel()) as client:
         assert [lag.records for lag in client.admin.group_lag("g")] == [0 if code == 0 else 1]
+
+
+@pytest.mark.long
+@pytest.mark.process
+def test_a_third_signal_ends_a_worker_whose_event_loop_is_blocked(
+    kafka: Kafka, tmp_path: Path
+) -> None:
+    """The job before it fails, with an error that would clear the terminal."""
+    kafka.write("jobs", b"\x1b[2J")
+    kafka.write("jobs", b"blocks")
+    (tmp_path / "program.py").write_text(BLOCKING_PROGRAM)
+    with subprocess.Popen(
+        [sys.executable, *COMMAND, "--attempts", "1"],
+        cwd=tmp_path,
+        env=os.environ | {"PEGEL_BOOTSTRAP": kafka.bootstrap, "PYTHONPATH": str(ROOT)},
+        stdin=subprocess.PIPE,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.PIPE,
+    ) as worker:
+        try:
+            assert worker.stdout.readline() == b"begun\n"
+            while worker.poll() is None:  # signals that come together count as one
+                worker.terminate()
+                with suppress(subprocess.TimeoutExpired):
+                    worker.wait(0.1)
+        finally:
+            worker.kill()
+        log = worker.stderr.read()
+    assert (worker.returncode, b"stopped without waiting" in log) == (1, True)
+    assert (b"\x1b" in log, rb"ValueError: \x1b[2J" in log) == (False, True)
+
+
+def test_a_module_that_exits_on_import_is_an_error(
+    monkeypatch: pytest.MonkeyPatch, tmp_path: Path
+) -> None:
+    (tmp_path / "script_that_exits.py").write_text("raise SystemExit(0)")
+    monkeypatch.syspath_prepend(tmp_path)
+    result = CliRunner().invoke(work, ["script_that_exits:main", "--topic", "t", "--group", "g"])
+    assert (result.exit_code, "cannot be imported" in result.output) == (1, True)
 
 
 @pytest.mark.parametrize(

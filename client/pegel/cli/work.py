@@ -4,13 +4,14 @@ from __future__ import annotations
 
 import asyncio
 import importlib
+import itertools
 import logging
 import os
 import signal
 import sys
 import traceback
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from functools import reduce
 from typing import Any
 
@@ -20,9 +21,18 @@ from pegel.cli.options import arguments_checked, cluster_options, connect, run
 from pegel.cli.output import echo
 from pegel.cli.signals import ending_signals
 from pegel.cli.value_types import SECONDS
+from pegel.runtime.untrusted_text import visible
 
 _COUNT = click.IntRange(min=1)
 _EXAMPLE = "such as billing.tasks:send_invoice"
+_KILLED = b"pegel: stopped without waiting; other workers get the jobs in progress\n"
+
+
+class _LogFormatter(logging.Formatter):
+    """Tracebacks often quote a job, whose control characters must not act on the terminal."""
+
+    def format(self, record: logging.LogRecord) -> str:
+        return "\n".join(map(visible, super().format(record).split("\n")))
 
 
 def _imported(name: str) -> Any:
@@ -34,7 +44,7 @@ def _imported(name: str) -> Any:
         sys.path.insert(0, os.getcwd())
     try:
         module = importlib.import_module(module_name)
-    except Exception as error:
+    except (Exception, SystemExit) as error:
         missing = error.name if isinstance(error, ModuleNotFoundError) else None
         if missing and f"{module_name}.".startswith(f"{missing}."):
             hint = "; leave out .py" if module_name.endswith(".py") else ""
@@ -88,6 +98,7 @@ def work(*, handler: str, value_deserializer: str | None, **options: Any) -> Non
 
     A job is done when the function returns; if it raises, the job is tried again later. SIGTERM or
     Ctrl-C lets the jobs in progress finish. A second one gives them back, and exits with 1.
+    A third one ends the process, whatever the function does.
 
     \b
     pegel work billing:send_invoice --topic invoices --group billing
@@ -97,7 +108,9 @@ def work(*, handler: str, value_deserializer: str | None, **options: Any) -> Non
     if value_deserializer is not None:
         options["value_deserializer"] = _imported(value_deserializer)
     if not logging.getLogger().handlers:  # unless the function's module has set logging up
-        logging.basicConfig(format="%(asctime)s %(levelname)s %(name)s: %(message)s")
+        log = logging.StreamHandler()
+        log.setFormatter(_LogFormatter("%(asctime)s %(levelname)s %(name)s: %(message)s"))
+        logging.basicConfig(handlers=[log])
         logging.getLogger("pegel.worker").setLevel(logging.INFO)
     run(_work(function, **options))
 
@@ -134,8 +147,13 @@ async def _work(
 @contextmanager
 def _stopped_by_signals(stop: asyncio.Event, working: asyncio.Task[None]) -> Iterator[None]:
     """Not with the event loop's handlers: they would also get the signals of forked children."""
+    signals = itertools.count(1)
 
     def on_signal(_number: int, _frame: object) -> None:
+        if next(signals) == 3:  # the function blocks the event loop, or ignores its cancellation
+            with suppress(OSError):
+                os.write(sys.stderr.fileno(), _KILLED)
+            os._exit(1)
         working.get_loop().call_soon_threadsafe(escalate)
 
     def escalate() -> None:

@@ -8,6 +8,7 @@ import sys
 import threading
 from collections import Counter
 from collections.abc import AsyncIterator, Callable
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import asynccontextmanager
 from typing import Any
 
@@ -96,6 +97,22 @@ def test_every_way_in_which_a_function_can_fail() -> None:
 
     with_real_queue(body)
     assert (calls["good"], calls["recovers"], calls["raises"]) == (1, 7, 7)
+
+
+def test_a_future_that_the_function_returns_is_waited_for(caplog: pytest.LogCaptureFixture) -> None:
+    def fail(job: pegel.Job) -> None:
+        raise ValueError(job.value.decode())
+
+    async def body(real: RealQueue) -> None:
+        await real.write(b"\x1b[2J")
+        async with working(real, lambda job: pool.submit(fail, job), attempts=2, backoff=AT_ONCE):
+            await drained(real)
+        assert await errors_of(real) == {b"\x1b[2J": (2, "ValueError: \x1b[2J")}
+
+    with ThreadPoolExecutor() as pool:
+        with_real_queue(body)
+    logged = [record.getMessage() for record in caplog.records if record.name == "pegel.worker"]
+    assert [text.rpartition(": ")[2] for text in logged] == [r"\x1b[2J"] * 2
 
 
 @pytest.mark.parametrize("kind", ["thread", "task", "task that hides it", "lambda"])
@@ -262,6 +279,8 @@ def generator(_job: pegel.Job) -> Any:
         ({"handler": None}, "handler is a function"),
         ({"handler": generator}, "cannot be a generator"),
         ({"handler": lambda: None}, "called with one argument"),
+        ({"value_deserializer": lambda: None}, "called with one argument, the bytes"),
+        ({"value_deserializer": asyncio.sleep}, "cannot be an `async def`"),
         ({"topics": []}, "give a topic"),
         ({"concurrency": 0}, "concurrency is 1 or more"),
         ({"backoff": 5}, r"such as \(1, 60\)"),

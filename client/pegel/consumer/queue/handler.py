@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import inspect
 from collections.abc import Callable
+from concurrent.futures import Future
 from dataclasses import replace
 from functools import partial
 from typing import Any, NamedTuple
@@ -44,9 +45,9 @@ class Handler:
         check_function("handler", function)
         if inspect.isgeneratorfunction(function) or inspect.isasyncgenfunction(function):
             raise TypeError(_NO_GENERATOR)
-        _check_takes_a_job(function)
+        _check_one_argument(function, "a worker's function is called with one argument, the job")
         if deserializer is not None:
-            check_function("value_deserializer", deserializer)
+            _check_deserializer(deserializer)
         self.threads = Threads()
         self._function = function
         self._deserializer = deserializer
@@ -86,8 +87,9 @@ class Handler:
     async def _call(self, job: Job[Any]) -> Failure | None:
         call = partial(self._function, job)
         result = call() if inspect.iscoroutinefunction(call) else await self.threads.call(call)
-        while inspect.isawaitable(result):  # also from ``lambda job: send(job.value)``
-            result = await result
+        # Also from ``lambda job: send(job.value)`` and ``lambda job: pool.submit(send, job)``.
+        while inspect.isawaitable(result) or isinstance(result, Future):
+            result = await (asyncio.wrap_future(result) if isinstance(result, Future) else result)
         if inspect.isgenerator(result) or inspect.isasyncgen(result):
             return Failure(_NO_GENERATOR)
         if job.outcome is Outcome.REJECT:
@@ -95,7 +97,14 @@ class Handler:
         return Failure("the worker released it") if job.outcome is Outcome.RELEASE else None
 
 
-def _check_takes_a_job(function: Callable[..., object]) -> None:
+def _check_deserializer(function: Callable[[bytes], object]) -> None:
+    check_function("value_deserializer", function)
+    if inspect.iscoroutinefunction(function):
+        raise TypeError("value_deserializer cannot be an `async def`: its result is not awaited")
+    _check_one_argument(function, "value_deserializer is called with one argument, the bytes")
+
+
+def _check_one_argument(function: Callable[..., object], rule: str) -> None:
     """Or the mistake would turn every job into a dead letter. Raises TypeError."""
     try:
         signature = inspect.signature(function, follow_wrapped=False)
@@ -104,6 +113,4 @@ def _check_takes_a_job(function: Callable[..., object]) -> None:
     try:
         signature.bind(None)
     except TypeError as error:
-        raise TypeError(
-            f"a worker's function is called with one argument, the job: {error}"
-        ) from None
+        raise TypeError(f"{rule}: {error}") from None

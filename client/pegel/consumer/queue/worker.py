@@ -30,6 +30,7 @@ from pegel.errors import ClosedError, PegelError, TopicNotFoundError
 from pegel.runtime.patience import Bell, end_tasks
 from pegel.runtime.plurals import counted, span
 from pegel.runtime.sigterm import SIGTERM
+from pegel.runtime.untrusted_text import visible
 
 _log = logging.getLogger("pegel.worker")
 
@@ -243,14 +244,15 @@ class Worker:
         self._supply.pause(held)
         self._check_threads()
         what = f"the job {held.job.origin} has failed (attempt {work.failures} of {attempts})"
+        why = visible(failure.text)  # errors often quote the job
         if failure.is_final or work.failures == attempts:
-            _log.error("%s, and is given up: %s", what, failure.text, exc_info=failure.error)
+            _log.error("%s, and is given up: %s", what, why, exc_info=failure.error)
             await self._give_up(
                 work, partial(self._supply.give_up, held, failure.text, work.failures)
             )
             return
         pause = self._options.pause(work.failures, self._random)
-        _log.warning("%s, and is tried again in %s: %s", what, span(pause), failure.text)
+        _log.warning("%s, and is tried again in %s: %s", what, span(pause), why)
         heapq.heappush(self._waiting, (self._now() + pause, next(self._order), work))
 
     async def _give_up(self, work: _Work, reject: Callable[[], Awaitable[None]]) -> None:
