@@ -95,8 +95,7 @@ async def _list(
             rows.append((letter.timestamp, [*state, *_row(letter, record)]))
 
     survey = await letters.read(on_letter, with_sent=with_sent)
-    if survey.strangers:
-        echo(f"not dead letters, and left out: {counted(survey.strangers, 'record')}", err=True)
+    _mention_strangers(survey.strangers)
     if as_json:
         return
     if rows:
@@ -104,10 +103,17 @@ async def _list(
         in_order = [row for _, row in sorted(rows, key=lambda each: each[0])]
         print_table(["state", *columns] if with_sent else columns, in_order)
     if not waiting:
-        echo("no dead letters wait")
+        whose = f" for {', '.join(map(str, sorted(only)))}" if only else ""
+        echo(f"no dead letters wait{whose}")
     elif not only:
         command = f"pegel topics dead-letters {shlex.quote(topic)} --send-back"
         echo(f"{counted(waiting, 'letter')} waiting: `{command}` sends the jobs back", err=True)
+
+
+def _mention_strangers(count: int) -> None:
+    """Perhaps the user has named the jobs' topic."""
+    if count:
+        echo(f"not dead letters, and left out: {counted(count, 'record')}", err=True)
 
 
 def _row(letter: Letter, record: Record) -> list[object]:
@@ -160,6 +166,7 @@ async def _send_back(letters: DeadLetterTopic, only: set[Place], *, as_json: boo
         result = await letters.send_back(only, lambda done, total: show(f"{done} of {total} jobs"))
     finally:
         show("")
+    _mention_strangers(result.strangers)
     if as_json:
         failed = [{"job": str(origin), "why": why} for origin, why in result.failed]
         print_json({"sent": result.sent, "failed": failed})

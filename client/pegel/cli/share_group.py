@@ -23,9 +23,10 @@ def print_share_group(group: GroupDescription, lags: Sequence[PartitionLag]) -> 
             "left",
             "in progress",
             "given up",
+            "rejected",
             "oldest",
         ]
-        print_table(columns, [_partition(lag) for lag in lags], right=(1, 2, 3, 4, 5, 6, 7))
+        print_table(columns, [_partition(lag) for lag in lags], right=(1, 2, 3, 4, 5, 6, 7, 8))
     if group.members:
         names = group.member_names()
         held = Counter[str]()
@@ -52,5 +53,6 @@ def _partition(lag: PartitionLag) -> list[object]:
         highlight(str(lag.records), "yellow") if lag.records else lag.records,
         None if progress is None else progress.in_progress,
         None if progress is None else progress.given_up,
+        None if progress is None else progress.rejected,
         highlight("no leader", "red") if lag.end_offset is None else oldest,
     ]

@@ -77,13 +77,18 @@ def test_a_job_with_letters_of_its_worker_and_of_a_broker_is_sent_back_once() ->
             (await anext(queue)).reject()
         while not any(r.value is None for r in await system.records(LETTERS)):
             await asyncio.sleep(0)
+        _, table, _ = await command(system, "groups", "describe", "workers")  # type: ignore[arg-type]
+        heads, row = table.splitlines()[-2:]
+        assert row[: heads.index("  OLDEST")].split()[-2:] == ["0", "1"]  # given up, rejected
         await client.send(LETTERS, b"no letter")
         code, out, err = await system.run()
         assert (code, [line.split()[0] for line in out.splitlines()[1:]]) == (0, ["jobs-0@0"] * 2)
         assert "Offset rejected by client." in out
         assert "\x1b" not in out
         assert "left out: 1 record" in err
-        assert (await system.run("--send-back"))[:2] == (0, "1 job sent back\n")
+        assert (await system.run("--job", "jobs-0@7"))[1] == "no dead letters wait for jobs-0@7\n"
+        code, out, err = await system.run("--send-back")
+        assert (code, out, "left out: 1 record" in err) == (0, "1 job sent back\n", True)
         assert (await system.run("--send-back"))[:2] == (0, "0 jobs sent back\n")
         _, again = await system.records("jobs")
         assert (again.key, again.value) == (b"k", b"pay\x1b[2J")

@@ -59,6 +59,7 @@ class SendResult(NamedTuple):
 
     sent: int
     failed: list[tuple[Place, str]]
+    strangers: int  # as in ``Survey``
 
 
 class _UnsendableError(Exception):
@@ -192,7 +193,7 @@ class DeadLetterTopic:
                 f"another program is sending the letters of {self._name} back: `pegel locks` "
                 "shows it"
             ) from None
-        return SendResult(sent, failed)
+        return SendResult(sent, failed, survey.strangers)
 
     async def _target(self, origin: Place) -> TopicPartition | None:
         """The job's own partition, unless its topic has fewer now; None if that is gone."""
