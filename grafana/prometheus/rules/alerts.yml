@@ -270,6 +270,16 @@ groups:
           summary: 'Group {{ $labels.group }} does not read {{ $labels.topic }}'
           description: 'It has unread records, but commits no offsets.'
           runbook: docs/runbook.md#pegelstalledconsumer
+      - alert: PegelDeadLettersStuck
+        expr: |
+          pegel_share_group_archiving_records > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.instance }} cannot write the dead letters of {{ $value }} jobs'
+          description: 'When too many jobs of a partition wait for their letters, its workers get no more jobs.'
+          runbook: docs/runbook.md#pegeldeadlettersstuck
       - alert: PegelRebalanceStorm
         expr: |
           sum by (cluster, job) (increase(pegel_group_rebalances_total[10m])) > 30

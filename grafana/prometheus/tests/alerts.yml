@@ -526,6 +526,24 @@ tests:
       - expr: 'count(ALERTS{alertname="PegelStalledConsumer",alertstate="firing"})'
         eval_time: 45m
         exp_samples: [{labels: '{}', value: 1}]
+  - name: PegelDeadLettersStuck
+    interval: 15s
+    input_series:
+      - series: 'pegel_share_group_archiving_records{cluster="c",job="pegel",instance="a"}'
+        values: '0x55 2x7 0x15 3x119 0x200'
+    promql_expr_test:
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+        eval_time: 15m
+        exp_samples: [{labels: '{}', value: 0}]
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+        eval_time: 45m
+        exp_samples: [{labels: '{}', value: 1}]
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+        eval_time: 92m
+        exp_samples: [{labels: '{}', value: 0}]
+      - expr: 'count(ALERTS{alertname="PegelDeadLettersStuck",alertstate="firing"})'
+        eval_time: 45m
+        exp_samples: [{labels: '{}', value: 1}]
   - name: PegelRebalanceStorm
     interval: 15s
     input_series:

@@ -196,6 +196,34 @@ def test_a_consumer_is_too_slow(trial: Trial, stage: Scene) -> None:
 
 
 @tries(
+    "PegelDeadLettersStuck",
+    look={"pegel groups list": "workers", EXPLAIN: "dead letters? for 1 job .* cannot be written"},
+    do={"pegel topics create TOPIC --config errors.deadletterqueue.group.enable=true": "^created"},
+)
+def test_the_topic_for_dead_letters_is_missing(trial: Trial, stage: Scene) -> None:
+    trial.on(stage)
+    trial.names(1, GROUP="workers", TOPIC="dlq.jobs")
+
+    async def reject(client: pegel.AsyncClient) -> None:
+        settings = {
+            "share.auto.offset.reset": "earliest",
+            "errors.deadletterqueue.topic.name": "dlq.jobs",
+        }
+        await client.admin.alter_config("group", "workers", settings)
+        await client.create_topic("jobs", partitions=1)
+        await client.send("jobs", b"job")
+        async with client.queue("jobs", group="workers") as queue:
+            (await anext(queue)).reject()
+
+    stage.ask(reject)
+    trial.fires()
+    trial.look()
+    trial.do("pegel topics create")
+    trial.clears()
+    trial.run("pegel groups delete workers")
+
+
+@tries(
     "PegelHangingTransaction",
     look={
         "pegel transactions hanging": "there are no hanging transactions",
