@@ -51,6 +51,12 @@ def _instruction(frame: FrameType) -> str:
     return dis.opname[frame.f_code.co_code[frame.f_lasti]]
 
 
+def _has_run_out(frame: FrameType) -> bool:
+    """Since Python 3.14, a loop that ends by itself drops its iterator in a step of its own."""
+    before = dis.opname[frame.f_code.co_code[frame.f_lasti - 2]]
+    return (before, _instruction(frame)) == ("END_FOR", "POP_ITER")
+
+
 def _caller() -> FrameType | None:
     """The frame that has called the caller of this function."""
     return sys._getframe(1).f_back
@@ -104,10 +110,10 @@ class _Watched:
     def _after_drop_in(self, frame: FrameType) -> Progress:
         is_asking = frame.f_lasti == self._position and self._job is not None
         match self._loop.progress:
+            case Progress.IN_BODY if is_asking or _has_run_out(frame):
+                return Progress.UNSEEN if _has_arrived(self._job, frame) else Progress.INTERCEPTED
             case Progress.IN_BODY if _instruction(frame) in _LEAVES:
                 return Progress.LEFT_BY_BREAK
-            case Progress.IN_BODY if is_asking:
-                return Progress.UNSEEN if _has_arrived(self._job, frame) else Progress.INTERCEPTED
             case Progress.IN_BODY:
                 return Progress.INTERRUPTED
             case Progress.UNSEEN if is_asking and _is_in_a_traceback(self._job):
