@@ -100,11 +100,15 @@ aged: $(STAMP) ## kill three brokers with a long history under load (SCALE=0.1: 
 # ONLY=3 plays round 3 alone; FAULTS=pulled-cable,cut-link draws from these; KEEP_GOING=1 goes on
 # after a finding; `pegel chaos --help` has the rest.
 .PHONY: hosts
-hosts: $(STAMP) ## break three hosts, ROUNDS=20 times: cables, power, disks, clocks, upgrades (root on Linux)
+hosts: $(STAMP) ## break three hosts, ROUNDS=20 times: cables, power, disks, clocks, upgrades (root on Linux); SYSTEMD=1: follow the deployment page
+ifdef SYSTEMD
+	@exec $(BIN)/python -m tests.deploy.rehearsal $(ARGS)
+else
 	@reason=$$($(BIN)/python -c 'from pegel_bench.chaos.lan import why_not; print(why_not())'); \
 	test -z "$$reason" || { echo "skipped: it $$reason"; exit 0; }; \
 	exec $(BIN)/pegel chaos --hosts --rounds $(ROUNDS) --seed $(SEED) --html hosts.html \
 		$(if $(ONLY),--only $(ONLY)) $(if $(FAULTS),--faults $(FAULTS)) $(if $(KEEP_GOING),--keep-going)
+endif
 
 # The same conversations with Apache Kafka and with Pegel; exits with 1 if a difference has no reason.
 #   KAFKA_BOOTSTRAP=host:port    an empty Apache Kafka that runs; else one is started from its jars:
