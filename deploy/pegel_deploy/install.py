@@ -196,6 +196,16 @@ def changes(before: Mapping[str, str], after: Mapping[str, str]) -> Iterator[str
             yield f"{key} changes" if _PRIVATE.search(key) else f"{key}: {old} -> {new}"
 
 
+def can_spare(node: Node, health: Mapping[str, Any]) -> bool:
+    """``health``: from `pegel cluster health --json`.
+
+    Brokers differ in retention until the last host has a new one, so that must not stop us.
+    """
+    kinds = {p.get("kind") for p in health.get("problems", ()) if p.get("health") != "healthy"}
+    is_well = health.get("health") == "healthy" or kinds == {"retention differs"}
+    return is_well or node.node_id in (health.get("can_lose") or ())
+
+
 class Installer:
     """Installs the files in ``folder`` below ``root``. Its methods raise InstallError.
 
@@ -404,7 +414,7 @@ class Installer:
         told = ""
         for _ in self._system.polls(SPARE_TIMEOUT):
             health = self._health()
-            if health.get("health") == "healthy" or node.node_id in (health.get("can_lose") or ()):
+            if can_spare(node, health):
                 return
             if "refused" in health:
                 raise InstallError(

@@ -16,6 +16,8 @@ import pytest
 from click.testing import CliRunner
 
 from pegel.cli.main import pegel as command
+from pegel.operations.agreement import settings_problems
+from pegel.operations.problem import document
 from pegel_deploy.install import Installer, InstallError, System, read_settings
 
 HOSTS = ("h1", "h2", "h3")
@@ -233,6 +235,19 @@ def test_a_node_stops_only_if_the_cluster_can_spare_it(host: FakeHost) -> None:
     host.health = ONE_IS_DOWN | {"can_lose": [1]}
     assert host.install() == ""
     assert host.restarts == ["pegel", "pegel", "pegel", "pegel@2"]
+
+
+def test_a_new_retention_reaches_the_second_host_too(host: FakeHost) -> None:
+    """The first host has made the cluster degraded. With a topic of one replica, no node could
+    fail unnoticed, but that was so while it was healthy as well."""
+    _plan(host, setting="log.retention.hours=720")
+    hours = {1: {"log.retention.hours": "168"}, 2: {"log.retention.hours": "720"}}
+    differs = list(map(document, settings_problems(hours)))
+    down = {"health": "degraded", "kind": "broker down", "text": "broker 3 is down"}
+    host.health = {"health": "degraded", "can_lose": [], "problems": [*differs, down]}
+    assert "broker 3 is down" in host.refusal()
+    host.health["problems"] = differs
+    assert host.install() == ""
 
 
 def test_no_step_of_replacing_the_authority_can_be_left_out(host: FakeHost) -> None:

@@ -99,6 +99,7 @@ def health(bootstrap: str, timeout: float, as_json: bool) -> None:
     from pegel.errors import AuthenticationError, AuthorizationError, PegelError, is_shut_out
     from pegel.operations.diagnosis import Examination, examine
     from pegel.operations.health import Health, Problem, worst
+    from pegel.operations.problem import document
 
     found = Examination([])
     refused = ""
@@ -128,10 +129,7 @@ def health(bootstrap: str, timeout: float, as_json: bool) -> None:
     if as_json:
         print_json({
             "health": state.name.lower(),
-            "problems": [
-                {"health": p.health.name.lower(), "text": p.text, "command": p.command}
-                for p in problems
-            ],
+            "problems": [document(problem) for problem in problems],
             "can_lose": found.can_lose,
             "can_lose_racks": found.can_lose_racks,
             "writes": None if found.verdict is None else {
