@@ -41,8 +41,8 @@ class Queue:
                 await work(job.value)
 
     A job is done when the loop comes back for the next one, or is left with ``break`` or
-    ``return``. An exception gives it back, wherever it is caught, and another worker gets it; so
-    does ``job.release()``. After ``job.reject()`` nobody does. While a job takes long, its lock is
+    ``return``. An exception that ends the loop gives it back, and another worker gets it; so does
+    ``job.release()``. After ``job.reject()`` nobody does. While a job takes long, its lock is
     renewed.
 
     So do not hand jobs to tasks or threads: ``client.work`` runs several at a time.
