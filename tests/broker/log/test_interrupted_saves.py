@@ -233,3 +233,20 @@ def test_rebuilding_the_index_of_an_old_segment_keeps_the_later_leader_epochs():
         assert again.epochs.entries() == log.epochs.entries()
 
     run(main)
+
+
+def test_producers_are_not_rebuilt_past_a_damaged_batch():
+    async def main():
+        harness, manager, log = await new_log(index_interval_bytes=0)
+        for number in range(5):
+            records = encode_batch(
+                [b"x"], timestamps=NOW, producer_id=number, producer_epoch=0, base_sequence=0
+            )
+            log.append_as_leader(records, 1, NOW)
+        await manager.close()
+        harness.disk.remove(f"{log.folder}/{5:020d}.snapshot")
+        harness.disk.files[log.segments[0].path()].data[2 * len(records) + 16] ^= 1  # the magic
+        _, again = await reopen(harness.disk)
+        assert "magic is 3" in again.offline
+
+    run(main)

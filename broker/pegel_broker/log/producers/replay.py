@@ -118,7 +118,11 @@ class ProducerReplay:
             table.store.adopt(table.store.freeze().packed())
 
     def catch_up(self, end_offset: int) -> None:
-        """Read and apply the batches below ``end_offset`` that have not been applied yet."""
+        """Read and apply the batches below ``end_offset`` that have not been applied yet.
+
+        Raises:
+            CorruptLogError: one of them is damaged; the state without it would be wrong.
+        """
         start, segments = self._next_offset, self._segments
         if start >= end_offset:
             return
@@ -126,7 +130,9 @@ class ProducerReplay:
             following = segments[number + 1].base_offset if number + 1 < len(segments) else None
             if segment.base_offset < end_offset and (following is None or following > start):
                 position = indexed_position(self._disk, segment, start - 1)
-                self._scan(segment, position, end_offset, self.take)
+                end = self._scan(segment, position, end_offset, self.take)
+                if end.problem is not None and end.next_offset < end_offset:
+                    raise CorruptLogError(segment.path(), end.position, end.problem)
         self._next_offset = end_offset
 
     def finish(self, log_end_offset: int) -> ProducerTable:
@@ -165,15 +171,17 @@ class ProducerReplay:
         for producer_id, of_one in headers.items():
             self._table.refill(producer_id, of_one)
 
-    def _scan(self, segment: Segment, position: int, end_offset: int, take: OnBatch) -> None:
+    def _scan(
+        self, segment: Segment, position: int, end_offset: int, take: OnBatch
+    ) -> recovery.ScanEnd:
         """Pass on the headers from byte ``position``, up to ``end_offset``."""
         if segment.size - position < HEADER_SIZE:
-            return
+            return recovery.ScanEnd(position, segment.base_offset, None)
         file = self._disk.open(segment.path())
         read = self._progress.counting(file.read)
         try:
             first = read_header(read(position, HEADER_SIZE))
-            recovery.scan_batches(
+            return recovery.scan_batches(
                 read,
                 segment.size,
                 position,
