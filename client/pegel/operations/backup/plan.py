@@ -253,7 +253,10 @@ def obstacles(plan: Plan, survey: Survey) -> Iterator[str]:
             group = survey.groups.get(name)
             if group is not None and group.members:
                 members = counted(group.members, "member")
-                yield f"group {name!r} has {members}, so its offsets cannot be set: stop them first"
+                yield (
+                    f"group {name!r} has {members}, so its offsets cannot be set: stop them first "
+                    "(one that was killed counts until its session times out, usually after 45 s)"
+                )
             elif group is not None and group.is_share != is_share:
                 yield f"group {name!r} is of another type than in the backup: delete it first"
     # A backup without topics is made to copy these things over those of another cluster.

@@ -12,6 +12,7 @@ from pegel.operations.backup.format import DATA, MOMENTS, BackupError
 from pegel.runtime.disk import Buffer, Lock, LockedError, RealDisk
 
 _SECRET = 0o600
+_ROOT = 0
 S3 = "s3://"
 _LOCK = "lock"
 
@@ -37,7 +38,11 @@ class Store(Protocol):
 
 
 class DirectoryStore:
-    """A directory on this machine, with files that only their owner can read."""
+    """A directory on this machine, with files that only their owner can read.
+
+    What root writes belongs to the owner of the directory. Otherwise one backup by hand would lock
+    out the user who makes the scheduled ones.
+    """
 
     def __init__(self, path: str, *, create: bool = False) -> None:
         """``create``: to write a backup, which one process at a time may do."""
@@ -50,7 +55,9 @@ class DirectoryStore:
             try:
                 for folder in (DATA, MOMENTS):
                     self._disk.make_directories(f"{path}/{folder}")
+                    self._give_to_owner(folder)
                 self._lock = self._disk.lock(f"{path}/{_LOCK}")
+                self._give_to_owner(_LOCK)
             except LockedError as error:
                 raise BackupError(f"{path} is used by {error.advice}") from None
             except OSError as error:
@@ -67,6 +74,11 @@ class DirectoryStore:
             if size is None:
                 return self._disk.read_file(f"{self._path}/{name}")
             return self._disk.read_part(f"{self._path}/{name}", start, size)
+        except PermissionError:
+            raise BackupError(
+                f"this user may not read {self._path}/{name}: run the command as its owner, or "
+                "give all files of the backup to one user with `chown -R`"
+            ) from None
         except OSError as error:
             raise _failed(name, error) from None
 
@@ -78,6 +90,13 @@ class DirectoryStore:
             self._disk.write_file(path, b"".join(data), mode=_SECRET)
         except OSError as error:
             raise _failed(path, error) from None
+        self._give_to_owner(name)
+
+    def _give_to_owner(self, name: str) -> None:
+        with suppress(OSError):  # some file systems have no owners, or do not trust root
+            owner = os.stat(self._path)
+            if os.geteuid() == _ROOT != owner.st_uid:
+                os.lchown(f"{self._path}/{name}", owner.st_uid, owner.st_gid)
 
     def remove(self, name: str) -> None:
         try:

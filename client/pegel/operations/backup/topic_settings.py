@@ -59,6 +59,7 @@ def restored_settings(
     """
     known = now.in_effect.keys() or _ESSENTIAL  # old brokers do not reveal their defaults
     inherited = {key: value for key, value in topic.inherited.items() if key in known}
+    inherited.pop(FENCING_LOCK, None)  # always empty: only topics have one
     wanted = {**inherited, **topic.settings}
     if int(wanted.get(_MIN_IN_SYNC, 1)) > replication:  # it could not be written otherwise
         wanted[_MIN_IN_SYNC] = str(replication)

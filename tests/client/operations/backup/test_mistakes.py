@@ -183,6 +183,10 @@ def test_an_unfinished_topic_takes_no_records_and_no_backup(
                     await client.send("orders", b"too early")
                 with pytest.raises(BackupError, match="'orders' is being restored"):
                     await back_up(client, tmp_path)
+            last = await check(
+                client, DirectoryStore(str(tmp_path)), timeout=TIMEOUT, only=["orders"]
+            )
+            assert last.plan.topics[0].settings == {"retention.ms": "-1"}  # no trace of the fence
             await restored(client, tmp_path, only=["orders"])
             assert await records_of(client) == before
             assert await offset_of_billing(client) == 1

@@ -18,6 +18,7 @@ from pegel.operations.backup.prune import prune
 from pegel.operations.backup.restore import restore
 from pegel.operations.backup.stores import DirectoryStore, Store, open_store
 from pegel.operations.backup.verify import verify
+from pegel.runtime.disk import RealDisk
 from tests.client.operations.backup.cluster import new_cluster, records_of
 
 # These tests connect only to this machine, with these keys.
@@ -50,6 +51,34 @@ def open_it(
     place = f"s3://{tmp_path.name.replace('_', '-')}/some/folder"
     environment = KEYS | {"AWS_ENDPOINT_URL": url}
     return lambda **options: open_store(place, environment=environment, **options)
+
+
+@pytest.mark.parametrize("is_root", [True, False])
+def test_what_root_writes_belongs_to_the_owner_of_the_directory(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, is_root: bool
+) -> None:
+    if os.geteuid() == 0:
+        os.chown(tmp_path, 12345, -1)
+    owner, given = tmp_path.stat().st_uid, dict[Path, int]()
+    monkeypatch.setattr(os, "geteuid", lambda: 0 if is_root else owner)
+    monkeypatch.setattr(os, "lchown", lambda path, user, _: given.update({Path(path): user}))
+    store = DirectoryStore(str(tmp_path), create=True)
+    store.create("data/000000001.json", [b"{}"])
+    store.close()
+    assert given == (dict.fromkeys(tmp_path.rglob("*"), owner) if is_root else {})
+
+
+def test_a_file_of_another_user_is_explained(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def refuse(*_: object) -> bytes:
+        raise PermissionError
+
+    store = DirectoryStore(str(tmp_path), create=True)
+    monkeypatch.setattr(RealDisk, "read_file", refuse)
+    with pytest.raises(BackupError, match=r"may not read /.*000000001\.json.*chown -R"):
+        store.read("data/000000001.json")
+    store.close()
 
 
 def test_files(open_it: Open) -> None:
