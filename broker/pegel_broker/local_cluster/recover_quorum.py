@@ -97,5 +97,5 @@ def _check_user(home: Path) -> None:
             name = f"#{owner}"
         raise click.ClickException(
             f"{home} belongs to the user {name}, and the node could not open files of another one: "
-            f"run this with `sudo -u '{name}'`"
+            f"run this with `sudo -u '{name}'`, or as root with `runuser -u '{name}' --`"
         )

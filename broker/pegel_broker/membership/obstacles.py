@@ -7,7 +7,7 @@ import logging
 from collections.abc import Callable
 
 from pegel_controller.node.node import ControllerNode
-from pegel_controller.node.obstacles import other_log
+from pegel_controller.node.obstacles import left_out, other_log
 from pegel_controller.rpc.channel import ControllerChannel
 
 _log = logging.getLogger("pegel.node")
@@ -18,11 +18,21 @@ CHECK_INTERVAL = 3.0
 REPEAT_AFTER = 20
 
 
-def obstacle(controller: ControllerNode | None, channel: ControllerChannel | None) -> str:
-    """What the node has found and what to do about it; empty if nothing is known to be wrong."""
+def obstacle(
+    controller: ControllerNode | None, channel: ControllerChannel | None, *, is_answered: bool
+) -> str:
+    """What the node has found and what to do about it; empty if nothing is known to be wrong.
+
+    Args:
+        is_answered: whether an active controller answers this node's broker. Then the quorum must
+            not be recovered, whatever this node's controller believes.
+    """
     if channel is not None and channel.foreign is not None:
         return other_log(channel.log_id(), *channel.foreign)
-    return "" if controller is None else controller.obstacle()
+    if controller is None:
+        return ""
+    found = controller.obstacle()
+    return left_out(controller.status().node_id) if found and is_answered else found
 
 
 async def log_obstacles(find: Callable[[], str]) -> None:

@@ -56,7 +56,7 @@ from pegel_broker.membership.broker_lifecycle import BrokerSession
 from pegel_broker.membership.known_controllers import read_controllers, write_controllers
 from pegel_broker.membership.link_checks import LinkChecks
 from pegel_broker.membership.log_id_file import has_joined, read_log_id, write_log_id
-from pegel_broker.membership.obstacles import log_obstacles, obstacle
+from pegel_broker.membership.obstacles import log_obstacles
 from pegel_broker.membership.reachability import Reachability
 from pegel_broker.membership.removed_brokers_file import (
     Departures,
@@ -258,7 +258,7 @@ class Node:
                 world, self.http_counters, self.parts, self.visitors, self._page, self._etcd
             )
             self.addresses.http = await self._bind(self._http.start(*config.http), config.http)
-        watching = log_obstacles(lambda: obstacle(self.controller, self.channel))
+        watching = log_obstacles(lambda: self.parts().obstacle)
         self._tasks.append(asyncio.create_task(watching, name="obstacles"))
         if ROLE_CONTROLLER in config.roles:
             await self._start_controller(cluster_id)

@@ -22,6 +22,15 @@ def other_log(ours: str, controller: int, theirs: str) -> str:
     )
 
 
+def left_out(controller: int) -> str:
+    """For a controller without a leader, on a node whose broker has found the active one."""
+    return (
+        "the cluster has an active controller again, but this node's controller does not follow "
+        "it. If `pegel cluster quorum` does not show it as a voter, give it a vote with "
+        f"`pegel cluster quorum add {controller}@HOST:PORT`, at its address in `controllers`"
+    )
+
+
 def why_no_leader(status: RaftStatus, answers: Mapping[int, bytes]) -> str:
     """Empty if there is a leader, or if the controllers can elect one once enough of them run.
 

@@ -110,6 +110,9 @@ def test_two_empty_nodes_wait_for_the_third_and_get_its_records_after_a_recovery
         _kill(survivor)
         recover_quorum(survivor)
         survivor.release()
+        _wait(told, 8.0)
+        for machine in lost:  # a second recovery would split the cluster
+            assert f"quorum add {machine.config.node_id}@" in _why_not_ready(machine)
         cluster.complete(told.loop, give_votes_back(cluster, told.client), 30.0)
         _wait(told, 12.0)
         assert set(cluster.voters()) == {1, 2, 3}

@@ -68,4 +68,6 @@ class Parts:
     @property
     def obstacle(self) -> str:
         """What keeps the node from its cluster until an operator acts; empty if nothing does."""
-        return obstacle(self.controller, self.channel)
+        has_joined = self.session is not None and self.session.caught_up.is_set()
+        is_answered = has_joined and not self.is_out_of_touch
+        return obstacle(self.controller, self.channel, is_answered=is_answered)
