@@ -107,7 +107,7 @@ async def downgrade(feature: str, level: int, bootstrap: str, timeout: float, un
         if level > known.level:
             fail(f"{feature} has level {known.level}: use `upgrade` for a higher one")
         if level < known.level and not unsafe:
-            why = await why_not_lower(client.admin, feature, timeout, level)
+            why = await why_not_lower(client, feature, timeout, level)
             if why:
                 fail(f"{feature} stays at level {known.level}: {why} (--unsafe ignores this)")
         await client.admin.update_feature(

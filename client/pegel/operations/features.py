@@ -6,6 +6,8 @@ from collections.abc import Awaitable, Callable, Mapping
 
 from pegel.admin.admin import Admin
 from pegel.admin.types import OPEN_STATES
+from pegel.client import AsyncClient
+from pegel.operations.backup.group_settings import settings_of_groups
 from pegel.protocol import dead_letters
 from pegel.runtime.plurals import counted
 
@@ -42,14 +44,10 @@ def _groups(kind: str, otherwise: str) -> Callable[[Admin, float], Awaitable[str
     return ask
 
 
-async def _dead_letters(admin: Admin, timeout: float) -> str:
-    found = [
-        one.group
-        for one in await admin.list_groups(timeout=timeout)
-        if one.type.lower() == "share"
-        for entry in await admin.describe_config("group", one.group, timeout=timeout)
-        if entry.name == dead_letters.TOPIC_SETTING and entry.value
-    ]
+async def _dead_letters(client: AsyncClient, timeout: float) -> str:
+    """Also of groups whose first worker has yet to start."""
+    settings = await settings_of_groups(client, timeout)
+    found = [group for group, own in settings.items() if own.get(dead_letters.TOPIC_SETTING)]
     if not found:
         return ""
     return (
@@ -71,9 +69,9 @@ _IN_THE_WAY: Mapping[str, Callable[[Admin, float], Awaitable[str]]] = {
 }
 
 
-async def why_not_lower(admin: Admin, feature: str, timeout: float, level: int = 0) -> str:
+async def why_not_lower(client: AsyncClient, feature: str, timeout: float, level: int = 0) -> str:
     """What would be lost with this lower level of a feature, and how to avoid it; "": nothing."""
     if feature == "share.version" and level > 0:
-        return await _dead_letters(admin, timeout)
+        return await _dead_letters(client, timeout)
     ask = _IN_THE_WAY.get(feature)
-    return "" if ask is None else await ask(admin, timeout)
+    return "" if ask is None else await ask(client.admin, timeout)

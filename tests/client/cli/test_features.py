@@ -70,14 +70,14 @@ def test_groups_that_need_a_feature() -> None:
             await client.create_topic("orders")
             await client.send("orders", b"x")
             for feature in ("group.version", "share.version"):
-                assert await why_not_lower(client.admin, feature, 60) == ""
+                assert await why_not_lower(client, feature, 60) == ""
             async with client.consumer(
                 "orders", group="billing", group_protocol="consumer", offset_reset="earliest"
             ) as consumer:
                 assert await consumer.next_batch(timeout=60)
-                found = await why_not_lower(client.admin, "group.version", 60)
+                found = await why_not_lower(client, "group.version", 60)
                 assert found.startswith("used by 1 group, 'billing' first")
-                assert await why_not_lower(client.admin, "share.version", 60) == ""
-            assert await why_not_lower(client.admin, "group.version", 60) == ""
+                assert await why_not_lower(client, "share.version", 60) == ""
+            assert await why_not_lower(client, "group.version", 60) == ""
 
     run(main)

@@ -81,3 +81,21 @@ def test_a_worker_that_was_killed_is_no_member_like_others() -> None:
             assert (code, "No member has ever joined it" in err) == (1, True)
 
     asyncio.run(main())
+
+
+def test_dead_letters_of_a_group_without_workers_keep_the_feature_level():
+    async def main():
+        async with running_node() as node:
+            system = SimpleNamespace(bootstrap="{}:{}".format(*node.node.addresses.client))
+            allowed = "errors.deadletterqueue.group.enable=true"
+            named = "errors.deadletterqueue.topic.name=dlq.jobs"
+            for arguments in (
+                ("topics", "create", "dlq.jobs", "--config", allowed),
+                ("groups", "configs", "workers", "--set", named),
+            ):
+                assert (await command(system, *arguments))[0] == 0
+            lower = ("cluster", "features", "downgrade", "share.version", "1")
+            code, _, err = await command(system, *lower)
+            assert (code, "dead letters for 1 group, 'workers'" in err) == (1, True)
+
+    asyncio.run(main())
