@@ -32,6 +32,7 @@ from pegel.errors import (
     UnsupportedFeatureError,
 )
 from pegel.operations.agreement import Settings
+from pegel.operations.backup.topic_settings import FENCING_LOCK, RESTORE_LOCK
 from pegel.operations.explain import (
     Explanation,
     Obstacle,
@@ -356,6 +357,7 @@ async def examine(client: AsyncClient, timeout: float) -> Examination:
         facts, damage=damage, fenced_for=fenced_for, quorum=quorum, nodes=nodes,
         held=await held_back(client, topics, timeout / 3),
         groups=await read_groups(client, timeout / 3),
+        restoring=await read_restoring(client, topics, timeout / 3),
     )  # fmt: skip
     facts = await _ask_brokers(client, facts, timeout / 3)
     if minimum is None:
@@ -431,6 +433,19 @@ async def read_minimum(
     except PegelError:
         return None
     return {name: int(value) for name, value in found.items()}
+
+
+async def read_restoring(
+    client: AsyncClient, topics: Sequence[TopicDescription], timeout: float
+) -> list[str]:
+    """The topics that a restore has not finished, as far as this user may see their settings."""
+    try:
+        locks = await client.admin.topic_settings(
+            FENCING_LOCK, [topic.name for topic in topics], timeout=timeout
+        )
+    except PegelError:
+        return []
+    return sorted(topic for topic, lock in locks.items() if lock == RESTORE_LOCK)
 
 
 async def held_back(

@@ -30,6 +30,7 @@ from pegel.operations.health import (
     link_problems,
     only_voter_problems,
     quorum_problems,
+    restore_problems,
     without_moves,
 )
 from pegel.operations.local_nodes import NOWHERE, LocalNodes
@@ -55,6 +56,7 @@ class Facts:
         damage: by partition and broker, the problem with each damaged replica.
         reserved: log.dir.reserved.bytes by broker, for those that have it.
         settings: the settings of the brokers that have told them.
+        restoring: topics that a restore has begun and not finished.
         fenced_for: by fenced broker, the controller's keyword for the reason.
         groups: consumer groups with the ages of unread records.
         others: problems found in other ways.
@@ -82,6 +84,7 @@ class Facts:
     others: Sequence[Problem] = ()
     here: LocalNodes = NOWHERE
     settings: Mapping[int, Settings] = field(default_factory=dict)
+    restoring: Sequence[str] = ()
 
     @property
     def full_dirs(self) -> list[LogDir]:
@@ -145,6 +148,7 @@ def judge(facts: Facts) -> Verdict:
         found += link_problems(facts.live_nodes, suspected)
         found += clock_problems([node for node in facts.nodes if node.node_id in known])
         found += [*shared_rack_problems(cluster, topics), *settings_problems(facts.settings)]
+        found += restore_problems(facts.restoring)
         # Without a controller nothing is committed, which is no reason to abort a transaction.
         found += [*hanging_problems(facts.held), *group_problems(facts.groups)]
     found += facts.others

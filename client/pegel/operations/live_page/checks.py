@@ -30,6 +30,7 @@ from pegel.operations.diagnosis import (
     read_minimum,
     read_nodes,
     read_reserved,
+    read_restoring,
     read_settings,
 )
 from pegel.operations.explain import failed_replicas, fence_reasons
@@ -197,7 +198,7 @@ class Checks:
             self.judge()
 
     async def _watch_settings(self, client: AsyncClient) -> None:
-        """``min.insync.replicas`` of all topics, and the settings of all brokers."""
+        """The settings of topics that matter for the verdict, and those of all brokers."""
         while True:
             self._settings_changed.clear()
             topics, wait = self._look.topics, INTERVAL
@@ -212,7 +213,8 @@ class Checks:
                     self.judge()
                     live = [b.id for b in self._look.view.brokers if not b.fenced and b.answers]
                     settings = await read_settings(client, live, _TIMEOUT)
-                    self._facts = replace(self._facts, settings=settings)
+                    restoring = await read_restoring(client, topics, _SETTINGS_TIMEOUT)
+                    self._facts = replace(self._facts, settings=settings, restoring=restoring)
                     self.judge()
             try:
                 async with asyncio.timeout(wait):

@@ -26,7 +26,10 @@ from pegel.operations.backup.group_settings import (
 from pegel.operations.backup.restore import restore
 from pegel.operations.backup.snapshot import TopicNow, extents_of, topics_of
 from pegel.operations.backup.stores import DirectoryStore
+from pegel.operations.backup.topic_settings import FENCING_LOCK, RESTORE_LOCK
 from pegel.operations.backup.verify import verify
+from pegel.operations.diagnosis import find_all_problems
+from pegel.operations.problem import Health
 from pegel.protocol.errors import ErrorCode
 from pegel.runtime.clock import RealClock
 from pegel.runtime.disk import Buffer
@@ -489,5 +492,17 @@ def test_restoring_to_brokers_that_assign_new_offsets(
             await client.send("orders", b"another one")
             with pytest.raises(BackupError, match="not from this backup"):
                 await restore(client, store, timeout=TIMEOUT)
+
+    asyncio.run(main())
+
+
+def test_health_names_the_topics_of_an_unfinished_restore():
+    async def main():
+        async with new_cluster() as client:
+            await client.create_topic("orders", config={FENCING_LOCK: RESTORE_LOCK})
+            await client.create_topic("reports", config={FENCING_LOCK: "nightly"})
+            problems = await find_all_problems(client, TIMEOUT)
+            (found,) = [one for one in problems if one.kind == "restore unfinished"]
+            assert (found.health, found.about) == (Health.DEGRADED, {"topics": ["orders"]})
 
     asyncio.run(main())
