@@ -13,6 +13,7 @@ from collections.abc import Callable
 import click
 from rich.console import Console
 
+from pegel.cli.value_types import Directory
 from pegel.errors import PegelError
 from pegel.testing import ClusterError, LocalCluster
 from pegel_bench.aged import report
@@ -44,7 +45,7 @@ _DISK_BYTES = 14 * 10**9
 )
 @click.option(
     "--data-dir",
-    type=click.Path(file_okay=False),
+    type=Directory(),
     help="Keep the data and logs of Pegel's brokers here (must be new or empty).",
 )
 def aged(scale: float, kafka: bool, settings: tuple[str, ...], data_dir: str | None) -> None:

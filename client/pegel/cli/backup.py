@@ -25,7 +25,7 @@ from pegel.cli.options import (
 from pegel.cli.output import echo, print_json, print_table, show_progress
 from pegel.cli.rates import size_text
 from pegel.cli.salvage_report import report_salvaged
-from pegel.cli.value_types import PAST_TIME, RATE
+from pegel.cli.value_types import PAST_TIME, RATE, Directory
 from pegel.runtime.plurals import counted
 
 if TYPE_CHECKING:
@@ -186,7 +186,7 @@ def _row(moment: Moment) -> list[object]:
     metavar="DIRECTORY...",
     nargs=-1,
     required=True,
-    type=click.Path(file_okay=False, path_type=Path),
+    type=Directory(Path),
 )
 @click.option(
     "--all", "everything", is_flag=True, help="Take all replicas: for the files of a stopped node."

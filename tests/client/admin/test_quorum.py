@@ -38,18 +38,26 @@ class _Cluster:
     def __init__(self, *answers: DescribeQuorumResponse) -> None:
         self._answers = answers
         self.options = SimpleNamespace(request_timeout=10.0)
-        self.pool = self.metadata = self
+        self.pool = self.metadata = self.view = self
+        self.brokers = [SimpleNamespace(host="h", port=n) for n in range(len(answers))]
+        self.suspected = []
+
+    def endpoints(self):
+        return self.brokers
+
+    def suspect(self, broker):
+        self.suspected.append(broker.port)
 
     async def ask_any(self, *_: object, **__: object) -> DescribeQuorumResponse:
         return self._answers[0]
 
-    async def ask(self, broker: int, *_: object, **__: object) -> DescribeQuorumResponse:
-        return self._answers[broker]
+    async def ask(self, broker, *_: object, **__: object) -> DescribeQuorumResponse:
+        return self._answers[broker.port]
 
     async def ask_hedged(
         self, ask: Callable[[int], Coroutine[None, None, DescribeQuorumResponse]]
     ) -> DescribeQuorumResponse:
-        return await ask_hedged(range(len(self._answers)), ask)  # type: ignore[arg-type]
+        return await ask_hedged(self.brokers, ask)  # type: ignore[arg-type]
 
 
 LEADERLESS = _answer(-1, {1: 5, 2: -1, 3: -1})
@@ -66,5 +74,6 @@ def test_the_error_names_unreachable_controllers_and_how_many_are_needed() -> No
 
 
 def test_an_isolated_broker_does_not_count_if_another_knows_a_leader() -> None:
-    admin = QuorumAdmin(_Cluster(LEADERLESS, _answer(2, {1: -1, 2: 9, 3: 8})))  # type: ignore[arg-type]
-    assert asyncio.run(admin.describe_quorum()).leader_id == 2
+    cluster = _Cluster(LEADERLESS, _answer(2, {1: -1, 2: 9, 3: 8}))
+    assert asyncio.run(QuorumAdmin(cluster).describe_quorum()).leader_id == 2
+    assert cluster.suspected == [0], "later requests avoid it"

@@ -181,7 +181,7 @@ def a_cut_link(told: Story) -> str:
 def _claims(verdict: dict[str, Any]) -> dict[str, int]:
     """What the headline says, as ``Producers`` count it."""
     headline = verdict["headline"]
-    if headline["kind"] == "undecided":
+    if headline["kind"] in {"undecided", "one side"}:
         return {"nothing": len(TOPICS), "without_all": 0}
     return {kind: headline["about"][kind] for kind in ("nothing", "without_all")}
 
