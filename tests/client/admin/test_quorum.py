@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+from collections import namedtuple
 from collections.abc import Callable, Coroutine
 from types import SimpleNamespace
 
@@ -20,6 +21,8 @@ from pegel.protocol.messages.describe_quorum import (
     QuorumTopicData,
     ReplicaState,
 )
+
+_Broker = namedtuple("_Broker", "host port")
 
 
 def _answer(leader: int, heard: dict[int, int]) -> DescribeQuorumResponse:
@@ -39,7 +42,7 @@ class _Cluster:
         self._answers = answers
         self.options = SimpleNamespace(request_timeout=10.0)
         self.pool = self.metadata = self.view = self
-        self.brokers = [SimpleNamespace(host="h", port=n) for n in range(len(answers))]
+        self.brokers = [_Broker("h", n) for n in range(len(answers))]
         self.suspected = []
 
     def endpoints(self):
