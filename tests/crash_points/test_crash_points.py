@@ -17,7 +17,7 @@ from tests.crash_points import __main__ as command
 from tests.crash_points import node_files, partition_log, saves, small_files, wal
 from tests.crash_points.__main__ import CAMPAIGNS
 from tests.crash_points.tally import POINTS, CrashPointError, Tally
-from tests.simulation.cluster.safeguards import SAFEGUARDS, Safeguard, without
+from tests.simulation.cluster.safeguards import SAFEGUARDS, without
 
 # Testing every byte takes minutes for each: ``make crash-points`` does that.
 ENDS: dict[str, partition_log.End] = {
@@ -107,11 +107,7 @@ def test_losing_whole_batches_at_the_end_is_detected() -> None:
 @pytest.mark.parametrize("end", ["kill", "loss of power", "clean stop"])
 def test_a_log_that_starts_at_its_high_watermark_is_detected(end: partition_log.End) -> None:
     """The rest is intact, and ends where it should."""
-    mark = "loaded.high_watermark = "
-    hidden = Safeguard(
-        "a log keeps its start", "pegel_broker.log.loading.load", "_Loader", "load",
-        mark, f"loaded.log_start_offset = {mark}",
-    )  # fmt: skip
+    hidden = SAFEGUARDS["a reopened log keeps its start offset"]
     with without(hidden), pytest.raises(CrashPointError, match="the log begins at 20"):
         partition_log.damage_every_file(end)
 

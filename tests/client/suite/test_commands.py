@@ -98,6 +98,9 @@ def test_command(
         env={**os.environ, "PATH": path, "PEGEL_BOOTSTRAP": system.bootstrap},
         capture_output=True, text=True, timeout=300, check=False,
     )  # fmt: skip
+    if "--send-back --job" in command:  # the command's own tests send real letters back
+        assert (done.returncode, "no letter for it waits" in done.stderr) == (1, True)
+        return
     assert done.returncode in ({0, 1} if _HEALTH in command else {0}), done.stderr
 
 

@@ -148,7 +148,7 @@ def a_host_that_vanishes(told: Story) -> str:
 
 def a_full_disk(told: Story) -> str:
     told.cluster.nodes[5].disk.fill(50_000)  # of four million: 2 % are reserved
-    return "disk with /data/log on broker 5 is full.*retention.bytes"
+    return "disk with /data/log on broker 5 is full.*find out what else fills it"
 
 
 def a_disk_that_hangs(told: Story) -> str:

@@ -454,10 +454,12 @@ class Simulator:
     def heal(self) -> None:
         """End all faults except those that a majority tolerates: a proposal must succeed."""
         self.faulty = False
-        self._cut(set(), () if self.loses_disks else self._lasting_cut())
+        # It takes all voters to form a cluster.
+        needs_all = self.loses_disks or not self.judge.last_committed
+        self._cut(set(), () if needs_all else self._lasting_cut())
         dead: list[int] = []
         if (
-            not self.loses_disks
+            not needs_all
             and not self.links
             and not self.faults.membership
             and self.random.random() < 0.5
