@@ -17,7 +17,7 @@ from struct import Struct
 from typing import Any
 from unittest import mock
 
-from pegel.protocol.record_batch.batch import BatchHeader
+from pegel.protocol.record_batch.batch import BatchHeader, read_header
 from pegel_broker.log.partition_log import PartitionLog
 from pegel_broker.node.node import Node
 from pegel_broker.replication.partition.partition import Follower, Leader
@@ -26,6 +26,7 @@ from pegel_controller.metadata import MetadataImage
 from pegel_controller.metadata.image import PartitionState
 from pegel_controller.node.node import ControllerNode
 from pegel_controller.raft.states import Leader as RaftLeader
+from tests.broker.log.compaction_history import records_of
 from tests.simulation.cluster.cluster import Cluster
 from tests.simulation.cluster.kernel import SimLoop
 from tests.simulation.cluster.marks import changes_noted
@@ -119,6 +120,7 @@ class Checker:
         self.leaders: dict[tuple[Key, int], int] = {}
         self.committed: dict[Key, int] = {}
         self.content: dict[Key, dict[int, tuple[int]]] = {}  # checksums by offset
+        self.originals: dict[tuple[Key, int], bytes] = {}  # whole batches of compacted topics
         self.marks: dict[LocalReplica, int] = {}
         self.terms: dict[str, int] = {}
         self.indexes: dict[str, int] = {}
@@ -352,7 +354,10 @@ class Checker:
     def _same_content(
         self, key: Key, trusted: list[tuple[int, LocalReplica]], committed: int
     ) -> None:
-        """Batches below the high watermark are identical on all eligible leaders."""
+        """Batches below the high watermark are identical on all eligible leaders.
+
+        A follower that catches up gets them as they are after its leader's compaction.
+        """
         known = self.content.setdefault(key, {})
         for n, replica in trusted:
             tail = replica.log._tail
@@ -362,13 +367,41 @@ class Checker:
             for index in range(bisect_left(offsets, limit, tail._head) - 1, tail._head - 1, -1):
                 found = _checksum(buffers[index], _CRC_AT)
                 before = known.setdefault(offsets[index], found)
-                if before is not found:
-                    if before == found:
-                        break
+                if before is not found and before == found:
+                    break
+                if replica.log.config.compact_policy:
+                    batch = bytes(buffers[index])
+                    original = self.originals.setdefault((key, offsets[index]), batch)
+                    if before != found and _is_left_of(batch, original):
+                        continue
+                if before != found:
                     self.cluster.fail(
                         f"{_name(trusted)}@{offsets[index]} at node {n} is another batch than "
                         "committed"
                     )
+
+
+def _is_left_of(batch: bytes, original: bytes) -> bool:
+    """Whether compaction can have made ``batch``: it only removes records."""
+    records = records_of(original)
+    return _identity(batch) == _identity(original) and all(
+        record in records for record in records_of(batch)
+    )
+
+
+def _identity(batch: bytes) -> tuple[int, ...]:
+    """The fields of the header that compaction must not change."""
+    header = read_header(batch)
+    return (
+        header.base_offset,
+        header.last_offset,
+        header.partition_leader_epoch,
+        header.producer_id,
+        header.producer_epoch,
+        header.base_sequence,
+        header.is_transactional,
+        header.is_control,
+    )
 
 
 def _is_registered(n: int, node: Node, image: MetadataImage) -> bool:

@@ -8,6 +8,9 @@ from typing import Any
 
 import pytest
 
+from pegel.protocol.record_batch.batch import read_header, set_leader_epoch
+from pegel.protocol.record_batch.encode import encode_batch
+from pegel.protocol.record_batch.retain import retain_records
 from pegel_broker.membership import broker_lifecycle
 from pegel_broker.node.node import Node
 from pegel_controller.metadata import decode_records
@@ -17,7 +20,7 @@ from pegel_controller.node.node import ControllerNode
 from pegel_controller.raft import election
 from pegel_controller.raft.quorum import VoteResult
 from pegel_controller.raft.states import Leader as RaftLeader
-from tests.simulation.cluster.checks import INTERVAL, Checker, _facts
+from tests.simulation.cluster.checks import INTERVAL, Checker, _facts, _is_left_of
 from tests.simulation.cluster.cluster import Shape
 from tests.simulation.cluster.health import _out_of_reach
 from tests.simulation.cluster.kernel import Scheduler, SimLoop, Trace
@@ -52,6 +55,27 @@ def test_only_partitions_that_only_the_broken_node_can_lead_are_excused(
     """Seed 151: the last member of ISR ∪ ELR was permanently dead, but progress was expected."""
     state = PartitionState((1, 2, 3), isr, -1, 4, 7, elr, last_known)
     assert _out_of_reach(state, broken) is excused
+
+
+def test_a_committed_batch_may_lose_records_to_compaction_but_not_change() -> None:
+    """Seed 32: a follower caught up from a leader that had emptied two batches."""
+
+    def batch(values: list[bytes], epoch: int = 4, kept: Sequence[int] = (0, 1)) -> bytes:
+        whole = encode_batch(values, keys=[b"a", b"b"][: len(values)], timestamps=1)
+        set_leader_epoch(whole, 0, epoch)
+        left = retain_records(
+            whole, 0, read_header(whole), lambda offset, *_: offset in kept, keep_empty=True
+        )
+        assert left is not None
+        return bytes(left)
+
+    values = [b"one", b"two"]
+    original = batch(values)
+    assert _is_left_of(batch(values, kept=[1]), original)
+    assert _is_left_of(batch(values, kept=[]), original)
+    assert not _is_left_of(batch([b"one", b"other"], kept=[1]), original)
+    assert not _is_left_of(batch(values, epoch=5, kept=[]), original)
+    assert not _is_left_of(batch([b"one"]), original), "it covers fewer offsets"
 
 
 def test_a_broker_that_skips_a_metadata_entry_is_detected(monkeypatch: pytest.MonkeyPatch) -> None:
