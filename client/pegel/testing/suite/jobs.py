@@ -140,7 +140,12 @@ class Jobs:
         ]
 
     def _not_counted(self) -> Counter[tuple[Job, int]]:
-        """Deliveries, by their number, at whose end the job may have been only waiting."""
+        """Deliveries, by their number, at whose end the job may have been only waiting.
+
+        The next delivery may seem to come before the release that led to it, because its request
+        was already waiting. So nothing that is said later takes a release back.
+        """
+        released: Counter[tuple[Job, int]] = Counter()
         latest: dict[Job, Acquire] = {}
         waiting: set[tuple[Job, Acquire]] = set()
         for event in self._events:
@@ -151,11 +156,14 @@ class Jobs:
                     latest[job] = event
                 if job not in latest:
                     continue
-                if event.is_waiting:
+                is_release = isinstance(event, Settle) and event.outcome is Outcome.RELEASE
+                if event.is_waiting and is_release:
+                    released[job, latest[job].deliveries] += (job, latest[job]) not in waiting
+                elif event.is_waiting:
                     waiting.add((job, latest[job]))
                 elif isinstance(event, Settle) and not event.error:
                     waiting.discard((job, latest[job]))
-        return Counter((job, delivery.deliveries) for job, delivery in waiting)
+        return released + Counter((job, delivery.deliveries) for job, delivery in waiting)
 
     def broken(
         self, limit: int, epochs: Mapping[Place, int], unheard: Sequence[float] = ()

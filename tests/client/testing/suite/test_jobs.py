@@ -92,3 +92,16 @@ def test_a_delivery_may_be_repeated_if_the_job_only_waited() -> None:
 
     assert not too_often()
     assert too_often(Settle(1.0, "w", "g", place, 0, 0, Outcome.RENEW, None))
+
+
+def test_a_release_may_be_confirmed_after_the_next_worker_has_asked_for_the_job():
+    place = "orders", 0
+    events = [
+        Acquire(0.0, "w", "g", place, 0, 0, 1, 30.0),
+        Acquire(1.0, "w", "g", place, 0, 0, 1, 30.0),
+        Settle(1.1, "w", "g", place, 0, 0, Outcome.RELEASE, None, is_waiting=True),
+        Settle(1.2, "w", "g", place, 0, 0, Outcome.ACCEPT, None),
+    ]
+    assert not list(Jobs(events, {}, {}).broken(5, {place: 0}))
+    del events[2]
+    assert list(Jobs(events, {}, {}).broken(5, {place: 0}))
