@@ -41,21 +41,29 @@ class LocalReplicaLog:
     async def read(self, offset: int, max_bytes: int) -> tuple[list[memoryview], int]:
         log = self.replica.log
         while True:
+            limit = self.high_watermark
             try:
-                found = log.read(offset, max_bytes, limit_offset=self.high_watermark)
-                result = await found if isinstance(found, asyncio.Future) else found
+                result = await self._read_below(limit, offset, max_bytes)
+                if result.records or result.next_offset > offset:
+                    return [memoryview(piece) for piece in result.records], result.next_offset
+                # After a crash, the high watermark is an older one: compaction may have removed
+                # everything from here up to it.
+                following = await self._read_below(log.log_end_offset, offset, 1)
             except LogError as error:
                 # While the log is online, the cause was temporary, such as too many open files.
                 if error.code is not ErrorCode.KAFKA_STORAGE_ERROR or not self.is_current:
                     raise
             else:
-                assert isinstance(result, ReadResult)
-                if result.records or result.next_offset > offset:
-                    return [memoryview(piece) for piece in result.records], result.next_offset
+                if offset < limit <= following.first_offset:
+                    return [], limit
                 if log.truncation is None:
                     what = f"nothing can be read at {offset}"
                     raise LogError(ErrorCode.KAFKA_STORAGE_ERROR, what)
             await asyncio.sleep(READ_RETRY)
+
+    async def _read_below(self, limit: int, offset: int, max_bytes: int) -> ReadResult:
+        found = self.replica.log.read(offset, max_bytes, limit_offset=limit)
+        return await found if isinstance(found, asyncio.Future) else found
 
     def epoch_at(self, offset: int) -> int | None:
         log = self.replica.log

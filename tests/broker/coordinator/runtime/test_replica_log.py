@@ -4,8 +4,11 @@ from __future__ import annotations
 
 import asyncio
 import errno
+from types import SimpleNamespace
+from typing import Any
 
 from pegel_broker.coordinator.runtime import replica_log
+from tests.broker.log.harness import TOPIC_ID, Harness, batch, config, settle
 from tests.support.replicas import Replicas
 
 
@@ -31,5 +34,27 @@ def test_a_read_that_fails_temporarily_is_retried(monkeypatch) -> None:  # type:
             log = replica_log.ReplicaLog(member.manager, member.replica())
             pieces, offset = await log.read(0, 1000)
             assert (len(pieces), offset, len(failed)) == (1, 1, 3)
+
+    asyncio.run(main())
+
+
+def test_a_read_passes_a_high_watermark_among_offsets_that_compaction_has_removed() -> None:
+    """A broker that was killed starts with an older one; its standby gave up for a minute."""
+
+    async def main() -> None:
+        manager = await Harness().manager(config(cleanup_policy="compact"))
+        log = manager.create("t", 0, TOPIC_ID)
+        await settle(log)
+        for offset in (0, 8):
+            log.append_as_follower(batch(base_offset=offset))
+        await settle(log)
+        log._tail.clear()
+        replica: Any = SimpleNamespace(log=log, core=SimpleNamespace(high_watermark=5))
+        local = replica_log.LocalReplicaLog(replica)
+        assert await local.read(1, 1000) == ([], 5)
+        replica.core.high_watermark = 9
+        pieces, offset = await local.read(5, 1000)
+        assert (len(pieces), offset) == (1, 9)
+        await manager.close()
 
     asyncio.run(main())
