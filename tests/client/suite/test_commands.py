@@ -67,6 +67,11 @@ def test_command(
         with connect("sync", system.bootstrap) as client:
             for name in mirrored:
                 client.create_topic(name, partitions=1, replication=system.replication)
+    if "dlq.jobs" in command and "topics create" not in command:
+        with connect("sync", system.bootstrap) as client:
+            own = {"errors.deadletterqueue.group.enable": True} if system.name == "pegel" else {}
+            client.create_topic(f"dlq.{topic}", replication=system.replication, config=own)
+    command = command.replace("dlq.jobs", "dlq.TOPIC")
     if "workers" in command:
         _begin_to_work(system, topic, group)
     if "pegel transactions" in command:
