@@ -13,6 +13,7 @@ from pegel.protocol.record_batch.encode import encode_batch
 from pegel.protocol.record_batch.retain import retain_records
 from pegel_broker.membership import broker_lifecycle
 from pegel_broker.node.node import Node
+from pegel_broker.replication.leader.producing import ProduceRequests
 from pegel_controller.metadata import decode_records
 from pegel_controller.metadata.image import PartitionState
 from pegel_controller.metadata.records import PartitionChangeRecord
@@ -202,3 +203,13 @@ def _metadata_of(node: Node) -> list[Any]:
 
 def _replicas_of(n: int, node: Node) -> list[Any]:
     return [] if node.replicas is None else [_facts(n, node, h) for h in node.replicas.unsorted()]
+
+
+def test_a_request_handler_that_raises_is_a_violation(monkeypatch):
+    def produce(*arguments, **options):
+        monkeypatch.undo()  # only once: the client tries again, and nothing else goes wrong
+        raise KeyError("a bug")
+
+    monkeypatch.setattr(ProduceRequests, "produce", produce)
+    (violation,) = simulate(5, only=[]).violations
+    assert "a request failed: KeyError('a bug')" in violation
