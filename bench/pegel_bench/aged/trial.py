@@ -32,6 +32,8 @@ CLEANER_MB = 128
 _CALM, _REST = 3.0, 0.2
 # Seconds for which the next leader is stopped first, so that the other follower has to truncate.
 _FALLS_BEHIND = 0.15
+# The cleaner gives way to requests. On two busy cores, the full table takes about half an hour.
+_COMPACTION_TIMEOUT = 7200.0
 _SMALL_SEGMENT_BYTES = 1 << 20
 _LOCAL = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 
@@ -237,7 +239,8 @@ class Trial:
             self._until_compacted()
 
     def _until_compacted(self) -> None:
-        until(lambda: self._compaction.is_done, "the table is compacted", pause=0.1)
+        what = "the table is compacted"
+        until(lambda: self._compaction.is_done, what, pause=0.1, timeout=_COMPACTION_TIMEOUT)
 
     def _until_in_sync(self) -> None:
         def in_sync() -> bool:

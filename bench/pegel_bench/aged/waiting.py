@@ -11,13 +11,15 @@ from pegel.testing import ClusterError
 TIMEOUT = 900.0
 
 
-def until(condition: Callable[[], object], what: str, pause: float = 0.01) -> None:
+def until(
+    condition: Callable[[], object], what: str, pause: float = 0.01, timeout: float = TIMEOUT
+) -> None:
     """Return when ``condition`` is true; errors of requests count as false.
 
     Raises:
-        ClusterError: it is still false after ``TIMEOUT`` seconds.
+        ClusterError: it is still false after ``timeout`` seconds.
     """
-    deadline, problem = time.monotonic() + TIMEOUT, ""
+    deadline, problem = time.monotonic() + timeout, ""
     while time.monotonic() < deadline:
         try:
             if condition():
@@ -25,4 +27,4 @@ def until(condition: Callable[[], object], what: str, pause: float = 0.01) -> No
         except (OSError, PegelError) as error:
             problem = f" (last error: {error})"
         time.sleep(pause)
-    raise ClusterError(f"waited {TIMEOUT:g} s in vain until {what}{problem}")
+    raise ClusterError(f"waited {timeout:g} s in vain until {what}{problem}")
