@@ -46,7 +46,7 @@ LOSES_DISKS = {
 FIRST = {
     "a change from or to two voters needs one quorum": 3120,
     "a hand-over given up while its target may still obey": 240,
-    "acknowledges what it has only in memory": 200,
+    "acknowledges what it has only in memory": 980,
     "commits beyond the entries that matched": 115,
     "a membership change before an entry of the own term": 85,
     "membership changes side by side": 40,
