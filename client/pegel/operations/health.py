@@ -328,8 +328,7 @@ def loss_problems(losses: Sequence[Loss]) -> list[Problem]:
     found = []
     for loss in losses:
         if loss.is_avoidable:
-            what = "the whole cluster" if loss.quorum else f"writes to {_first(loss.topics)}"
-            text = f"the loss of node {loss.node_id} would stop {what}"
+            text = f"the loss of node {loss.node_id} would stop {_stopped_by(loss)}"
             about = {"node": loss.node_id, "topics": [] if loss.quorum else loss.topics}
             command = "pegel cluster events --last 20"
             found.append(Problem(Health.DEGRADED, text, command, "next loss", about))
@@ -341,12 +340,15 @@ def rack_loss_problems(losses: Sequence[Loss]) -> list[Problem]:
     found = []
     for loss in losses:
         if loss.is_avoidable:
-            what = "the whole cluster" if loss.quorum else f"writes to {_first(loss.topics)}"
-            text = f"the loss of rack {loss.rack} would stop {what}"
+            text = f"the loss of rack {loss.rack} would stop {_stopped_by(loss)}"
             about = {"rack": loss.rack, "topics": [] if loss.quorum else loss.topics}
             command = "spread voters and brokers over at least three racks"
             found.append(Problem(Health.HEALTHY, text, command, "rack loss", about))
     return found
+
+
+def _stopped_by(loss: Loss) -> str:
+    return "the whole cluster" if loss.quorum else f"writes to {_first(loss.topics)}"
 
 
 def only_voter_problems(cluster: ClusterDescription, quorum: QuorumDescription) -> list[Problem]:

@@ -15,7 +15,7 @@ from functools import partial
 from pegel.runtime.disk import Disk
 from pegel_broker.log.directory.checkpointing import DirectoryCheckpoints
 from pegel_broker.log.producers.aborted_transactions import entries_from
-from pegel_broker.log.producers.store import FrozenProducers, ProducerStore
+from pegel_broker.log.producers.store import FrozenProducers
 from pegel_broker.log.segments.recovery import BATCH_COST
 from pegel_broker.log.segments.segment import (
     Segment,
@@ -204,7 +204,7 @@ class LogSaver:
         """Forget the producers that wrote nothing after this time, in the background."""
         producers = self._state.producers
         producers.expire_verifications(until_ms)
-        store: ProducerStore = producers.store  # a truncation may replace the log's meanwhile
+        store = producers.store  # a truncation may replace the log's meanwhile
         if len(store):
             pack = partial(store.freeze().packed, expire_until_ms=until_ms)
             self._checkpoints.directory.run("background", pack, store.adopt)
