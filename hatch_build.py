@@ -47,8 +47,11 @@ class CompileHook(BuildHookInterface[Any]):
         sources, built = Path(self._folder.name, "sources"), Path(self._folder.name, "built")
         extensions = mypycify(
             ["--config-file=", "--ignore-missing-imports", *_MODULES],
-            target_dir=str(sources), group_name="pegel", opt_level="2", debug_level="0",
-        )  # fmt: skip
+            target_dir=str(sources),
+            group_name="pegel",
+            opt_level="2",
+            debug_level="0",
+        )
         command: Any = Distribution({"ext_modules": extensions}).get_command_obj("build_ext")
         command.build_lib, command.build_temp = str(built), str(sources)
         command.ensure_finalized()

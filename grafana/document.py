@@ -85,9 +85,8 @@ _GROWING = (
     (("topic",), "topic", MAX_TOPIC_SERIES),
     (("group", "topic"), "topic of a group that this node coordinates", MAX_SERIES),
     (("api",), "API that was asked for", LABELS["api"][1]),
-    (("api", "error"), "error of an API that has occurred",
-     LABELS["api"][1] * LABELS["error"][1]),
-)  # fmt: skip
+    (("api", "error"), "error of an API that has occurred", LABELS["api"][1] * LABELS["error"][1]),
+)
 # Labels with few values, which only multiply.
 _FEW = ("acks", "phase")
 
@@ -123,8 +122,9 @@ def fixed() -> int:
 
 
 def _cost() -> list[str]:
-    rows = [f"| each {what} | {each} | {most:,} | {each * most:,} |"
-            for what, each, most in growing()]  # fmt: skip
+    rows = [
+        f"| each {what} | {each} | {most:,} | {each * most:,} |" for what, each, most in growing()
+    ]
     return [
         "### Number of series, and the cost of a scrape",
         "",
@@ -150,31 +150,54 @@ def _runtime() -> list[str]:
         told = ", ".join(f"`{label}`" for label in labels)
         rows.append(f"| `{name}` | {family.type} | {told} | {family.documentation} |")
     return [
-        "### The process, by prometheus_client", "",
-        "The `process_` metrics exist only on Linux, `python_gc_` only in CPython.", "",
-        "| metric | type | labels | meaning |", "|---|---|---|---|", *sorted(rows), "",
-    ]  # fmt: skip
+        "### The process, by prometheus_client",
+        "",
+        "The `process_` metrics exist only on Linux, `python_gc_` only in CPython.",
+        "",
+        "| metric | type | labels | meaning |",
+        "|---|---|---|---|",
+        *sorted(rows),
+        "",
+    ]
 
 
 def document() -> str:
     """The page as Markdown."""
     lines = [_HEAD, BROKER.markdown(), *_runtime(), "### Labels", ""]
-    lines += ["Topic and group names are the only label values that clients choose. There are no",
-              "labels for client ids or addresses, and no series for each partition of a group.",
-              "",
-              "| label | values | maximum number |", "|---|---|---|"]  # fmt: skip
+    lines += [
+        "Topic and group names are the only label values that clients choose. There are no",
+        "labels for client ids or addresses, and no series for each partition of a group.",
+        "",
+        "| label | values | maximum number |",
+        "|---|---|---|",
+    ]
     lines += [f"| `{name}` | {text} | {bound:,} |" for name, (text, bound) in LABELS.items()]
     lines += ["", *_cost()]
-    lines += ["", "## `pegel exporter`", "",
-              "Topics and groups of any Kafka-compatible cluster, at `:9308/metrics`.", "",
-              _COMPARED.format(COMPARED), "",
-              EXPORTER.markdown()]  # fmt: skip
-    lines += ["## Clients", "",
-              "Metrics of a process's producers and consumers: see `pegel.metrics.clients`.", "",
-              CLIENTS.markdown()]  # fmt: skip
-    lines += ["## `pegel bench … --prometheus PORT`", "",
-              "Available during a run. Latencies are measured from the time at which a record was",
-              "scheduled to be sent.", "", BENCH.markdown()]  # fmt: skip
+    lines += [
+        "",
+        "## `pegel exporter`",
+        "",
+        "Topics and groups of any Kafka-compatible cluster, at `:9308/metrics`.",
+        "",
+        _COMPARED.format(COMPARED),
+        "",
+        EXPORTER.markdown(),
+    ]
+    lines += [
+        "## Clients",
+        "",
+        "Metrics of a process's producers and consumers: see `pegel.metrics.clients`.",
+        "",
+        CLIENTS.markdown(),
+    ]
+    lines += [
+        "## `pegel bench … --prometheus PORT`",
+        "",
+        "Available during a run. Latencies are measured from the time at which a record was",
+        "scheduled to be sent.",
+        "",
+        BENCH.markdown(),
+    ]
     return "\n".join(lines).rstrip() + "\n"
 
 

@@ -68,16 +68,20 @@ def main() -> None:
 
 def _arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(
-        prog="make monitor", description=__doc__,
+        prog="make monitor",
+        description=__doc__,
         epilog="Port 0 picks a free one. From make: make monitor ARGS='--brokers 5'.",
-    )  # fmt: skip
+    )
     cluster = "as in `pegel up` [default: as in the data directory; for a new one, {}]"
     parser.add_argument("--brokers", type=int, metavar="N", help=cluster.format(3))
     parser.add_argument("--base-port", type=int, metavar="PORT", help=cluster.format(9092))
     parser.add_argument("--data-dir", default="pegel-data", help="[default: pegel-data]")
     for name, port in (
-        ("prometheus", 9090), ("alertmanager", 9393), ("exporter", 9308), ("grafana", 3000),
-    ):  # fmt: skip
+        ("prometheus", 9090),
+        ("alertmanager", 9393),
+        ("exporter", 9308),
+        ("grafana", 3000),
+    ):
         parser.add_argument(
             f"--{name}-port", type=int, default=port, metavar="PORT", help=f"[default: {port}]"
         )
@@ -115,10 +119,20 @@ class Monitor:
         ready = self._start_cluster()
         nodes = [node["http"] for node in ready["nodes"]]
         exporter = self._at(arguments.exporter_port)
-        self._start("exporter", [
-            sys.executable, "-m", "pegel", "exporter", "-b", ready["bootstrap"],
-            "--listen", exporter,
-        ], self._access())  # fmt: skip
+        self._start(
+            "exporter",
+            [
+                sys.executable,
+                "-m",
+                "pegel",
+                "exporter",
+                "-b",
+                ready["bootstrap"],
+                "--listen",
+                exporter,
+            ],
+            self._access(),
+        )
         self._wait_for("exporter", f"http://{exporter}/metrics")
         alertmanager, about_alerts = self._start_alertmanager()
         address = self._at(arguments.prometheus_port)
@@ -131,10 +145,16 @@ class Monitor:
         path = self._directory / "prometheus.yml"
         path.write_text(configuration.text(config))
         command, bare = programs.in_its_place(prometheus)
-        self._start("Prometheus", [
-            *command, f"--config.file={path}", f"--web.listen-address={address}",
-            f"--storage.tsdb.path={self._directory / 'prometheus'}", "--log.level=warn",
-        ])  # fmt: skip
+        self._start(
+            "Prometheus",
+            [
+                *command,
+                f"--config.file={path}",
+                f"--web.listen-address={address}",
+                f"--storage.tsdb.path={self._directory / 'prometheus'}",
+                "--log.level=warn",
+            ],
+        )
         self._wait_for("Prometheus", f"http://{address}/-/ready")
         about_grafana = self._start_grafana(address)
         print(f"cluster       {ready['bootstrap']}")
@@ -197,10 +217,21 @@ class Monitor:
         options = [f"{name}={value}" for name, value in given.items() if value is not None]
         options += [f"--set={setting}" for setting in arguments.set]
         process = subprocess.Popen(
-            [sys.executable, "-m", "pegel", "up", "--json", "--until-eof",
-             f"--data-dir={arguments.data_dir}", *options],
-            stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, start_new_session=True,
-        )  # fmt: skip
+            [
+                sys.executable,
+                "-m",
+                "pegel",
+                "up",
+                "--json",
+                "--until-eof",
+                f"--data-dir={arguments.data_dir}",
+                *options,
+            ],
+            stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE,
+            text=True,
+            start_new_session=True,
+        )
         self._processes[CLUSTER] = process
         assert process.stdout is not None
         deadline = time.monotonic() + READY_SECONDS
@@ -226,12 +257,17 @@ class Monitor:
         if bare:
             return None, f"not started: {bare}"
         address = self._at(self._arguments.alertmanager_port)
-        self._start("Alertmanager", [
-            *command, f"--config.file={configuration.ALERTMANAGER}",
-            f"--web.listen-address={address}",
-            f"--storage.path={self._directory / 'alertmanager'}",
-            "--cluster.listen-address=", "--log.level=warn",
-        ])  # fmt: skip
+        self._start(
+            "Alertmanager",
+            [
+                *command,
+                f"--config.file={configuration.ALERTMANAGER}",
+                f"--web.listen-address={address}",
+                f"--storage.path={self._directory / 'alertmanager'}",
+                "--cluster.listen-address=",
+                "--log.level=warn",
+            ],
+        )
         self._wait_for("Alertmanager", f"http://{address}/-/ready")
         return address, f"http://{address}/   (as JSON: http://{address}/api/v2/alerts)"
 
@@ -241,13 +277,18 @@ class Monitor:
         if program is None:
             return "not installed: import grafana/dashboards/*.json into any Grafana"
         home = next(
-            (p for p in ("/usr/share/grafana", str(Path(program).resolve().parents[1]))
-             if (Path(p) / "public").is_dir()), None,
-        )  # fmt: skip
+            (
+                p
+                for p in ("/usr/share/grafana", str(Path(program).resolve().parents[1]))
+                if (Path(p) / "public").is_dir()
+            ),
+            None,
+        )
         command = [program] + (["server"] if Path(program).name == "grafana" else [])
         address = self._at(self._arguments.grafana_port)
         self._start(
-            "Grafana", [*command, *(["--homepath", home] if home else [])],
+            "Grafana",
+            [*command, *(["--homepath", home] if home else [])],
             {
                 "GF_SERVER_HTTP_ADDR": "127.0.0.1",
                 "GF_SERVER_HTTP_PORT": address.rpartition(":")[2],
@@ -259,7 +300,7 @@ class Monitor:
                 "PEGEL_PROMETHEUS_URL": f"http://{prometheus}",
                 "PEGEL_DASHBOARDS": str(HERE / "dashboards"),
             },
-        )  # fmt: skip
+        )
         self._wait_for("Grafana", f"http://{address}/api/health")
         return f"http://{address}/dashboards"
 
@@ -270,9 +311,13 @@ class Monitor:
     ) -> None:
         with self._log_of(name).open("wb") as log:
             self._processes[name] = subprocess.Popen(
-                command, stdin=subprocess.DEVNULL, stdout=log, stderr=log,
-                start_new_session=True, env={**os.environ, **(environment or {})},
-            )  # fmt: skip
+                command,
+                stdin=subprocess.DEVNULL,
+                stdout=log,
+                stderr=log,
+                start_new_session=True,
+                env={**os.environ, **(environment or {})},
+            )
         self._tethers.append(Tether(self._processes[name].pid))
 
     def _wait_for(self, name: str, url: str) -> None:

@@ -97,17 +97,26 @@ def _custom(panel: Panel) -> Json:
 def _options(panel: Panel) -> Json:
     if panel.kind == "timeseries":
         return {
-            "legend": {"displayMode": "table", "placement": "bottom", "showLegend": True,
-                       "calcs": ["lastNotNull", "max"]},
+            "legend": {
+                "displayMode": "table",
+                "placement": "bottom",
+                "showLegend": True,
+                "calcs": ["lastNotNull", "max"],
+            },
             "tooltip": {"mode": "multi", "sort": "desc"},
-        }  # fmt: skip
+        }
     if panel.kind == "stat":
         return {
             "colorMode": "background" if panel.limits else "value",
-            "graphMode": "area", "justifyMode": "auto", "orientation": "auto", "textMode": "auto",
-            "wideLayout": True, "showPercentChange": False, "percentChangeColorMode": "standard",
+            "graphMode": "area",
+            "justifyMode": "auto",
+            "orientation": "auto",
+            "textMode": "auto",
+            "wideLayout": True,
+            "showPercentChange": False,
+            "percentChangeColorMode": "standard",
             "reduceOptions": {"calcs": ["lastNotNull"], "values": False},
-        }  # fmt: skip
+        }
     if panel.kind == "table":
         return {"showHeader": True, "cellHeight": "sm", "sortBy": []}
     raise ValueError(panel.kind)
@@ -117,11 +126,18 @@ def panel_json(panel: Panel, number: int, x: int, y: int) -> Json:
     targets = []
     for letter, query in zip("ABCDEFGHIJ", panel.queries, strict=False):
         table = panel.kind == "table"
-        targets.append({
-            "refId": letter, "datasource": DATASOURCE, "expr": query.expr,
-            "legendFormat": query.legend or "__auto", "range": not table, "instant": table,
-            "format": "table" if table else "time_series", "editorMode": "code",
-        })  # fmt: skip
+        targets.append(
+            {
+                "refId": letter,
+                "datasource": DATASOURCE,
+                "expr": query.expr,
+                "legendFormat": query.legend or "__auto",
+                "range": not table,
+                "instant": table,
+                "format": "table" if table else "time_series",
+                "editorMode": "code",
+            }
+        )
     defaults: Json = {
         "unit": panel.unit,
         "thresholds": _thresholds(panel.limits),
@@ -130,8 +146,10 @@ def panel_json(panel: Panel, number: int, x: int, y: int) -> Json:
         "mappings": [],
     }
     for name, value in (
-        ("min", panel.minimum), ("max", panel.maximum), ("decimals", panel.decimals),
-    ):  # fmt: skip
+        ("min", panel.minimum),
+        ("max", panel.maximum),
+        ("decimals", panel.decimals),
+    ):
         if value is not None:
             defaults[name] = value
     return {
@@ -179,10 +197,16 @@ def dashboard_json(board: Dashboard) -> Json:
     for number, item in enumerate(board.panels, 1):
         if isinstance(item, Row):
             y, x, height = y + height, 0, 0
-            panels.append({
-                "id": number, "type": "row", "title": item.title, "collapsed": False,
-                "gridPos": {"x": 0, "y": y, "w": WIDTH, "h": 1}, "panels": [],
-            })  # fmt: skip
+            panels.append(
+                {
+                    "id": number,
+                    "type": "row",
+                    "title": item.title,
+                    "collapsed": False,
+                    "gridPos": {"x": 0, "y": y, "w": WIDTH, "h": 1},
+                    "panels": [],
+                }
+            )
             y += 1
             continue
         if x + item.width > WIDTH:
@@ -192,16 +216,23 @@ def dashboard_json(board: Dashboard) -> Json:
     by_job = f'{board.probe}{{cluster=~"$cluster",job=~"$job"}}'
     variables = [
         {
-            "type": "datasource", "name": "datasource", "label": "Prometheus",
-            "query": "prometheus", "hide": 0, "includeAll": False, "multi": False, "options": [],
+            "type": "datasource",
+            "name": "datasource",
+            "label": "Prometheus",
+            "query": "prometheus",
+            "hide": 0,
+            "includeAll": False,
+            "multi": False,
+            "options": [],
             "current": {"selected": False, "text": "default", "value": "default"},
-            "refresh": 1, "regex": "",
+            "refresh": 1,
+            "regex": "",
         },
         _variable("cluster", "Cluster", f"label_values({board.probe}, cluster)"),
         _variable("job", "Job", f'label_values({board.probe}{{cluster=~"$cluster"}}, job)'),
         _variable("instance", "Instance", f"label_values({by_job}, instance)"),
         *(_variable(*one) for one in board.extra),
-    ]  # fmt: skip
+    ]
     return {
         "uid": board.uid,
         "title": board.title,
@@ -216,11 +247,20 @@ def dashboard_json(board: Dashboard) -> Json:
         "timezone": "browser",
         "timepicker": {},
         "annotations": {"list": []},
-        "links": [{
-            "type": "dashboards", "title": "Pegel", "tags": ["pegel"], "asDropdown": True,
-            "includeVars": True, "keepTime": True, "icon": "external link", "targetBlank": False,
-            "tooltip": "", "url": "",
-        }],
+        "links": [
+            {
+                "type": "dashboards",
+                "title": "Pegel",
+                "tags": ["pegel"],
+                "asDropdown": True,
+                "includeVars": True,
+                "keepTime": True,
+                "icon": "external link",
+                "targetBlank": False,
+                "tooltip": "",
+                "url": "",
+            }
+        ],
         "templating": {"list": variables},
         "panels": panels,
-    }  # fmt: skip
+    }

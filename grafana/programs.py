@@ -46,8 +46,11 @@ def fetch() -> str:
     for packages in ((*PACKAGES, *_for_pages()), PACKAGES):
         done = subprocess.run(
             ["apt-get", "download", *packages],
-            cwd=FETCHED, capture_output=True, text=True, check=False,
-        )  # fmt: skip
+            cwd=FETCHED,
+            capture_output=True,
+            text=True,
+            check=False,
+        )
         if done.returncode == 0:
             break
     if done.returncode:
@@ -63,9 +66,17 @@ def fetch() -> str:
 def _for_pages() -> list[str]:
     """Packages with the scripts and fonts of Prometheus' pages: of all that it depends on."""
     asked = ["apt-cache", "depends", "--recurse"]
-    asked += [f"--no-{kind}" for kind in (
-        "recommends", "suggests", "conflicts", "breaks", "replaces", "enhances",
-    )]  # fmt: skip
+    asked += [
+        f"--no-{kind}"
+        for kind in (
+            "recommends",
+            "suggests",
+            "conflicts",
+            "breaks",
+            "replaces",
+            "enhances",
+        )
+    ]
     done = subprocess.run([*asked, PACKAGES[0]], capture_output=True, text=True, check=False)
     return sorted({x for x in done.stdout.splitlines() if x.startswith(("libjs-", "fonts-"))})
 

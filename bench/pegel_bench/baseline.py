@@ -82,9 +82,13 @@ def _goals(
 def _footprint() -> Section:
     def at_most(where: str, figure: str, bound: float) -> Goal:
         return Goal(
-            workload="footprint", where={"with": where}, figure=figure, bound=bound, less=True,
+            workload="footprint",
+            where={"with": where},
+            figure=figure,
+            bound=bound,
+            less=True,
             against=Against.NOTHING,
-        )  # fmt: skip
+        )
 
     many = f"{_MANY_PARTITIONS:,} partitions"
     return Section(
@@ -124,11 +128,13 @@ def _produce(
             for partitions in (1, 3)
             for mode in acks
             for goal in _goals(
-                "throughput", {"row": name, "acks": mode, "partitions": partitions}, False,
+                "throughput",
+                {"row": name, "acks": mode, "partitions": partitions},
+                False,
                 {"mb_per_s": bound},
             )
         ),
-    )  # fmt: skip
+    )
 
 
 def _latency(
@@ -137,44 +143,80 @@ def _latency(
     return Section(
         name,
         about,
-        lambda bench, spec: latency(
-            bench, replace(spec, **load), [mode], acks, ["raw"]
-        ),
+        lambda bench, spec: latency(bench, replace(spec, **load), [mode], acks, ["raw"]),
         tuple(goals),
-    )  # fmt: skip
+    )
 
 
 def _latencies() -> Iterator[Section]:
     one, deep, steady, busy = "one-at-a-time", "pipelined", "open-600", "open-3000"
     yield _latency(
-        one, "one record of 100 B, the next when it is acknowledged", "one", ["1", "all"],
+        one,
+        "one record of 100 B, the next when it is acknowledged",
+        "one",
+        ["1", "all"],
         [
-            goal for mode in ("1", "all")
-            for goal in _goals("latency", {"row": one, "acks": mode}, True,
-                               {"p50_ms": 1.0, "p99_ms": 0.5, "p99.9_ms": 0.5})
+            goal
+            for mode in ("1", "all")
+            for goal in _goals(
+                "latency",
+                {"row": one, "acks": mode},
+                True,
+                {"p50_ms": 1.0, "p99_ms": 0.5, "p99.9_ms": 0.5},
+            )
         ],
-        batch_records=1, partitions=3,
-    )  # fmt: skip
+        batch_records=1,
+        partitions=3,
+    )
     yield _latency(
-        deep, "single records of 100 B, 16 deep on each of three connections", "pipelined",
-        ["all"], list(_goals("latency", {"row": deep}, False, {"requests_per_s": 10.0})),
-        batch_records=1, partitions=3, in_flight=16,
-    )  # fmt: skip
+        deep,
+        "single records of 100 B, 16 deep on each of three connections",
+        "pipelined",
+        ["all"],
+        list(_goals("latency", {"row": deep}, False, {"requests_per_s": 10.0})),
+        batch_records=1,
+        partitions=3,
+        in_flight=16,
+    )
     yield _latency(
-        steady, "open loop, 600 requests a second of 10 x 1 KB", "open", ["all"],
+        steady,
+        "open loop, 600 requests a second of 10 x 1 KB",
+        "open",
+        ["all"],
         list(_goals("latency", {"row": steady}, True, {"p50_ms": 1.0, "p99_ms": 0.5})),
-        record_bytes=1000, batch_records=10, partitions=3, rate=600.0,
-    )  # fmt: skip
+        record_bytes=1000,
+        batch_records=10,
+        partitions=3,
+        rate=600.0,
+    )
     yield _latency(
-        busy, "open loop, 3,000 requests a second of 10 x 1 KB", "open", ["all"],
+        busy,
+        "open loop, 3,000 requests a second of 10 x 1 KB",
+        "open",
+        ["all"],
         [
-            Goal(workload="latency", where={"row": busy}, figure="p99_ms", bound=50.0, less=True,
-                 against=Against.NOTHING),
-            Goal(workload="latency", where={"row": busy}, figure="requests_per_s", bound=2_950.0,
-                 less=False, against=Against.NOTHING),
+            Goal(
+                workload="latency",
+                where={"row": busy},
+                figure="p99_ms",
+                bound=50.0,
+                less=True,
+                against=Against.NOTHING,
+            ),
+            Goal(
+                workload="latency",
+                where={"row": busy},
+                figure="requests_per_s",
+                bound=2_950.0,
+                less=False,
+                against=Against.NOTHING,
+            ),
         ],
-        record_bytes=1000, batch_records=10, partitions=3, rate=3000.0,
-    )  # fmt: skip
+        record_bytes=1000,
+        batch_records=10,
+        partitions=3,
+        rate=3000.0,
+    )
 
 
 def _clients() -> Iterator[Section]:
@@ -183,24 +225,34 @@ def _clients() -> Iterator[Section]:
         writes,
         "librdkafka from Python, records of 100 B, three partitions",
         lambda bench, spec: throughput(
-            bench, replace(spec, record_bytes=100), ["0", "1", "all"], [3],
+            bench,
+            replace(spec, record_bytes=100),
+            ["0", "1", "all"],
+            [3],
             [_LIBRDKAFKA],
         ),
         tuple(
-            goal for mode in ("0", "1", "all")
-            for goal in _goals("throughput", {"row": writes, "acks": mode}, False,
-                               {"records_per_s": 1.2})
+            goal
+            for mode in ("0", "1", "all")
+            for goal in _goals(
+                "throughput", {"row": writes, "acks": mode}, False, {"records_per_s": 1.2}
+            )
         ),
         (_LIBRDKAFKA,),
-    )  # fmt: skip
+    )
     of_librdkafka: dict[str, object] = {"row": reads, "client": _LIBRDKAFKA}
     unpaused = f"{reads}-unpaused"
 
     def times_librdkafka(row: str) -> Goal:
         return Goal(
-            workload="consume", where={"row": reads, "client": "pegel"}, figure="records_per_s",
-            bound=5.0, less=False, against=Against.CASE, over={"row": row, "client": _LIBRDKAFKA},
-        )  # fmt: skip
+            workload="consume",
+            where={"row": reads, "client": "pegel"},
+            figure="records_per_s",
+            bound=5.0,
+            less=False,
+            against=Against.CASE,
+            over={"row": row, "client": _LIBRDKAFKA},
+        )
 
     yield Section(
         reads,
@@ -211,12 +263,13 @@ def _clients() -> Iterator[Section]:
             times_librdkafka(reads),
         ),
         (_LIBRDKAFKA,),
-    )  # fmt: skip
+    )
     yield Section(
         unpaused,
         f"the same by librdkafka where a full queue pauses it for {_PAUSE_MS} ms, not for a second",
         lambda bench, spec: _read_small(
-            bench, replace(spec, client_settings={"fetch.queue.backoff.ms": _PAUSE_MS}),
+            bench,
+            replace(spec, client_settings={"fetch.queue.backoff.ms": _PAUSE_MS}),
             [_LIBRDKAFKA],
         ),
         (
@@ -225,7 +278,7 @@ def _clients() -> Iterator[Section]:
             times_librdkafka(unpaused),
         ),
         (_LIBRDKAFKA,),
-    )  # fmt: skip
+    )
 
 
 def _as_called() -> Section:
@@ -239,14 +292,18 @@ def _as_called() -> Section:
         lambda bench, spec: clients(bench, replace(spec, record_bytes=100), doings, records),
         tuple(
             Goal(
-                workload="clients", where={"row": name, "doing": doing, "client": "pegel"},
-                figure="records_per_s", bound=1.0, less=False, against=Against.CASE,
+                workload="clients",
+                where={"row": name, "doing": doing, "client": "pegel"},
+                figure="records_per_s",
+                bound=1.0,
+                less=False,
+                against=Against.CASE,
                 over={"row": name, "doing": doing, "client": _LIBRDKAFKA},
             )
             for doing in doings
         ),
         (_LIBRDKAFKA,),
-    )  # fmt: skip
+    )
 
 
 def _crowds() -> Iterator[Section]:
@@ -275,11 +332,17 @@ def _crowds() -> Iterator[Section]:
         lambda bench, spec: crowd.partitions(bench, spec, [_CROWDED_PARTITIONS]),
         (
             *goals(many, {}, written_s=1.0, resident_mb=0.25, metadata_ms=1.0, back_s=1.0),
-            Goal(workload=many, where={"row": many}, figure="gap_ms", bound=500.0, less=True,
-                 against=Against.NOTHING),
+            Goal(
+                workload=many,
+                where={"row": many},
+                figure="gap_ms",
+                bound=500.0,
+                less=True,
+                against=Against.NOTHING,
+            ),
         ),
         own_only=True,
-    )  # fmt: skip
+    )
 
 
 def _steady(spec: LoadSpec) -> LoadSpec:
@@ -300,15 +363,23 @@ def _transactions() -> Section:
         "transactions",
         "transactions of 1, 10 and 100 records, by 1 and by 100 producers at the same time",
         lambda bench, spec: transactions(
-            bench, replace(spec, kind="transactions", driver="pegel", partitions=3), sizes,
+            bench,
+            replace(spec, kind="transactions", driver="pegel", partitions=3),
+            sizes,
             producers,
         ),
         tuple(
-            goal for count in producers for size in sizes
-            for goal in _goals("transactions", {"producers": count, "records each": size}, False,
-                               {"requests_per_s": 1.0})
+            goal
+            for count in producers
+            for size in sizes
+            for goal in _goals(
+                "transactions",
+                {"producers": count, "records each": size},
+                False,
+                {"requests_per_s": 1.0},
+            )
         ),
-    )  # fmt: skip
+    )
 
 
 def _groups() -> Iterator[Section]:
@@ -322,10 +393,16 @@ def _groups() -> Iterator[Section]:
         ),
         (
             *_goals(join, {"row": join}, True, {"stable_s": 1.0, "pause_ms": 1.0}),
-            Goal(workload=join, where={"row": join}, figure="moved", less=True,
-                 bound=-(-partitions // (members + 1)), against=Against.NOTHING),
+            Goal(
+                workload=join,
+                where={"row": join},
+                figure="moved",
+                less=True,
+                bound=-(-partitions // (members + 1)),
+                against=Against.NOTHING,
+            ),
         ),
-    )  # fmt: skip
+    )
     yield Section(
         shared,
         f"{workers:,} workers of a share group take jobs from one partition",
@@ -344,15 +421,21 @@ def _groups() -> Iterator[Section]:
 def _failover() -> Section:
     def gap(how: str, client: str, bound: float) -> Goal:
         return Goal(
-            workload="failover", where={"how": how, "client": client}, figure="gap_ms",
-            bound=bound, less=True, against=Against.NOTHING,
-        )  # fmt: skip
+            workload="failover",
+            where={"how": how, "client": client},
+            figure="gap_ms",
+            bound=bound,
+            less=True,
+            against=Against.NOTHING,
+        )
 
     return Section(
         "failover",
         "the leader is killed, stopped, terminated; a prober and librdkafka watch",
         lambda bench, spec: failover(
-            bench, replace(spec, rate=100.0, seconds=7.0), ["kill", "stop", "terminate"],
+            bench,
+            replace(spec, rate=100.0, seconds=7.0),
+            ["kill", "stop", "terminate"],
             ["raw", _LIBRDKAFKA],
         ),
         (
@@ -364,22 +447,37 @@ def _failover() -> Section:
         ),
         (_LIBRDKAFKA,),
         own_only=True,
-    )  # fmt: skip
+    )
 
 
 SECTIONS: tuple[Section, ...] = (
     _footprint(),
-    _produce("produce-1mb", "produce batches of 1 MB, records of 100 B", 100, 1_000_000,
-             ("0", "1", "all"), 1.5),
-    _produce("produce-500kb", "produce batches of 500 KB, records of 1 KB", 1_000, 500_000,
-             ("1", "all"), 1.3),
+    _produce(
+        "produce-1mb",
+        "produce batches of 1 MB, records of 100 B",
+        100,
+        1_000_000,
+        ("0", "1", "all"),
+        1.5,
+    ),
+    _produce(
+        "produce-500kb",
+        "produce batches of 500 KB, records of 1 KB",
+        1_000,
+        500_000,
+        ("1", "all"),
+        1.3,
+    ),
     Section(
-        "fetch", "fetch records of 1 KB, three partitions, batches not decoded",
+        "fetch",
+        "fetch records of 1 KB, three partitions, batches not decoded",
         lambda bench, spec: consume(
             bench,
-            replace(spec, record_bytes=1_000, batch_records=records_in(500_000, 1_000),
-                    partitions=3),
-            ["raw"], 300.0,
+            replace(
+                spec, record_bytes=1_000, batch_records=records_in(500_000, 1_000), partitions=3
+            ),
+            ["raw"],
+            300.0,
         ),
         tuple(_goals("consume", {"row": "fetch"}, False, {"mb_per_s": 0.8})),
     ),
@@ -390,4 +488,4 @@ SECTIONS: tuple[Section, ...] = (
     _transactions(),
     *_groups(),
     _failover(),
-)  # fmt: skip
+)

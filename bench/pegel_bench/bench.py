@@ -75,19 +75,24 @@ class Bench:
             command=shlex.join(["pegel", *sys.argv[1:]]),
             environment=environment(),
             setup={
-                **self.setup, "replication": self.replication, "min.insync.replicas":
-                self.min_insync, "seed": self.seed, "rounds": self.rounds,
+                **self.setup,
+                "replication": self.replication,
+                "min.insync.replicas": self.min_insync,
+                "seed": self.seed,
+                "rounds": self.rounds,
                 "load_processes": self.processes,
             },
             targets={
                 t.name: {
-                    "bootstrap": t.bootstrap, "version": t.version, "settings": t.settings,
+                    "bootstrap": t.bootstrap,
+                    "version": t.version,
+                    "settings": t.settings,
                     "durability": _durability(t, self.topic_config),
                     "ready_seconds": t.ready_seconds,
                 }
                 for t in self.targets
             },
-        )  # fmt: skip
+        )
         self._rng = random.Random()
 
     def turns(self) -> Iterator[tuple[int, Target]]:
@@ -126,9 +131,12 @@ class Bench:
                 assignment = dict.fromkeys(range(partitions), replicas)
             first = partitions if assignment else min(partitions, _PARTITIONS_AT_ONCE)
             await client.admin.create_topic(
-                name, partitions=first, replication=self.replication, config=config,
+                name,
+                partitions=first,
+                replication=self.replication,
+                config=config,
                 assignment=assignment,
-            )  # fmt: skip
+            )
             while first < partitions:
                 first = min(partitions, first + _PARTITIONS_AT_ONCE)
                 await client.admin.grow_topic(name, first)
@@ -218,11 +226,16 @@ def to_row(
     """The figures that all loads have."""
     histogram = merge([result.histogram])
     figures: dict[str, float] = {
-        "requests": result.requests, "sent": result.sent, "acknowledged": result.acknowledged,
-        "failed": result.failed, "lost": result.lost, "doubled": result.doubled,
-        "seconds": result.seconds, "client_cpu_s": result.cpu_seconds,
+        "requests": result.requests,
+        "sent": result.sent,
+        "acknowledged": result.acknowledged,
+        "failed": result.failed,
+        "lost": result.lost,
+        "doubled": result.doubled,
+        "seconds": result.seconds,
+        "client_cpu_s": result.cpu_seconds,
         "broker_cpu_s": result.broker_cpu_seconds,
-    }  # fmt: skip
+    }
     # Without acknowledgements, count what was sent, but never what failed.
     records = result.acknowledged or result.sent - result.failed
     done = records / result.sent if result.sent else 1.0
@@ -240,11 +253,18 @@ def to_row(
         figures["joined_s"] = result.joined_seconds
     figures |= result.figures
     row = Row(
-        target=target.name, workload=workload, case=case, round=number, figures=figures,
-        curve=curve_ms(histogram), notes=result.notes, errors=result.errors,
-        ok=not result.lost and not result.doubled, verified=result.verified,
+        target=target.name,
+        workload=workload,
+        case=case,
+        round=number,
+        figures=figures,
+        curve=curve_ms(histogram),
+        notes=result.notes,
+        errors=result.errors,
+        ok=not result.lost and not result.doubled,
+        verified=result.verified,
         interrupted=result.interrupted,
-    )  # fmt: skip
+    )
     if result.second_histogram:
         second = merge([result.second_histogram])
         row.second_curve = curve_ms(second)

@@ -35,8 +35,10 @@ _SHARED = (
 _ACKS = ("0", "1", "all")
 # Options for crowds, and what they count.
 _CROWDS = {
-    "clients": "producers with as many consumers", "groups": "groups", "partitions": "partitions",
-}  # fmt: skip
+    "clients": "producers with as many consumers",
+    "groups": "groups",
+    "partitions": "partitions",
+}
 # When the sweep varies something else.
 _SWEPT_PARTITIONS = 3
 # librdkafka does not report the time of a single request, so latencies use the other two.
@@ -44,14 +46,20 @@ _TIMED_DRIVERS = DRIVERS[:2]
 
 
 def _client(*drivers: str) -> Callable[[F], F]:
-    about = ("Client that makes the load: raw (pre-encoded batches over plain sockets, so only "
-             "the broker is measured), pegel")  # fmt: skip
+    about = (
+        "Client that makes the load: raw (pre-encoded batches over plain sockets, so only "
+        "the broker is measured), pegel"
+    )
     if "librdkafka" in drivers:
         about += ", or librdkafka if confluent-kafka is installed"
     return click.option(
-        "--client", "drivers", default="raw", show_default=True, metavar=",".join(drivers),
+        "--client",
+        "drivers",
+        default="raw",
+        show_default=True,
+        metavar=",".join(drivers),
         help=about + ".",
-    )  # fmt: skip
+    )
 
 
 @click.group(cls=Group)
@@ -88,12 +96,27 @@ def _spec(setup: dict[str, Any], seed: int, **more: Any) -> Any:
 @bench.command()
 @click.option("--acks", default="0,1,all", show_default=True, help="Values of acks to measure.")
 @click.option("--partitions", default="1,3", show_default=True, help="Numbers of partitions.")
-@click.option("--batch-bytes", type=click.IntRange(min=1), default=1_000_000, show_default=True,
-              help="Size of each batch.")  # fmt: skip
-@click.option("--in-flight", type=click.IntRange(1, 1000), default=5, show_default=True,
-              help="Requests in flight per connection.")  # fmt: skip
-@click.option("--connections", type=click.IntRange(1, 10_000), default=1, show_default=True,
-              help="Connections to each leader.")  # fmt: skip
+@click.option(
+    "--batch-bytes",
+    type=click.IntRange(min=1),
+    default=1_000_000,
+    show_default=True,
+    help="Size of each batch.",
+)
+@click.option(
+    "--in-flight",
+    type=click.IntRange(1, 1000),
+    default=5,
+    show_default=True,
+    help="Requests in flight per connection.",
+)
+@click.option(
+    "--connections",
+    type=click.IntRange(1, 10_000),
+    default=1,
+    show_default=True,
+    help="Connections to each leader.",
+)
 @_client(*DRIVERS)
 @client_set
 @load_options(record_bytes=100)
@@ -120,10 +143,14 @@ def throughput(**options: Any) -> None:
         )
     setup["batch_records"] = records_in(setup["batch_bytes"], setup["record_bytes"])
     spec = _spec(
-        setup, shared["seed"], batch_records=setup["batch_records"],
-        in_flight=setup["in_flight"], connections=setup["connections"],
-        batch_bytes=setup["batch_bytes"], client_settings=client_settings,
-    )  # fmt: skip
+        setup,
+        shared["seed"],
+        batch_records=setup["batch_records"],
+        in_flight=setup["in_flight"],
+        connections=setup["connections"],
+        batch_bytes=setup["batch_bytes"],
+        client_settings=client_settings,
+    )
 
     from pegel_bench.workloads.throughput import throughput
 
@@ -131,19 +158,44 @@ def throughput(**options: Any) -> None:
 
 
 @bench.command()
-@click.option("--mode", "modes", default="open,one,pipelined", show_default=True,
-              help="open: send at --rate, whatever happens. one: send the next request after the "
-                   "response. pipelined: keep --in-flight requests in flight.")  # fmt: skip
+@click.option(
+    "--mode",
+    "modes",
+    default="open,one,pipelined",
+    show_default=True,
+    help="open: send at --rate, whatever happens. one: send the next request after the "
+    "response. pipelined: keep --in-flight requests in flight.",
+)
 @click.option("--acks", default="1,all", show_default=True, help="Values of acks to measure.")
-@click.option("--rate", type=Number(min=0.1), default=600.0, show_default=True,
-              help="Requests per second of the open loop.")  # fmt: skip
-@click.option("--batch-records", type=click.IntRange(min=1), default=1, show_default=True,
-              help="Records in each request.")  # fmt: skip
+@click.option(
+    "--rate",
+    type=Number(min=0.1),
+    default=600.0,
+    show_default=True,
+    help="Requests per second of the open loop.",
+)
+@click.option(
+    "--batch-records",
+    type=click.IntRange(min=1),
+    default=1,
+    show_default=True,
+    help="Records in each request.",
+)
 @click.option("--partitions", type=click.IntRange(min=1), default=3, show_default=True)
-@click.option("--in-flight", type=click.IntRange(1, 1000), default=16, show_default=True,
-              help="Requests in flight per connection, if pipelined.")  # fmt: skip
-@click.option("--connections", type=click.IntRange(1, 10_000), default=1, show_default=True,
-              help="Connections to each leader.")  # fmt: skip
+@click.option(
+    "--in-flight",
+    type=click.IntRange(1, 1000),
+    default=16,
+    show_default=True,
+    help="Requests in flight per connection, if pipelined.",
+)
+@click.option(
+    "--connections",
+    type=click.IntRange(1, 10_000),
+    default=1,
+    show_default=True,
+    help="Connections to each leader.",
+)
 @_client(*_TIMED_DRIVERS)
 @load_options(record_bytes=100, seconds=5.0)
 @common
@@ -159,10 +211,14 @@ def latency(**options: Any) -> None:
     drivers = choices(setup["drivers"], _TIMED_DRIVERS, "--client")
     _check_processes(setup["processes"], setup["partitions"])
     spec = _spec(
-        setup, shared["seed"], batch_records=setup["batch_records"], rate=setup["rate"],
-        in_flight=setup["in_flight"], connections=setup["connections"],
+        setup,
+        shared["seed"],
+        batch_records=setup["batch_records"],
+        rate=setup["rate"],
+        in_flight=setup["in_flight"],
+        connections=setup["connections"],
         partitions=setup["partitions"],
-    )  # fmt: skip
+    )
 
     from pegel_bench.workloads.latency import latency
 
@@ -171,10 +227,20 @@ def latency(**options: Any) -> None:
 
 @bench.command()
 @click.option("--partitions", type=click.IntRange(min=1), default=3, show_default=True)
-@click.option("--megabytes", type=Number(min=1), default=300.0, show_default=True,
-              help="Data to write first, which is then read repeatedly.")  # fmt: skip
-@click.option("--fetch-bytes", type=click.IntRange(min=1024), default=1024 * 1024,
-              show_default=True, help="Maximum bytes per partition in a fetch.")  # fmt: skip
+@click.option(
+    "--megabytes",
+    type=Number(min=1),
+    default=300.0,
+    show_default=True,
+    help="Data to write first, which is then read repeatedly.",
+)
+@click.option(
+    "--fetch-bytes",
+    type=click.IntRange(min=1024),
+    default=1024 * 1024,
+    show_default=True,
+    help="Maximum bytes per partition in a fetch.",
+)
 @_client(*DRIVERS)
 @client_set
 @load_options(record_bytes=1000)
@@ -191,10 +257,13 @@ def consume(**options: Any) -> None:
     from pegel_bench.load.spec import records_in
 
     spec = _spec(
-        setup, shared["seed"], partitions=setup["partitions"], fetch_bytes=setup["fetch_bytes"],
+        setup,
+        shared["seed"],
+        partitions=setup["partitions"],
+        fetch_bytes=setup["fetch_bytes"],
         batch_records=records_in(500_000, setup["record_bytes"]),
         client_settings=client_settings,
-    )  # fmt: skip
+    )
 
     from pegel_bench.workloads.consume import consume
 
@@ -203,8 +272,9 @@ def consume(**options: Any) -> None:
 
 @bench.command("end-to-end")
 @click.option("--acks", default="1,all", show_default=True, help="Values of acks to measure.")
-@click.option("--rate", type=Number(min=0.1), default=500.0, show_default=True,
-              help="Records per second.")  # fmt: skip
+@click.option(
+    "--rate", type=Number(min=0.1), default=500.0, show_default=True, help="Records per second."
+)
 @click.option("--partitions", type=click.IntRange(min=1), default=3, show_default=True)
 @_client(*_TIMED_DRIVERS)
 @load_options(record_bytes=100, seconds=5.0)
@@ -217,9 +287,12 @@ def end_to_end(**options: Any) -> None:
     if setup["processes"] > 1:
         raise click.BadParameter("this load needs a single process", param_hint="--processes")
     spec = _spec(
-        setup, shared["seed"], rate=setup["rate"], partitions=setup["partitions"],
+        setup,
+        shared["seed"],
+        rate=setup["rate"],
+        partitions=setup["partitions"],
         batch_records=1,
-    )  # fmt: skip
+    )
 
     from pegel_bench.workloads.end_to_end import end_to_end
 
@@ -227,10 +300,15 @@ def end_to_end(**options: Any) -> None:
 
 
 @bench.command()
-@click.option("--records", default="1,10,100", show_default=True,
-              help="Records in each transaction.")  # fmt: skip
-@click.option("--producers", default="1,100", show_default=True,
-              help="Producers that write at the same time, each with its own id.")  # fmt: skip
+@click.option(
+    "--records", default="1,10,100", show_default=True, help="Records in each transaction."
+)
+@click.option(
+    "--producers",
+    default="1,100",
+    show_default=True,
+    help="Producers that write at the same time, each with its own id.",
+)
 @click.option("--partitions", type=click.IntRange(min=1), default=3, show_default=True)
 @click.option(
     "--megabytes",
@@ -254,9 +332,12 @@ def transactions(**options: Any) -> None:
     if setup["processes"] > 1:
         raise click.BadParameter("this load needs a single process", param_hint="--processes")
     spec = _spec(
-        setup, shared["seed"], kind="transactions", driver="pegel",
+        setup,
+        shared["seed"],
+        kind="transactions",
+        driver="pegel",
         partitions=setup["partitions"],
-    )  # fmt: skip
+    )
 
     def work(bench: Any) -> None:
         from pegel_bench.workloads.transactions import read_transactions, transactions
@@ -269,17 +350,42 @@ def transactions(**options: Any) -> None:
 
 
 @bench.command()
-@click.option("--protocol", "protocols", default="classic,consumer", show_default=True,
-              help="What the members speak.")  # fmt: skip
-@click.option("--members", type=click.IntRange(min=1), default=100, show_default=True,
-              help="Members before another one joins.")  # fmt: skip
+@click.option(
+    "--protocol",
+    "protocols",
+    default="classic,consumer",
+    show_default=True,
+    help="What the members speak.",
+)
+@click.option(
+    "--members",
+    type=click.IntRange(min=1),
+    default=100,
+    show_default=True,
+    help="Members before another one joins.",
+)
 @click.option("--partitions", type=click.IntRange(min=1), default=1000, show_default=True)
-@click.option("--rate", type=Number(min=1), default=500.0, show_default=True,
-              help="Records per second, to all partitions in turn.")  # fmt: skip
-@click.option("--seconds", type=Number(min=0.5), default=5.0, show_default=True,
-              help="Time before the new member joins, for comparison.")  # fmt: skip
-@click.option("--warm-up", type=Number(min=0.0), default=3.0, show_default=True,
-              help="Seconds of the same load before that, not counted.")  # fmt: skip
+@click.option(
+    "--rate",
+    type=Number(min=1),
+    default=500.0,
+    show_default=True,
+    help="Records per second, to all partitions in turn.",
+)
+@click.option(
+    "--seconds",
+    type=Number(min=0.5),
+    default=5.0,
+    show_default=True,
+    help="Time before the new member joins, for comparison.",
+)
+@click.option(
+    "--warm-up",
+    type=Number(min=0.0),
+    default=3.0,
+    show_default=True,
+    help="Seconds of the same load before that, not counted.",
+)
 @common
 def rebalance(**options: Any) -> None:
     """Measure how one more member joins a consumer group.
@@ -297,19 +403,32 @@ def rebalance(**options: Any) -> None:
     if setup["partitions"] <= setup["members"]:
         raise click.BadParameter("each member needs a partition", param_hint="--partitions")
     spec = _spec(
-        setup, shared["seed"], connections=setup["members"], partitions=setup["partitions"],
+        setup,
+        shared["seed"],
+        connections=setup["members"],
+        partitions=setup["partitions"],
         rate=setup["rate"],
-    )  # fmt: skip
+    )
 
     run(shared, setup, lambda bench: rebalance(bench, spec, protocols))
 
 
 @bench.command()
-@click.option("--workers", default="1000", show_default=True, metavar="N,…",
-              help="Workers in the group, at most 1,000.")  # fmt: skip
-@click.option("--jobs", type=click.IntRange(min=1000), default=50_000, show_default=True,
-              help="Jobs to write first, each a record of its own; a measurement ends early when "
-                   "all are done.")  # fmt: skip
+@click.option(
+    "--workers",
+    default="1000",
+    show_default=True,
+    metavar="N,…",
+    help="Workers in the group, at most 1,000.",
+)
+@click.option(
+    "--jobs",
+    type=click.IntRange(min=1000),
+    default=50_000,
+    show_default=True,
+    help="Jobs to write first, each a record of its own; a measurement ends early when "
+    "all are done.",
+)
 @load_options(record_bytes=100, seconds=10.0)
 @common
 def queue(**options: Any) -> None:
@@ -335,19 +454,51 @@ def queue(**options: Any) -> None:
 
 
 @bench.command()
-@click.option("--how", "hows", default="kill", show_default=True, metavar="kill,stop,terminate",
-              help="What happens to the leader: SIGKILL, SIGSTOP, SIGTERM.")  # fmt: skip
-@click.option("--leader", "whoms", default="any", show_default=True, metavar="any,controller",
-              help="Which leader fails: any, or one that is the active controller.")  # fmt: skip
-@click.option("--client", "drivers", default=None, metavar="raw,pegel,librdkafka",
-              help="Clients that measure: raw (asks every node), pegel, librdkafka.  "
-                   "[default: all that are installed]")  # fmt: skip
-@click.option("--rate", type=Number(1, 1000), default=100.0, show_default=True,
-              help="Records per second of each client.")  # fmt: skip
-@click.option("--seconds", type=Number(min=3.0), default=7.0, show_default=True,
-              help="Length of each run; at least 20 with Apache Kafka.")  # fmt: skip
-@click.option("--picture", "picture_file", type=OutputFile(), metavar="FILE",
-              help="Draw the first failure of all clusters on one time scale (SVG).")  # fmt: skip
+@click.option(
+    "--how",
+    "hows",
+    default="kill",
+    show_default=True,
+    metavar="kill,stop,terminate",
+    help="What happens to the leader: SIGKILL, SIGSTOP, SIGTERM.",
+)
+@click.option(
+    "--leader",
+    "whoms",
+    default="any",
+    show_default=True,
+    metavar="any,controller",
+    help="Which leader fails: any, or one that is the active controller.",
+)
+@click.option(
+    "--client",
+    "drivers",
+    default=None,
+    metavar="raw,pegel,librdkafka",
+    help="Clients that measure: raw (asks every node), pegel, librdkafka.  "
+    "[default: all that are installed]",
+)
+@click.option(
+    "--rate",
+    type=Number(1, 1000),
+    default=100.0,
+    show_default=True,
+    help="Records per second of each client.",
+)
+@click.option(
+    "--seconds",
+    type=Number(min=3.0),
+    default=7.0,
+    show_default=True,
+    help="Length of each run; at least 20 with Apache Kafka.",
+)
+@click.option(
+    "--picture",
+    "picture_file",
+    type=OutputFile(),
+    metavar="FILE",
+    help="Draw the first failure of all clusters on one time scale (SVG).",
+)
 @common
 def failover(**options: Any) -> None:
     """Make a partition's leader fail, and measure how long nothing is acknowledged.
@@ -359,9 +510,9 @@ def failover(**options: Any) -> None:
     _refuse_costs(shared, "failover")
     hows = choices(setup["hows"], ("kill", "stop", "terminate"), "--how")
     whoms = choices(setup["whoms"], ("any", "controller"), "--leader")
-    drivers = _installed() if setup["drivers"] is None else choices(
-        setup["drivers"], DRIVERS, "--client"
-    )  # fmt: skip
+    drivers = (
+        _installed() if setup["drivers"] is None else choices(setup["drivers"], DRIVERS, "--client")
+    )
     check_drivers(drivers)
     spec = _spec(setup, shared["seed"], rate=setup["rate"])
     setup["first_warm_up"] = 0.0
@@ -372,15 +523,21 @@ def failover(**options: Any) -> None:
 
 
 @bench.command()
-@click.option("--programs", default="0,3", show_default=True, metavar="N,…",
-              help="Number of other programs that write and sync.")  # fmt: skip
+@click.option(
+    "--programs",
+    default="0,3",
+    show_default=True,
+    metavar="N,…",
+    help="Number of other programs that write and sync.",
+)
 @click.option(
     "--folder",
     type=click.Path(exists=True, file_okay=False),
     help="Directory in which they write.  [default: next to the data of the brokers started here]",
 )
-@click.option("--rate", type=Number(min=0.1), default=100.0, show_default=True,
-              help="Requests per second.")  # fmt: skip
+@click.option(
+    "--rate", type=Number(min=0.1), default=100.0, show_default=True, help="Requests per second."
+)
 @click.option("--partitions", type=click.IntRange(min=1), default=3, show_default=True)
 @load_options(record_bytes=100, seconds=15.0)
 @common
@@ -434,8 +591,13 @@ def _installed() -> list[str]:
     metavar="NUMBERS",
     help="Ids to give to producers, which write nothing: such as 1000,10000. [default: none]",
 )
-@click.option("--seconds", type=Number(min=0.5), default=5.0, show_default=True,
-              help="Time over which idle CPU is measured.")  # fmt: skip
+@click.option(
+    "--seconds",
+    type=Number(min=0.5),
+    default=5.0,
+    show_default=True,
+    help="Time over which idle CPU is measured.",
+)
 @common
 def footprint(**options: Any) -> None:
     """Measure start time, memory and idle CPU, with partitions, with connections and after load.
@@ -458,21 +620,41 @@ def footprint(**options: Any) -> None:
 
 
 @bench.command("clients")
-@click.option("--doing", "doings", show_default=True,
-              default="send_many,send_soon,on_delivery,send,batches,records,batches_in_group,"
-                      "records_in_group",
-              help="Ways to write or read records.")  # fmt: skip
-@click.option("--stored-bytes", type=click.IntRange(1, 1_000_000), default=500_000,
-              show_default=True,
-              help="Size of the batches in which the records to read were written.")  # fmt: skip
-@click.option("--records", type=click.IntRange(min=20_000), default=500_000, show_default=True,
-              help="Records per measurement; 1/200 of that if each one is waited "
-                   "for.")  # fmt: skip
-@click.option("--client", "compared", default="pegel,pegel-sync,librdkafka,aiokafka",
-              show_default=True, help="pegel is the one for asyncio.")  # fmt: skip
-@click.option("--lines", is_flag=True,
-              help="Records are lines of the standard library, with their files as keys, instead "
-                   "of 100 bytes each.")  # fmt: skip
+@click.option(
+    "--doing",
+    "doings",
+    show_default=True,
+    default="send_many,send_soon,on_delivery,send,batches,records,batches_in_group,"
+    "records_in_group",
+    help="Ways to write or read records.",
+)
+@click.option(
+    "--stored-bytes",
+    type=click.IntRange(1, 1_000_000),
+    default=500_000,
+    show_default=True,
+    help="Size of the batches in which the records to read were written.",
+)
+@click.option(
+    "--records",
+    type=click.IntRange(min=20_000),
+    default=500_000,
+    show_default=True,
+    help="Records per measurement; 1/200 of that if each one is waited for.",
+)
+@click.option(
+    "--client",
+    "compared",
+    default="pegel,pegel-sync,librdkafka,aiokafka",
+    show_default=True,
+    help="pegel is the one for asyncio.",
+)
+@click.option(
+    "--lines",
+    is_flag=True,
+    help="Records are lines of the standard library, with their files as keys, instead "
+    "of 100 bytes each.",
+)
 @common
 def clients(**options: Any) -> None:
     """Compare Pegel's clients with confluent-kafka and aiokafka, on the same brokers.
@@ -506,19 +688,48 @@ def clients(**options: Any) -> None:
 
 
 @bench.command()
-@click.option("--clients", default="1000", show_default=True, metavar="N,…",
-              help="Producers, and the same number of consumers; 0: none.")  # fmt: skip
-@click.option("--groups", default="1000", show_default=True, metavar="N,…",
-              help="Consumer groups with one member each; 0: none.")  # fmt: skip
-@click.option("--partitions", default="10000", show_default=True, metavar="N,…",
-              help="Partitions of one topic; 0: none.")  # fmt: skip
-@click.option("--rate", type=Number(min=0.01), default=1.0, show_default=True,
-              help="Records per second of each producer; commits, and heartbeats, of each "
-                   "group.")  # fmt: skip
-@click.option("--seconds", type=Number(min=0.5), default=10.0, show_default=True,
-              help="Time over which clients and groups are measured.")  # fmt: skip
-@click.option("--warm-up", type=Number(min=0.0), default=3.0, show_default=True,
-              help="Seconds of the same load before that, not counted.")  # fmt: skip
+@click.option(
+    "--clients",
+    default="1000",
+    show_default=True,
+    metavar="N,…",
+    help="Producers, and the same number of consumers; 0: none.",
+)
+@click.option(
+    "--groups",
+    default="1000",
+    show_default=True,
+    metavar="N,…",
+    help="Consumer groups with one member each; 0: none.",
+)
+@click.option(
+    "--partitions",
+    default="10000",
+    show_default=True,
+    metavar="N,…",
+    help="Partitions of one topic; 0: none.",
+)
+@click.option(
+    "--rate",
+    type=Number(min=0.01),
+    default=1.0,
+    show_default=True,
+    help="Records per second of each producer; commits, and heartbeats, of each group.",
+)
+@click.option(
+    "--seconds",
+    type=Number(min=0.5),
+    default=10.0,
+    show_default=True,
+    help="Time over which clients and groups are measured.",
+)
+@click.option(
+    "--warm-up",
+    type=Number(min=0.0),
+    default=3.0,
+    show_default=True,
+    help="Seconds of the same load before that, not counted.",
+)
 @common
 def crowd(**options: Any) -> None:
     """Measure what many clients, groups or partitions cost the brokers.
@@ -546,8 +757,9 @@ def crowd(**options: Any) -> None:
                 setup[name], sizes[name] = "0", []
     coming = [
         f"{', '.join(f'{n:,}' for n in sizes[name])} {what}"
-        for name, what in _CROWDS.items() if sizes[name]
-    ]  # fmt: skip
+        for name, what in _CROWDS.items()
+        if sizes[name]
+    ]
     spec = _spec(setup, shared["seed"], acks=-1, rate=setup["rate"])
 
     def work(bench: Any) -> None:
@@ -562,17 +774,35 @@ def crowd(**options: Any) -> None:
 
 
 @bench.command()
-@click.option("--over", type=click.Choice(["partitions", "led-partitions", "idle-partitions",
-                                           "connections", "record-bytes", "replicas"]),
-              default="partitions", show_default=True, help="What to increase.")  # fmt: skip
+@click.option(
+    "--over",
+    type=click.Choice(
+        [
+            "partitions",
+            "led-partitions",
+            "idle-partitions",
+            "connections",
+            "record-bytes",
+            "replicas",
+        ]
+    ),
+    default="partitions",
+    show_default=True,
+    help="What to increase.",
+)
 @click.option(
     "--values",
     default=None,
     help="[default: 1,10,100,1000; replicas 1,2,3; record bytes 10 to 100,000]",
 )
 @click.option("--acks", type=click.Choice(_ACKS[1:]), default="all", show_default=True)
-@click.option("--rate", type=Number(min=1), default=500.0, show_default=True,
-              help="Requests per second, the same for all values.")  # fmt: skip
+@click.option(
+    "--rate",
+    type=Number(min=1),
+    default=500.0,
+    show_default=True,
+    help="Requests per second, the same for all values.",
+)
 @load_options(record_bytes=100, seconds=4.0)
 @common
 def sweep(**options: Any) -> None:
@@ -596,9 +826,12 @@ def sweep(**options: Any) -> None:
     loaded = min(values) if used else 1 if of_one else _SWEPT_PARTITIONS
     _check_processes(setup["processes"], loaded)
     spec = _spec(
-        setup, shared["seed"], rate=setup["rate"], acks=-1 if setup["acks"] == "all" else 1,
+        setup,
+        shared["seed"],
+        rate=setup["rate"],
+        acks=-1 if setup["acks"] == "all" else 1,
         partitions=_SWEPT_PARTITIONS,
-    )  # fmt: skip
+    )
 
     from pegel_bench.workloads.sweep import sweep
 
@@ -608,15 +841,34 @@ def sweep(**options: Any) -> None:
 @bench.command()
 @click.option("--rows", metavar="NAME,…", help="Measure only these rows; --list shows their names.")
 @click.option("--list", "listed", is_flag=True, help="List the measurements and their goals.")
-@click.option("--seconds", type=Number(min=0.5), default=3.0, show_default=True,
-              help="Length of each measurement.")  # fmt: skip
-@click.option("--warm-up", type=Number(min=0.0), default=1.0, show_default=True,
-              help="Seconds of load before each measurement, not counted.")  # fmt: skip
-@click.option("--first-warm-up", type=Number(min=0.0), default=None,
-              help="Seconds of load before the first measurement of each cluster (Apache "
-                   "Kafka's JVMs get a minute more).  [default: 0; 8 with --compare]")  # fmt: skip
-@click.option("--markdown", "markdown_file", type=OutputFile(), metavar="FILE",
-              help="Write the goals and all tables as Markdown.")  # fmt: skip
+@click.option(
+    "--seconds",
+    type=Number(min=0.5),
+    default=3.0,
+    show_default=True,
+    help="Length of each measurement.",
+)
+@click.option(
+    "--warm-up",
+    type=Number(min=0.0),
+    default=1.0,
+    show_default=True,
+    help="Seconds of load before each measurement, not counted.",
+)
+@click.option(
+    "--first-warm-up",
+    type=Number(min=0.0),
+    default=None,
+    help="Seconds of load before the first measurement of each cluster (Apache "
+    "Kafka's JVMs get a minute more).  [default: 0; 8 with --compare]",
+)
+@click.option(
+    "--markdown",
+    "markdown_file",
+    type=OutputFile(),
+    metavar="FILE",
+    help="Write the goals and all tables as Markdown.",
+)
 @common
 def baseline(**options: Any) -> None:
     """Measure all of Pegel's performance goals in one run, with a verdict for each.
@@ -648,8 +900,9 @@ def baseline(**options: Any) -> None:
     check_drivers([client for section in sections for client in section.clients])
     shared["rounds"] = shared["rounds"] or all_rows.ROUNDS
     shared["topic_config"] = (
-        *(f"{k}={v}" for k, v in all_rows.TOPIC_CONFIG.items()), *shared["topic_config"]
-    )  # fmt: skip
+        *(f"{k}={v}" for k, v in all_rows.TOPIC_CONFIG.items()),
+        *shared["topic_config"],
+    )
     spec = _spec(setup, shared["seed"])
     shared["markdown_file"] = setup.pop("markdown_file")
 
@@ -658,16 +911,41 @@ def baseline(**options: Any) -> None:
 
 @bench.command()
 @click.option("--acks", default="1,all", show_default=True, help="Values of acks to measure.")
-@click.option("--in-flight", type=click.IntRange(1, 1000), default=1, show_default=True,
-              help="Requests in flight.")  # fmt: skip
-@click.option("--record-bytes", type=click.IntRange(min=1), default=100, show_default=True,
-              help="Size of each record.")  # fmt: skip
-@click.option("--batch-bytes", type=click.IntRange(min=1), default=1, show_default="one record",
-              help="Size of each request, in whole records.")  # fmt: skip
-@click.option("--seconds", type=Number(min=0.5), default=5.0, show_default=True,
-              help="Length of each measurement.")  # fmt: skip
-@click.option("--svg", "svg_file", type=OutputFile(), metavar="FILE",
-              help="Draw a flame graph, in which the width of a function is its time.")  # fmt: skip
+@click.option(
+    "--in-flight",
+    type=click.IntRange(1, 1000),
+    default=1,
+    show_default=True,
+    help="Requests in flight.",
+)
+@click.option(
+    "--record-bytes",
+    type=click.IntRange(min=1),
+    default=100,
+    show_default=True,
+    help="Size of each record.",
+)
+@click.option(
+    "--batch-bytes",
+    type=click.IntRange(min=1),
+    default=1,
+    show_default="one record",
+    help="Size of each request, in whole records.",
+)
+@click.option(
+    "--seconds",
+    type=Number(min=0.5),
+    default=5.0,
+    show_default=True,
+    help="Length of each measurement.",
+)
+@click.option(
+    "--svg",
+    "svg_file",
+    type=OutputFile(),
+    metavar="FILE",
+    help="Draw a flame graph, in which the width of a function is its time.",
+)
 def profile(
     acks: str,
     in_flight: int,
@@ -695,9 +973,13 @@ def profile(
     from pegel_bench.workloads.profile import profile
 
     load = LoadSpec(
-        bootstrap="", topic="", record_bytes=record_bytes, seconds=seconds, in_flight=in_flight,
+        bootstrap="",
+        topic="",
+        record_bytes=record_bytes,
+        seconds=seconds,
+        in_flight=in_flight,
         batch_records=records_in(batch_bytes, record_bytes),
-    )  # fmt: skip
+    )
     try:
         found = profile(modes, load, lambda text: click.echo(text, err=True))
     except (PegelError, ClusterError, OSError) as error:

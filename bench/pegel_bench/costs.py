@@ -41,12 +41,20 @@ _KERNEL = (
     ("copies", re.compile(r"copy_(user|from|to|folio|page)|_copy_|memcpy|rep_movs|csum_partial")),
     ("zeroing", re.compile(r"clear_page|clear_user|memset|zero_user")),
     ("scheduling", _SCHEDULING),
-    ("sockets", re.compile(
-        r"tcp|skb|sock|inet|^ip_|_ip_|net|__dev|loopback|nf_|xmit|napi|qdisc|release_sock|fib")),
-    ("files", re.compile(
-        r"ext4|xfs|btrfs|shmem|filemap|folio|writepages|vfs_|generic_perform|jbd2|iomap|balance_d"
-        r"|page_cache|xas_|find_get|inode|block|fdget|iov_iter")),
-)  # fmt: skip
+    (
+        "sockets",
+        re.compile(
+            r"tcp|skb|sock|inet|^ip_|_ip_|net|__dev|loopback|nf_|xmit|napi|qdisc|release_sock|fib"
+        ),
+    ),
+    (
+        "files",
+        re.compile(
+            r"ext4|xfs|btrfs|shmem|filemap|folio|writepages|vfs_|generic_perform|jbd2|iomap|balance_d"
+            r"|page_cache|xas_|find_get|inode|block|fdget|iov_iter"
+        ),
+    ),
+)
 KINDS = (
     "runtime", "libraries", "checksums", "copies", "zeroing", "scheduling", "sockets", "files",
     "other kernel",
@@ -79,10 +87,24 @@ def observe(load: Callable[[], LoadResult], pids: Sequence[int]) -> Costs:
             command = ["perf", "record", "-q", "-F", str(_SAMPLES_PER_SECOND), "-o", str(data)]
             with _attached([*command, "-p", ",".join(map(str, pids))]):
                 load()
-            found.shares = shares(_output([
-                "perf", "report", "-i", str(data), "--no-children", "-g", "none", "--stdio",
-                "--sort", "dso,sym", "-t", ";",
-            ]))  # fmt: skip
+            found.shares = shares(
+                _output(
+                    [
+                        "perf",
+                        "report",
+                        "-i",
+                        str(data),
+                        "--no-children",
+                        "-g",
+                        "none",
+                        "--stdio",
+                        "--sort",
+                        "dso,sym",
+                        "-t",
+                        ";",
+                    ]
+                )
+            )
         if shutil.which("strace") is not None:
             table = Path(folder) / "strace.txt"
             attach = [part for pid in pids for part in ("-p", str(pid))]

@@ -194,8 +194,17 @@ def add_up(results: Sequence[LoadResult]) -> LoadResult:
     if len(results) == 1:
         return results[0]
     total = LoadResult(verified=all(r.verified for r in results))
-    for name in ("requests", "sent", "acknowledged", "bytes", "failed", "lost", "doubled",
-                 "sent_rate", "cpu_seconds"):  # fmt: skip
+    for name in (
+        "requests",
+        "sent",
+        "acknowledged",
+        "bytes",
+        "failed",
+        "lost",
+        "doubled",
+        "sent_rate",
+        "cpu_seconds",
+    ):
         setattr(total, name, sum(getattr(r, name) for r in results))
     # All of them observed the same brokers.
     total.broker_cpu_seconds = max(r.broker_cpu_seconds for r in results)

@@ -124,11 +124,12 @@ async def measure(cluster: LocalCluster, partitions: int, megabytes: int, rate: 
         ends = await _ends(client)
         return Run(
             **{p: sorted(writes.latencies[p]) for p in ("calm", "copying", "failover")},
-            megabytes=3 * megabytes / len(cluster.nodes), seconds=took,
+            megabytes=3 * megabytes / len(cluster.nodes),
+            seconds=took,
             held=[sum(b in r for r in placed) for b in sorted(cluster.nodes) if b != lost],
             failed=writes.failed,
             missing=sum(e < filled + writes.acknowledged[n] for n, e in enumerate(ends)),
-        )  # fmt: skip
+        )
 
 
 async def _whole(client: pegel.AsyncClient, lost: int) -> bool:
@@ -147,8 +148,11 @@ def show(number: int, run: Run) -> None:
         f"{point(sample, 0.5) * 1000:6.2f} {point(sample, 0.99) * 1000:7.2f}"
         for sample in (run.calm, run.failover, run.copying)
     )
-    print(f"{number:3}  {cells}  {run.ratio(0.5):5.2f} {run.ratio(0.99):6.2f}"
-          f"  {run.megabytes / run.seconds:5.1f}  {run.held}", flush=True)  # fmt: skip
+    print(
+        f"{number:3}  {cells}  {run.ratio(0.5):5.2f} {run.ratio(0.99):6.2f}"
+        f"  {run.megabytes / run.seconds:5.1f}  {run.held}",
+        flush=True,
+    )
 
 
 def main() -> None:
@@ -170,9 +174,11 @@ def main() -> None:
         show(number, run)
         runs.append(run)
     p50, p99 = (median(r.ratio(q) for r in runs) for q in (0.5, 0.99))
-    print(f"median of the ratios: p50 {p50:.2f}, p99 {p99:.2f} (bound: {BOUND:g}); "
-          f"failed writes: {sum(r.failed for r in runs)}; "
-          f"partitions that miss acknowledged records: {sum(r.missing for r in runs)}")  # fmt: skip
+    print(
+        f"median of the ratios: p50 {p50:.2f}, p99 {p99:.2f} (bound: {BOUND:g}); "
+        f"failed writes: {sum(r.failed for r in runs)}; "
+        f"partitions that miss acknowledged records: {sum(r.missing for r in runs)}"
+    )
     sys.exit(0 if all(r.kept for r in runs) and max(p50, p99) <= BOUND else 1)
 
 

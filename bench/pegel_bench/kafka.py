@@ -213,25 +213,37 @@ class KafkaCluster:
         certificate = Path(self._authority).parent / "node-1" / "certificate.pem"
         return {
             "listener.security.protocol.map": "CLIENT:SSL,CONTROLLER:PLAINTEXT",
-            "ssl.keystore.type": "PEM", "ssl.keystore.location": str(certificate),
-            "ssl.truststore.type": "PEM", "ssl.truststore.location": self._authority,
-        }  # fmt: skip
+            "ssl.keystore.type": "PEM",
+            "ssl.keystore.location": str(certificate),
+            "ssl.truststore.type": "PEM",
+            "ssl.truststore.location": self._authority,
+        }
 
     def _java(self, heap: str) -> list[str]:
         # The garbage collector and its settings are those of Kafka's own start script.
         return [
-            "java", f"-Xms{heap}", f"-Xmx{heap}", "-server", "-XX:+UseG1GC",
-            "-XX:MaxGCPauseMillis=20", "-XX:InitiatingHeapOccupancyPercent=35",
+            "java",
+            f"-Xms{heap}",
+            f"-Xmx{heap}",
+            "-server",
+            "-XX:+UseG1GC",
+            "-XX:MaxGCPauseMillis=20",
+            "-XX:InitiatingHeapOccupancyPercent=35",
             "-Djava.awt.headless=true",
-            f"-Dlog4j2.configurationFile={self.data_dir / 'log4j2.xml'}", "-cp", self._classpath,
-        ]  # fmt: skip
+            f"-Dlog4j2.configurationFile={self.data_dir / 'log4j2.xml'}",
+            "-cp",
+            self._classpath,
+        ]
 
     def _spawn(self, node_id: int, properties: Path) -> subprocess.Popen[bytes]:
         with (self.data_dir / f"node-{node_id}.out").open("ab") as out:
             return subprocess.Popen(
                 [*self._java(self._heap), "kafka.Kafka", str(properties)],
-                stdin=subprocess.DEVNULL, stdout=out, stderr=out, start_new_session=True,
-            )  # fmt: skip
+                stdin=subprocess.DEVNULL,
+                stdout=out,
+                stderr=out,
+                start_new_session=True,
+            )
 
     def _wait_ready(self, started: float, within: float = READY_TIMEOUT) -> None:
         while True:

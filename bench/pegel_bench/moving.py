@@ -111,16 +111,23 @@ async def fill(client: pegel.AsyncClient, topic_name: str, megabytes: float) -> 
         brokers = {b.node_id: b for b in (await client.admin.describe_cluster()).brokers}
         links = {
             leader: await Connection.open(
-                RealNetwork(), RealClock(), brokers[leader].host, brokers[leader].port,
-                client_id="moving", timeout=CONNECT_TIMEOUT,
+                RealNetwork(),
+                RealClock(),
+                brokers[leader].host,
+                brokers[leader].port,
+                client_id="moving",
+                timeout=CONNECT_TIMEOUT,
             )
-            for leader in led if leader in brokers
-        }  # fmt: skip
-        await asyncio.gather(*(
-            write(link, led[leader], random.Random(f"{leader}/{lane}"))
-            for leader, link in links.items()
-            for lane in range(IN_FLIGHT)
-        ))  # fmt: skip
+            for leader in led
+            if leader in brokers
+        }
+        await asyncio.gather(
+            *(
+                write(link, led[leader], random.Random(f"{leader}/{lane}"))
+                for leader, link in links.items()
+                for lane in range(IN_FLIGHT)
+            )
+        )
         for link in links.values():
             link.close()
     return megabytes / (time.perf_counter() - began)

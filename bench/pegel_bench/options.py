@@ -104,21 +104,49 @@ def common(function: F) -> F:
 def load_options(*, record_bytes: int, seconds: float = 3.0) -> Callable[[F], F]:
     """Options of subcommands that generate load."""
     options = [
-        click.option("--seconds", type=Number(min=0.1), default=seconds,
-                     show_default=True, help="Length of each measurement."),
-        click.option("--warm-up", type=Number(min=0.0), default=1.0, show_default=True,
-                     help="Seconds of load before each measurement, not counted."),
-        click.option("--first-warm-up", type=Number(min=0.0), default=None,
-                     help="Seconds of load before the first measurement of each cluster "
-                          "(Apache Kafka's JVMs get a minute more).  "
-                          "[default: 0; 8 with --compare]"),
-        click.option("--processes", type=click.IntRange(1, 64), default=1, show_default=True,
-                     help="Load generators, if one core is not enough."),
-        click.option("--record-bytes", type=click.IntRange(1, 16_000_000), default=record_bytes,
-                     show_default=True, help="Size of a value."),
-        click.option("--compression", type=click.Choice(["none", "gzip", "snappy", "lz4", "zstd"]),
-                     default="none", show_default=True),
-    ]  # fmt: skip
+        click.option(
+            "--seconds",
+            type=Number(min=0.1),
+            default=seconds,
+            show_default=True,
+            help="Length of each measurement.",
+        ),
+        click.option(
+            "--warm-up",
+            type=Number(min=0.0),
+            default=1.0,
+            show_default=True,
+            help="Seconds of load before each measurement, not counted.",
+        ),
+        click.option(
+            "--first-warm-up",
+            type=Number(min=0.0),
+            default=None,
+            help="Seconds of load before the first measurement of each cluster "
+            "(Apache Kafka's JVMs get a minute more).  "
+            "[default: 0; 8 with --compare]",
+        ),
+        click.option(
+            "--processes",
+            type=click.IntRange(1, 64),
+            default=1,
+            show_default=True,
+            help="Load generators, if one core is not enough.",
+        ),
+        click.option(
+            "--record-bytes",
+            type=click.IntRange(1, 16_000_000),
+            default=record_bytes,
+            show_default=True,
+            help="Size of a value.",
+        ),
+        click.option(
+            "--compression",
+            type=click.Choice(["none", "gzip", "snappy", "lz4", "zstd"]),
+            default="none",
+            show_default=True,
+        ),
+    ]
 
     return lambda function: with_options(function, *options)
 
@@ -182,9 +210,11 @@ def check_drivers(
 def client_set(function: F) -> F:
     """``--client-set``, for the workloads that librdkafka supports."""
     return click.option(
-        "--client-set", multiple=True, metavar="KEY=VALUE",
+        "--client-set",
+        multiple=True,
+        metavar="KEY=VALUE",
         help="Setting of librdkafka, such as fetch.queue.backoff.ms=10; may be repeated.",
-    )(function)  # fmt: skip
+    )(function)
 
 
 def given(name: str) -> bool:
@@ -285,12 +315,17 @@ def run(
                 metrics.done(row)
 
             bench = Bench(
-                found, Watcher(screen.say, update, done, metrics.begin), interrupt, setup,
+                found,
+                Watcher(screen.say, update, done, metrics.begin),
+                interrupt,
+                setup,
                 rounds=shared["rounds"] or (3 if len(found) > 1 else 1),
-                processes=setup.get("processes", 1), replication=replication,
-                min_insync=min_insync, seed=shared["seed"],
+                processes=setup.get("processes", 1),
+                replication=replication,
+                min_insync=min_insync,
+                seed=shared["seed"],
                 topic_config=parse_settings(shared["topic_config"], "--topic-config"),
-            )  # fmt: skip
+            )
             if shared["costs"]:
                 costs.check()
                 bench.costs = True
@@ -336,11 +371,14 @@ def _plan(shared: dict[str, Any]) -> Any:
         except ValueError as error:
             raise click.BadParameter(str(error), param_hint="--bootstrap") from None
     return Plan(
-        shared["bootstrap"], shared["compare"], shared["brokers"],
+        shared["bootstrap"],
+        shared["compare"],
+        shared["brokers"],
         parse_settings(shared["settings"], "--set"),
-        parse_settings(shared["kafka_settings"], "--kafka-set"), shared["kafka_heap"],
+        parse_settings(shared["kafka_settings"], "--kafka-set"),
+        shared["kafka_heap"],
         shared["tls"],
-    )  # fmt: skip
+    )
 
 
 def _replication(shared: dict[str, Any], found: list[Any]) -> tuple[int, int]:
@@ -389,9 +427,11 @@ def _report(shared: dict[str, Any], console: Any, bench: Any) -> bool:
         goals.show(console, report)
     told = True
     for name, write in (
-        ("csv_file", files.write_csv), ("markdown_file", markdown.write), ("html_file", page.write),
+        ("csv_file", files.write_csv),
+        ("markdown_file", markdown.write),
+        ("html_file", page.write),
         ("picture_file", picture.write),
-    ):  # fmt: skip
+    ):
         if path := shared.get(name):
             if write_results(path, partial(write, report)):
                 console.print(f"wrote {path}", highlight=False)

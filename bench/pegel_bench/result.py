@@ -92,9 +92,11 @@ class Report:
 
     @property
     def notes(self) -> list[str]:
-        return list(dict.fromkeys(
-            f"{row.target}, {row.label}: {note}" for row in self.rows for note in row.notes
-        ))  # fmt: skip
+        return list(
+            dict.fromkeys(
+                f"{row.target}, {row.label}: {note}" for row in self.rows for note in row.notes
+            )
+        )
 
 
 @dataclass(frozen=True, slots=True)

@@ -122,10 +122,13 @@ def _first(plan: Plan, stack: contextlib.ExitStack, say: Say) -> Target:
     if plan.tls:
         encrypt_all(cluster.authority)
     return Target(
-        "pegel", cluster.bootstrap,
+        "pegel",
+        cluster.bootstrap,
         f"Pegel {current_version()}, Python {platform.python_version()}",
-        cluster, dict(plan.settings), another=make,
-    )  # fmt: skip
+        cluster,
+        dict(plan.settings),
+        another=make,
+    )
 
 
 def _started(make: Callable[[], C], stack: contextlib.ExitStack) -> C:
@@ -148,9 +151,13 @@ def _compared(text: str, plan: Plan, stack: contextlib.ExitStack, say: Say) -> T
 
         cluster = _started(make, stack)
         return Target(
-            "kafka", cluster.bootstrap, f"Apache Kafka {KAFKA_VERSION}, heap {plan.kafka_heap}",
-            cluster, dict(plan.kafka_settings), another=make,
-        )  # fmt: skip
+            "kafka",
+            cluster.bootstrap,
+            f"Apache Kafka {KAFKA_VERSION}, heap {plan.kafka_heap}",
+            cluster,
+            dict(plan.kafka_settings),
+            another=make,
+        )
     name, equals, bootstrap = text.partition("=")
     if not equals or not name:
         raise ClusterError(f"--compare takes kafka or NAME=HOST:PORT, not {text!r}")

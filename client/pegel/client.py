@@ -371,8 +371,10 @@ class AsyncClient:
         assigned = [as_partition(p) for p in partitions or ()]
         subscribed = parse_topics(topics)
         for what, hook in [
-            ("on_assigned", on_assigned), ("on_revoked", on_revoked), ("on_lost", on_lost)
-        ]:  # fmt: skip
+            ("on_assigned", on_assigned),
+            ("on_revoked", on_revoked),
+            ("on_lost", on_lost),
+        ]:
             if hook is not None and not callable(hook):
                 raise TypeError(f"{what} is a function of a list of partitions, not {hook!r}")
         hooks = Hooks(on_assigned, on_revoked, on_lost)
@@ -380,10 +382,16 @@ class AsyncClient:
         deserializers = Deserializers(key_deserializer, value_deserializer)
         if interceptors:
             consumer: Consumer[K, V] = InterceptedConsumer(
-                self._cluster, subscribed, assigned, options, hooks, hearts, deserializers,
+                self._cluster,
+                subscribed,
+                assigned,
+                options,
+                hooks,
+                hearts,
+                deserializers,
                 interceptors=interceptors,
                 info=ClientInfo(self._cluster, self._bootstrap, group),
-            )  # fmt: skip
+            )
         else:
             consumer = Consumer(
                 self._cluster, subscribed, assigned, options, hooks, hearts, deserializers

@@ -311,8 +311,9 @@ class ConsumerOptions:
 
     def __post_init__(self) -> None:
         _check_texts(self, "group", "instance_id", "rack")
-        _check_times(self, "max_wait", "session_timeout", "max_poll_interval",
-                     most=_REQUEST_SECONDS_MAX)  # fmt: skip
+        _check_times(
+            self, "max_wait", "session_timeout", "max_poll_interval", most=_REQUEST_SECONDS_MAX
+        )
         _check_times(self, "heartbeat_interval")
         self._check_group()
         if self.offset_reset not in {"earliest", "latest", "none"}:

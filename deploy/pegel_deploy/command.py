@@ -27,8 +27,15 @@ if TYPE_CHECKING:
     from pegel_broker.node.node import Node
 
 # Log4j's, by the nearest of ours.
-_LEVELS = {"ALL": "debug", "TRACE": "debug", "DEBUG": "debug", "WARN": "warning", "ERROR": "error",
-           "FATAL": "error", "OFF": "error"}  # fmt: skip
+_LEVELS = {
+    "ALL": "debug",
+    "TRACE": "debug",
+    "DEBUG": "debug",
+    "WARN": "warning",
+    "ERROR": "error",
+    "FATAL": "error",
+    "OFF": "error",
+}
 
 
 _sync_option = click.option(
@@ -215,9 +222,10 @@ def container(mounted: Path) -> None:
 
 
 @deploy.command(
-    "kafka-script", hidden=True,
+    "kafka-script",
+    hidden=True,
     context_settings={"ignore_unknown_options": True, "allow_interspersed_args": False},
-)  # fmt: skip
+)
 @click.argument("name")
 @click.argument("arguments", nargs=-1, type=click.UNPROCESSED)
 def kafka_script(name: str, arguments: tuple[str, ...]) -> None:

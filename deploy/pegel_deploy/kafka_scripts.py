@@ -132,9 +132,11 @@ def _create(client: pegel.Client, chosen: argparse.Namespace, say: Callable[[str
     config = {key: value for key, _, value in (text.partition("=") for text in chosen.config)}
     try:
         client.admin.create_topic(
-            chosen.topic, partitions=chosen.partitions, replication=chosen.replication_factor,
+            chosen.topic,
+            partitions=chosen.partitions,
+            replication=chosen.replication_factor,
             config=config,
-        )  # fmt: skip
+        )
     except pegel.TopicExistsError:
         if not chosen.if_not_exists:
             raise

@@ -20,7 +20,9 @@ BENCH = Dashboard(
                 q(f"sum(rate(pegel_bench_records_sent_total{{{N}}}{RATE}))", "sent"),
                 q(f"sum(rate(pegel_bench_records_acked_total{{{N}}}{RATE}))", "acknowledged"),
             ),
-            "cps", "acknowledged stays close to sent.", "it falls behind: the cluster is overloaded.",
+            "cps",
+            "acknowledged stays close to sent.",
+            "it falls behind: the cluster is overloaded.",
             width=12,
         ),
         Panel(
@@ -29,19 +31,25 @@ BENCH = Dashboard(
                 q(f"sum(pegel_bench_records_lost_total{{{N}}})", "lost"),
                 q(f"sum(pegel_bench_records_duplicated_total{{{N}}})", "duplicated"),
             ),
-            "short", "0 with acks=all and idempotence.",
+            "short",
+            "0 with acks=all and idempotence.",
             "records lost with acks=all are a bug: keep the data directories and report it.",
-            width=12, limits=((1, "red"),),
+            width=12,
+            limits=((1, "red"),),
         ),
         Row("Latency"),
         *(
             Panel(
                 f"Time until acknowledged, p{quantile * 100:g}",
-                (q(
-                    f"histogram_quantile({quantile}, sum by (le, acks) (rate("
-                    f"pegel_bench_ack_duration_seconds_bucket{{{N}}}{RATE})))", "acks={{acks}}",
-                ),),
-                "s", "acks=all a little above acks=1.",
+                (
+                    q(
+                        f"histogram_quantile({quantile}, sum by (le, acks) (rate("
+                        f"pegel_bench_ack_duration_seconds_bucket{{{N}}}{RATE})))",
+                        "acks={{acks}}",
+                    ),
+                ),
+                "s",
+                "acks=all a little above acks=1.",
                 "compare with the phases on the broker dashboard.",
             )
             for quantile in (0.5, 0.99, 0.999)
@@ -49,22 +57,28 @@ BENCH = Dashboard(
         *(
             Panel(
                 f"Time until a consumer reads it, p{quantile * 100:g}",
-                (q(
-                    f"histogram_quantile({quantile}, sum by (le, acks) (rate("
-                    f"pegel_bench_end_to_end_duration_seconds_bucket{{{N}}}{RATE})))",
-                    "acks={{acks}}", "only `pegel bench end-to-end` consumes what it writes",
-                ),),
-                "s", "a little above the time until acknowledged, by one fetch.",
+                (
+                    q(
+                        f"histogram_quantile({quantile}, sum by (le, acks) (rate("
+                        f"pegel_bench_end_to_end_duration_seconds_bucket{{{N}}}{RATE})))",
+                        "acks={{acks}}",
+                        "only `pegel bench end-to-end` consumes what it writes",
+                    ),
+                ),
+                "s",
+                "a little above the time until acknowledged, by one fetch.",
                 "much above it: fetches wait for bytes (fetch.min.bytes), or the brokers are busy.",
             )
             for quantile in (0.5, 0.99, 0.999)
         ),
         Panel(
             "Target rate",
-            (q(f"sum(pegel_bench_target_rate{{{N}}})", "due"),), "reqps",
+            (q(f"sum(pegel_bench_target_rate{{{N}}})", "due"),),
+            "reqps",
             "the rate that you chose; 0 in a closed loop and between loads.",
             "sent is lower: this machine is too slow for that rate, and the notes of the "
-            "run say so.", width=12,
+            "run say so.",
+            width=12,
         ),
     ),
-)  # fmt: skip
+)

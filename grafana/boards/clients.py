@@ -15,25 +15,43 @@ CLIENTS = Dashboard(
         Row("Producers"),
         Panel(
             "Records acknowledged",
-            (q(f"sum by (instance) (rate(pegel_producer_records_total{{{N}}}{RATE}))", "{{instance}}"),),
-            "cps", "what the application sends.", "lower: see errors, then the brokers' Produce panel.", width=6,
+            (
+                q(
+                    f"sum by (instance) (rate(pegel_producer_records_total{{{N}}}{RATE}))",
+                    "{{instance}}",
+                ),
+            ),
+            "cps",
+            "what the application sends.",
+            "lower: see errors, then the brokers' Produce panel.",
+            width=6,
         ),
         Panel(
             "Records that failed, by error",
-            (q(
-                f"sum by (instance, error) (rate(pegel_producer_errors_total{{{N}}}{RATE}))",
-                "{{instance}} {{error}}", "no record failed",
-            ),),
-            "cps", "none.", "they were not written: the application must send them again.", width=6,
+            (
+                q(
+                    f"sum by (instance, error) (rate(pegel_producer_errors_total{{{N}}}{RATE}))",
+                    "{{instance}} {{error}}",
+                    "no record failed",
+                ),
+            ),
+            "cps",
+            "none.",
+            "they were not written: the application must send them again.",
+            width=6,
         ),
         *(
             Panel(
                 f"Time until acknowledged, p{quantile * 100:g}",
-                (q(
-                    f"histogram_quantile({quantile}, sum by (le, instance) (rate("
-                    f"pegel_producer_ack_duration_seconds_bucket{{{N}}}{RATE})))", "{{instance}}",
-                ),),
-                "s", "milliseconds, including linger.",
+                (
+                    q(
+                        f"histogram_quantile({quantile}, sum by (le, instance) (rate("
+                        f"pegel_producer_ack_duration_seconds_bucket{{{N}}}{RATE})))",
+                        "{{instance}}",
+                    ),
+                ),
+                "s",
+                "milliseconds, including linger.",
                 "above what brokers report: the network is slow, or the application's event loop is busy.",
                 width=6,
             )
@@ -41,36 +59,66 @@ CLIENTS = Dashboard(
         ),
         Panel(
             "Size of batches",
-            (q(
-                "histogram_quantile(0.5, sum by (le, instance) (rate("
-                f"pegel_producer_batch_bytes_bucket{{{N}}}{RATE})))", "{{instance}} p50",
-            ),),
-            "bytes", "kilobytes under load.", "small batches cost brokers: raise linger_ms.", width=6,
+            (
+                q(
+                    "histogram_quantile(0.5, sum by (le, instance) (rate("
+                    f"pegel_producer_batch_bytes_bucket{{{N}}}{RATE})))",
+                    "{{instance}} p50",
+                ),
+            ),
+            "bytes",
+            "kilobytes under load.",
+            "small batches cost brokers: raise linger_ms.",
+            width=6,
         ),
         Row("Consumers"),
         Panel(
             "Records read",
-            (q(f"sum by (instance) (rate(pegel_consumer_records_total{{{N}}}{RATE}))", "{{instance}}"),),
-            "cps", "as many as are written.", "lower: see lag.", width=6,
+            (
+                q(
+                    f"sum by (instance) (rate(pegel_consumer_records_total{{{N}}}{RATE}))",
+                    "{{instance}}",
+                ),
+            ),
+            "cps",
+            "as many as are written.",
+            "lower: see lag.",
+            width=6,
         ),
         Panel(
             "Time from write to read, p99",
-            (q(
-                "histogram_quantile(0.99, sum by (le, instance) (rate("
-                f"pegel_consumer_end_to_end_duration_seconds_bucket{{{N}}}{RATE})))", "{{instance}}",
-            ),),
-            "s", "milliseconds if the group keeps up; measured from the record's timestamp.",
-            "seconds: the group lags.", width=6,
+            (
+                q(
+                    "histogram_quantile(0.99, sum by (le, instance) (rate("
+                    f"pegel_consumer_end_to_end_duration_seconds_bucket{{{N}}}{RATE})))",
+                    "{{instance}}",
+                ),
+            ),
+            "s",
+            "milliseconds if the group keeps up; measured from the record's timestamp.",
+            "seconds: the group lags.",
+            width=6,
         ),
         Panel(
             "Records behind",
-            (q(f"sum by (instance) (pegel_consumer_lag_records{{{N}}})", "{{instance}}"),), "short",
-            "near 0.", "runbook: PegelLagGrowing.", width=6,
+            (q(f"sum by (instance) (pegel_consumer_lag_records{{{N}}})", "{{instance}}"),),
+            "short",
+            "near 0.",
+            "runbook: PegelLagGrowing.",
+            width=6,
         ),
         Panel(
             "Rebalances",
-            (q(f"sum by (instance) (rate(pegel_consumer_rebalances_total{{{N}}}{RATE}))", "{{instance}}"),),
-            "cps", "0, except when members join or leave.", "runbook: PegelRebalanceStorm.", width=6,
+            (
+                q(
+                    f"sum by (instance) (rate(pegel_consumer_rebalances_total{{{N}}}{RATE}))",
+                    "{{instance}}",
+                ),
+            ),
+            "cps",
+            "0, except when members join or leave.",
+            "runbook: PegelRebalanceStorm.",
+            width=6,
         ),
     ),
-)  # fmt: skip
+)

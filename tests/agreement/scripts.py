@@ -108,13 +108,18 @@ SCRIPTS = {
         Script("lost-tail", _lost_tail, settings=_PATIENT, config=_MIN_ISR_1),
         Script("hung-leader", _hung_leader, settings=_FENCING, config=_MIN_ISR_1),
         Script(
-            "eligible-and-controller", _eligible, leader_is_controller=True,
-            settings=_SHRINKING, config=_MIN_ISR_2,
+            "eligible-and-controller",
+            _eligible,
+            leader_is_controller=True,
+            settings=_SHRINKING,
+            config=_MIN_ISR_2,
         ),
         Script("committed-alone", _committed_alone, settings=_SHRINKING, config=_MIN_ISR_1),
         Script(
-            "unclean", _unclean, settings=_SHRINKING,
+            "unclean",
+            _unclean,
+            settings=_SHRINKING,
             config={**_MIN_ISR_1, "unclean.leader.election.enable": "true"},
         ),
     )
-}  # fmt: skip
+}

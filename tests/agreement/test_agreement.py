@@ -51,33 +51,51 @@ def test_the_cluster_of_processes(script: Script) -> None:
 # only the changed cluster prints.
 CHANGES = {
     "another replica is elected": (
-        "lost-tail", "pegel_controller.control.partitions", None, "_elect",
+        "lost-tail",
+        "pegel_controller.control.partitions",
+        None,
+        "_elect",
         "for replica in old.replicas:\n        if replica in isr",
         "for replica in reversed(old.replicas):\n        if replica in isr",
         "t-0 killed or hung: C leads in epoch 1, BC in sync, nobody eligible",
     ),
     "the last in sync are not eligible": (
-        "eligible-and-controller", "pegel_controller.control.partitions", None, "next_partition",
-        "elr = tuple(r for r in trusted if r not in isr)", "elr = ()",
+        "eligible-and-controller",
+        "pegel_controller.control.partitions",
+        None,
+        "next_partition",
+        "elr = tuple(r for r in trusted if r not in isr)",
+        "elr = ()",
         "t-0 too slow: A leads in epoch 0, A in sync, nobody eligible",
     ),
     "anybody may lead": (
-        "committed-alone", "pegel_controller.control.partitions", None, "_elect",
-        "for replica in trusted:", "for replica in old.replicas:",
+        "committed-alone",
+        "pegel_controller.control.partitions",
+        None,
+        "_elect",
+        "for replica in trusted:",
+        "for replica in old.replicas:",
         "t-0 killed or hung: B leads in epoch 1, B in sync, nobody eligible",
     ),
     "a change of leader counts twice": (
-        "lost-tail", "pegel_controller.control.partitions", None, "next_epoch",
-        "(leader != old.leader or resigned)", "2 * (leader != old.leader or resigned)",
+        "lost-tail",
+        "pegel_controller.control.partitions",
+        None,
+        "next_epoch",
+        "(leader != old.leader or resigned)",
+        "2 * (leader != old.leader or resigned)",
         "t-0 preferred: A leads in epoch 4, ABC in sync, nobody eligible",
     ),
     "a follower cuts one record more": (
-        "hung-leader", "pegel_broker.replication.follower.fetcher",
-        "ReplicaFetcher", "_truncation_offset",
-        "return min(end, own_end)", "return min(end, own_end) - 1",
+        "hung-leader",
+        "pegel_broker.replication.follower.fetcher",
+        "ReplicaFetcher",
+        "_truncation_offset",
+        "return min(end, own_end)",
+        "return min(end, own_end) - 1",
         "A from 6 to 0 in epoch 1",  # the three records of the first write are one batch
     ),
-}  # fmt: skip
+}
 
 
 @pytest.mark.parametrize("name", CHANGES)

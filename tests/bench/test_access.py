@@ -46,6 +46,8 @@ def test_librdkafka_gets_the_same_credentials() -> None:
     assert access.access() == {"tls": None, "credentials": None}
     access.log_in_all(USER)
     assert access.of_librdkafka() == {
-        "security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "SCRAM-SHA-512",
-        "sasl.username": "alice", "sasl.password": "secret",
-    }  # fmt: skip
+        "security.protocol": "SASL_PLAINTEXT",
+        "sasl.mechanism": "SCRAM-SHA-512",
+        "sasl.username": "alice",
+        "sasl.password": "secret",
+    }

@@ -23,9 +23,12 @@ from tests.support.fake_broker import FakeCluster
 
 def row(target: str, number: int, rate: float, **case: object) -> Row:
     return Row(
-        target=target, workload="consume", case={"row": "r", **case}, round=number,
+        target=target,
+        workload="consume",
+        case={"row": "r", **case},
+        round=number,
         figures={"mb_per_s": rate, "records_per_s": rate},
-    )  # fmt: skip
+    )
 
 
 def report(goals: list[Goal], *rows: Row) -> Report:
@@ -77,9 +80,11 @@ def test_our_client_is_compared_with_librdkafka_with_and_without_its_fetch_backo
     """With 100-byte records, librdkafka's default is to pause fetching for a second: being
     faster than that says little."""
     ours = [
-        each for section in SECTIONS for each in section.goals
+        each
+        for section in SECTIONS
+        for each in section.goals
         if each.where == {"row": "clients-consume", "client": "pegel"}
-    ]  # fmt: skip
+    ]
     rows = [
         row("pegel", 1, 1.0, row="clients-consume", client="librdkafka"),
         row("pegel", 1, 10.0, row="clients-consume-unpaused", client="librdkafka"),
@@ -130,11 +135,24 @@ def test_each_goal_refers_to_a_metric_of_its_workload() -> None:
 def test_a_row_with_an_existing_cluster_is_measured_and_evaluated(tmp_path: Path) -> None:
     async def body(cluster: FakeCluster) -> None:
         file = tmp_path / "tables.md"
-        code, out, err = await finished(await bench(
-            "baseline", "-b", cluster.bootstrap, "--rows", "footprint,one-at-a-time",
-            "--rounds", "1", "--seconds", "0.5", "--warm-up", "0", "--json",
-            "--markdown", str(file),
-        ))  # fmt: skip
+        code, out, err = await finished(
+            await bench(
+                "baseline",
+                "-b",
+                cluster.bootstrap,
+                "--rows",
+                "footprint,one-at-a-time",
+                "--rounds",
+                "1",
+                "--seconds",
+                "0.5",
+                "--warm-up",
+                "0",
+                "--json",
+                "--markdown",
+                str(file),
+            )
+        )
         assert code == 0, err
         assert "footprint: skipped" in err
         document = json.loads(out)

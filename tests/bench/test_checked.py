@@ -55,10 +55,25 @@ def drop(broker: FakeBroker, message: Message, version: int) -> Message | None:
 def test_records_dropped_by_a_broker_are_detected_for_every_client(client: str, acks: str) -> None:
     async def body(cluster: FakeCluster) -> None:
         cluster.script(ApiKey.PRODUCE, drop)  # on a slow machine there is only one
-        code, out, err = await finished(await bench(
-            "throughput", "-b", cluster.bootstrap, "--client", client, "--acks", acks,
-            "--partitions", "1", "--seconds", "0.2", "--warm-up", "0", "--batch-bytes", "5000",
-        ))  # fmt: skip
+        code, out, err = await finished(
+            await bench(
+                "throughput",
+                "-b",
+                cluster.bootstrap,
+                "--client",
+                client,
+                "--acks",
+                acks,
+                "--partitions",
+                "1",
+                "--seconds",
+                "0.2",
+                "--warm-up",
+                "0",
+                "--batch-bytes",
+                "5000",
+            )
+        )
         assert code == 1, err
         assert "LOST" in out
         assert "all there" not in out
@@ -69,10 +84,23 @@ def test_records_dropped_by_a_broker_are_detected_for_every_client(client: str, 
 def test_a_topic_that_lost_records_is_not_read() -> None:
     async def body(cluster: FakeCluster) -> None:
         cluster.script(ApiKey.PRODUCE, honest, drop)
-        code, out, err = await finished(await bench(
-            "consume", "-b", cluster.bootstrap, "--client", "raw", "--partitions", "1",
-            "--megabytes", "2", "--seconds", "0.2", "--warm-up", "0",
-        ))  # fmt: skip
+        code, out, err = await finished(
+            await bench(
+                "consume",
+                "-b",
+                cluster.bootstrap,
+                "--client",
+                "raw",
+                "--partitions",
+                "1",
+                "--megabytes",
+                "2",
+                "--seconds",
+                "0.2",
+                "--warm-up",
+                "0",
+            )
+        )
         assert code == 1
         assert "filling the topic" in err
         assert "acknowledged records lost" in err
@@ -105,11 +133,28 @@ def test_records_missing_between_others_are_lost() -> None:
 
 def test_megabytes_read_count_only_values_for_every_client() -> None:
     async def body(cluster: FakeCluster) -> None:
-        code, out, err = await finished(await bench(
-            "consume", "-b", cluster.bootstrap, "--client", "raw,pegel,librdkafka",
-            "--partitions", "1", "--record-bytes", "100", "--compression", "zstd",
-            "--megabytes", "1", "--seconds", "0.3", "--warm-up", "0", "--json",
-        ))  # fmt: skip
+        code, out, err = await finished(
+            await bench(
+                "consume",
+                "-b",
+                cluster.bootstrap,
+                "--client",
+                "raw,pegel,librdkafka",
+                "--partitions",
+                "1",
+                "--record-bytes",
+                "100",
+                "--compression",
+                "zstd",
+                "--megabytes",
+                "1",
+                "--seconds",
+                "0.3",
+                "--warm-up",
+                "0",
+                "--json",
+            )
+        )
         assert code == 0, err
         rows = json.loads(out)["rows"]
         assert len(rows) == 3

@@ -25,9 +25,11 @@ def test_the_users_settings_override_those_of_the_load(monkeypatch: pytest.Monke
     monkeypatch.setattr(confluent_kafka, "Producer", make)
     monkeypatch.setattr(confluent_kafka, "Consumer", make)
     spec = LoadSpec(
-        bootstrap="127.0.0.1:1", topic="t", driver="librdkafka",
+        bootstrap="127.0.0.1:1",
+        topic="t",
+        driver="librdkafka",
         client_settings={"linger.ms": "7", "max.partition.fetch.bytes": "10"},
-    )  # fmt: skip
+    )
     with pytest.raises(PegelError, match="made"):
         librdkafka.run(spec, cast("Control", None))
     with pytest.raises(PegelError, match="made"):

@@ -45,9 +45,16 @@ def test_samples_are_divided_into_categories_that_add_up_to_one() -> None:
     found = costs.shares(PERF)
     assert sum(found.values()) == pytest.approx(1.0)
     assert {kind: round(share, 2) for kind, share in found.items()} == {
-        "runtime": 0.42, "libraries": 0.08, "checksums": 0.06, "copies": 0.10, "zeroing": 0.05,
-        "scheduling": 0.15, "sockets": 0.05, "files": 0.05, "other kernel": 0.04,
-    }  # fmt: skip
+        "runtime": 0.42,
+        "libraries": 0.08,
+        "checksums": 0.06,
+        "copies": 0.10,
+        "zeroing": 0.05,
+        "scheduling": 0.15,
+        "sockets": 0.05,
+        "files": 0.05,
+        "other kernel": 0.04,
+    }
     assert costs.shares("") == {}
 
 
@@ -86,8 +93,12 @@ def test_each_case_runs_once_under_each_program(programs: Path) -> None:
     (programs / "perf.txt").write_text(PERF)
     (programs / "strace.txt").write_text(STRACE)
     at_end = f"/bin/cp {programs}/strace.txt $4; "
-    program(programs, "perf", f'if [ "$1" = report ]; then /bin/cat {programs}/perf.txt; exit; fi\n'
-            f'echo "$@" > {programs}/asked\n' + _wait())  # fmt: skip
+    program(
+        programs,
+        "perf",
+        f'if [ "$1" = report ]; then /bin/cat {programs}/perf.txt; exit; fi\n'
+        f'echo "$@" > {programs}/asked\n' + _wait(),
+    )
     program(programs, "strace", _wait(at_end))
     loads: list[int] = []
 
@@ -144,10 +155,14 @@ def test_missing_programs_are_reported_before_any_load_starts(programs: Path) ->
 def test_tables_show_the_most_frequent_calls_and_sum_up_the_others() -> None:
     calls = {f"call{n}": float(20 - n) for n in range(10)}
     made = report_of(
-        Row(target="pegel", workload="latency", case={"acks": "all"},
-            costs=costs.Costs({"runtime": 0.7, "copies": 0.3}, calls)),
+        Row(
+            target="pegel",
+            workload="latency",
+            case={"acks": "all"},
+            costs=costs.Costs({"runtime": 0.7, "copies": 0.3}, calls),
+        ),
         Row(target="kafka", workload="latency", case={"acks": "all"}),
-    )  # fmt: skip
+    )
     shares, counted = tables(made)
     assert shares[1] == ["case", "target", "runtime", "copies"]
     assert shares[2] == [["latency: acks all", "pegel", "70", "30"]]

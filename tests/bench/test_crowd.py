@@ -82,9 +82,18 @@ def test_ctrl_c_ends_a_crowd_of_partitions_at_once_with_a_message() -> None:
 @pytest.mark.process
 def test_crowds_of_clients_groups_and_partitions() -> None:
     clients, groups, partitions = rows_of(
-        "crowd", "--clients", "20", "--groups", "20", "--partitions", "40", "--seconds", "2",
-        "--warm-up", "0",
-    )  # fmt: skip
+        "crowd",
+        "--clients",
+        "20",
+        "--groups",
+        "20",
+        "--partitions",
+        "40",
+        "--seconds",
+        "2",
+        "--warm-up",
+        "0",
+    )
     assert clients["figures"]["acknowledged"] == 40
     assert clients["figures"]["consumed_max_ms"] > 0
     assert groups["figures"]["requests"] == 80

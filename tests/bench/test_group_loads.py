@@ -51,13 +51,33 @@ def test_the_jobs_of_a_queue_are_measured(tmp_path: Path) -> None:
 def test_one_more_member_and_many_workers() -> None:
     with LocalCluster(brokers=1) as cluster:
         joins = rows_of(
-            "rebalance", "-b", cluster.bootstrap, "--members", "3", "--partitions", "8", "--rate",
-            "50", "--seconds", "1", "--warm-up", "0",
-        )  # fmt: skip
+            "rebalance",
+            "-b",
+            cluster.bootstrap,
+            "--members",
+            "3",
+            "--partitions",
+            "8",
+            "--rate",
+            "50",
+            "--seconds",
+            "1",
+            "--warm-up",
+            "0",
+        )
         (worked,) = rows_of(
-            "queue", "-b", cluster.bootstrap, "--workers", "20", "--jobs", "5000", "--seconds", "1",
-            "--warm-up", "0.1",
-        )  # fmt: skip
+            "queue",
+            "-b",
+            cluster.bootstrap,
+            "--workers",
+            "20",
+            "--jobs",
+            "5000",
+            "--seconds",
+            "1",
+            "--warm-up",
+            "0.1",
+        )
     assert [row["case"]["protocol"] for row in joins] == ["classic", "consumer"]
     for row in joins:
         assert row["figures"]["moved"] == row["figures"]["needed"] == 2

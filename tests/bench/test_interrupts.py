@@ -101,12 +101,26 @@ def test_ctrl_c_while_kafka_starts_leaves_nothing_behind(tmp_path: Path, hangs: 
 
     async def body(cluster: FakeCluster) -> None:
         process = await asyncio.create_subprocess_exec(
-            sys.executable, "-m", "pegel", "bench", "throughput", "-b", cluster.bootstrap,
-            "--compare", "kafka", "--brokers", "1",
-            stdout=asyncio.subprocess.PIPE, stderr=asyncio.subprocess.PIPE,
-            env={**os.environ, "PATH": f"{tmp_path}:{os.environ['PATH']}", "TMPDIR": str(scratch),
-                 "XDG_CACHE_HOME": str(tmp_path)},
-        )  # fmt: skip
+            sys.executable,
+            "-m",
+            "pegel",
+            "bench",
+            "throughput",
+            "-b",
+            cluster.bootstrap,
+            "--compare",
+            "kafka",
+            "--brokers",
+            "1",
+            stdout=asyncio.subprocess.PIPE,
+            stderr=asyncio.subprocess.PIPE,
+            env={
+                **os.environ,
+                "PATH": f"{tmp_path}:{os.environ['PATH']}",
+                "TMPDIR": str(scratch),
+                "XDG_CACHE_HOME": str(tmp_path),
+            },
+        )
         while not (started.exists() and started.read_text().endswith("\n")):
             assert process.returncode is None
             await asyncio.sleep(0.01)

@@ -24,13 +24,38 @@ pytestmark = [
 def test_one_command_measures_both_alternately() -> None:
     done = subprocess.run(
         [
-            sys.executable, "-m", "pegel", "bench", "throughput", "--compare", "kafka", "--brokers",
-            "1", "--kafka-heap", "256m", "--acks", "all", "--partitions", "1", "--seconds", "3",
-            "--warm-up", "0", "--first-warm-up", "0", "--rounds", "1", "--batch-bytes", "10000",
+            sys.executable,
+            "-m",
+            "pegel",
+            "bench",
+            "throughput",
+            "--compare",
+            "kafka",
+            "--brokers",
+            "1",
+            "--kafka-heap",
+            "256m",
+            "--acks",
+            "all",
+            "--partitions",
+            "1",
+            "--seconds",
+            "3",
+            "--warm-up",
+            "0",
+            "--first-warm-up",
+            "0",
+            "--rounds",
+            "1",
+            "--batch-bytes",
+            "10000",
             "--json",
         ],
-        capture_output=True, text=True, timeout=220, check=False,
-    )  # fmt: skip
+        capture_output=True,
+        text=True,
+        timeout=220,
+        check=False,
+    )
     assert done.returncode == 0, done.stderr
     document = json.loads(done.stdout)
     assert [row["target"] for row in document["rows"]] == ["pegel", "kafka"]

@@ -12,10 +12,13 @@ from pegel_bench.result import Row
 def row(target: str, gap_ms: int) -> Row:
     times = [at for at in range(-1000, 10_000, 10) if at < 0 or at >= gap_ms]
     return Row(
-        target=target, workload="failover", case={"how": "kill"},
-        figures={"gap_ms": gap_ms + 10.0}, series=[(float(at), 1.0) for at in times],
+        target=target,
+        workload="failover",
+        case={"how": "kill"},
+        figures={"gap_ms": gap_ms + 10.0},
+        series=[(float(at), 1.0) for at in times],
         events=[(0.0, "SIGKILL"), (float(gap_ms), "longest gap ends")],
-    )  # fmt: skip
+    )
 
 
 def bars(text: str) -> list[tuple[float, float]]:

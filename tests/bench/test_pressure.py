@@ -19,10 +19,22 @@ def test_topics_are_changed_while_other_programs_write(tmp_path: Path) -> None:
     async def main(bootstrap: str) -> tuple[int, str, str]:
         return await finished(
             await bench(
-                "pressure", "--bootstrap", bootstrap, "--programs", "0,1", "--rate", "50",
-                "--folder", str(tmp_path), "--seconds", "1", "--warm-up", "0", "--json",
+                "pressure",
+                "--bootstrap",
+                bootstrap,
+                "--programs",
+                "0,1",
+                "--rate",
+                "50",
+                "--folder",
+                str(tmp_path),
+                "--seconds",
+                "1",
+                "--warm-up",
+                "0",
+                "--json",
             )
-        )  # fmt: skip
+        )
 
     with LocalCluster(brokers=1) as cluster:
         code, out, err = asyncio.run(main(cluster.bootstrap))
@@ -42,10 +54,23 @@ def test_topics_are_changed_on_brokers_with_tls(tmp_path: Path) -> None:
     async def main() -> tuple[int, str, str]:
         return await finished(
             await bench(
-                "pressure", "--tls", "--brokers", "1", "--programs", "0", "--rate", "50",
-                "--folder", str(tmp_path), "--seconds", "1", "--warm-up", "0", "--json",
+                "pressure",
+                "--tls",
+                "--brokers",
+                "1",
+                "--programs",
+                "0",
+                "--rate",
+                "50",
+                "--folder",
+                str(tmp_path),
+                "--seconds",
+                "1",
+                "--warm-up",
+                "0",
+                "--json",
             )
-        )  # fmt: skip
+        )
 
     code, out, err = asyncio.run(main())
     assert code == 0, err

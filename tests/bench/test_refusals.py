@@ -61,9 +61,22 @@ def test_latency_of_requests_rejected_after_a_pause_counts_from_their_due_time(
         stalls_then_refuses(cluster, 150, *[ApiKey.FETCH] * (command == "end-to-end"))
         mode = ["--mode", "open"] if command == "latency" else []
         process = await bench(
-            command, "-b", cluster.bootstrap, *mode, "--acks", "1", "--rate", "100",
-            "--seconds", "2", "--warm-up", "0", "--partitions", "1", "--json",
-        )  # fmt: skip
+            command,
+            "-b",
+            cluster.bootstrap,
+            *mode,
+            "--acks",
+            "1",
+            "--rate",
+            "100",
+            "--seconds",
+            "2",
+            "--warm-up",
+            "0",
+            "--partitions",
+            "1",
+            "--json",
+        )
         code, out, err = await finished(process)
         assert code == 0, err
         row = row_of(out)
@@ -81,11 +94,14 @@ def test_latency_of_requests_rejected_after_a_pause_counts_from_their_due_time(
     with_brokers(body)
 
 
-@pytest.mark.parametrize("arguments", [
-    ["latency", "--mode", "open", "--rate", "100"],
-    ["latency", "--mode", "pipelined"],
-    ["end-to-end", "--rate", "100"],
-])  # fmt: skip
+@pytest.mark.parametrize(
+    "arguments",
+    [
+        ["latency", "--mode", "open", "--rate", "100"],
+        ["latency", "--mode", "pipelined"],
+        ["end-to-end", "--rate", "100"],
+    ],
+)
 def test_a_load_follows_a_new_leader(arguments: list[str]) -> None:
     def move(broker: FakeBroker, message: Message, version: int) -> Message | None:
         """Triggered by a request, not by time: a load that was paused may send all the rest at
@@ -98,9 +114,19 @@ def test_a_load_follows_a_new_leader(arguments: list[str]) -> None:
     async def body(cluster: FakeCluster) -> None:
         cluster.script(ApiKey.PRODUCE, honest, move)
         process = await bench(
-            *arguments, "-b", cluster.bootstrap, "--acks", "1", "--seconds", "1", "--warm-up", "0",
-            "--partitions", "2", "--json",
-        )  # fmt: skip
+            *arguments,
+            "-b",
+            cluster.bootstrap,
+            "--acks",
+            "1",
+            "--seconds",
+            "1",
+            "--warm-up",
+            "0",
+            "--partitions",
+            "2",
+            "--json",
+        )
         code, out, err = await finished(process)
         assert code == 0, err
         row = row_of(out)
@@ -111,11 +137,14 @@ def test_a_load_follows_a_new_leader(arguments: list[str]) -> None:
     with_brokers(body, brokers=2)
 
 
-@pytest.mark.parametrize("arguments", [
-    ["latency", "--mode", "open", "--rate", "100"],
-    ["latency", "--mode", "pipelined", "--connections", "2"],
-    ["end-to-end", "--rate", "100"],
-])  # fmt: skip
+@pytest.mark.parametrize(
+    "arguments",
+    [
+        ["latency", "--mode", "open", "--rate", "100"],
+        ["latency", "--mode", "pipelined", "--connections", "2"],
+        ["end-to-end", "--rate", "100"],
+    ],
+)
 def test_a_load_continues_after_losing_a_broker(arguments: list[str]) -> None:
     def end(broker: FakeBroker, message: Message, version: int) -> Message | None:
         """Stops the second broker; half a second later the first leads all partitions."""
@@ -128,9 +157,19 @@ def test_a_load_continues_after_losing_a_broker(arguments: list[str]) -> None:
     async def body(cluster: FakeCluster) -> None:
         cluster.script(ApiKey.PRODUCE, honest, end)
         process = await bench(
-            *arguments, "-b", cluster.bootstrap, "--acks", "1", "--seconds", "2", "--warm-up", "0",
-            "--partitions", "2", "--json",
-        )  # fmt: skip
+            *arguments,
+            "-b",
+            cluster.bootstrap,
+            "--acks",
+            "1",
+            "--seconds",
+            "2",
+            "--warm-up",
+            "0",
+            "--partitions",
+            "2",
+            "--json",
+        )
         code, out, err = await finished(process)
         assert code == 0, err
         row = row_of(out)
@@ -148,9 +187,23 @@ def test_after_over_a_thousand_errors_the_row_remains_and_says_that_the_rate_was
     async def body(cluster: FakeCluster) -> None:
         stalls_then_refuses(cluster, 1200)
         process = await bench(
-            "latency", "-b", cluster.bootstrap, "--mode", "open", "--acks", "1", "--json",
-            "--rate", "2000", "--seconds", "0.6", "--warm-up", "0", "--partitions", "1",
-        )  # fmt: skip
+            "latency",
+            "-b",
+            cluster.bootstrap,
+            "--mode",
+            "open",
+            "--acks",
+            "1",
+            "--json",
+            "--rate",
+            "2000",
+            "--seconds",
+            "0.6",
+            "--warm-up",
+            "0",
+            "--partitions",
+            "1",
+        )
         code, out, err = await finished(process)
         assert code == 0, err
         row = row_of(out)
@@ -165,9 +218,23 @@ def test_a_run_whose_requests_all_fail_has_no_rate_and_fails() -> None:
     async def body(cluster: FakeCluster) -> None:
         cluster.script(ApiKey.PRODUCE, *[ErrorCode.MESSAGE_TOO_LARGE] * 50)
         process = await bench(
-            "latency", "-b", cluster.bootstrap, "--mode", "open", "--acks", "1", "--json",
-            "--rate", "100", "--seconds", "0.5", "--warm-up", "0", "--partitions", "1",
-        )  # fmt: skip
+            "latency",
+            "-b",
+            cluster.bootstrap,
+            "--mode",
+            "open",
+            "--acks",
+            "1",
+            "--json",
+            "--rate",
+            "100",
+            "--seconds",
+            "0.5",
+            "--warm-up",
+            "0",
+            "--partitions",
+            "1",
+        )
         code, out, _ = await finished(process)
         assert code == 1
         row = row_of(out)
@@ -183,9 +250,22 @@ def test_missing_acknowledgements_make_latencies_lower_bounds() -> None:
     async def body(cluster: FakeCluster) -> None:
         cluster.script(ApiKey.PRODUCE, *[ErrorCode.MESSAGE_TOO_LARGE] * 5)
         process = await bench(
-            "latency", "-b", cluster.bootstrap, "--mode", "open", "--acks", "1",
-            "--rate", "100", "--seconds", "1", "--warm-up", "0", "--partitions", "1",
-        )  # fmt: skip
+            "latency",
+            "-b",
+            cluster.bootstrap,
+            "--mode",
+            "open",
+            "--acks",
+            "1",
+            "--rate",
+            "100",
+            "--seconds",
+            "1",
+            "--warm-up",
+            "0",
+            "--partitions",
+            "1",
+        )
         code, out, _ = await finished(process)
         assert code == 1
         (line,) = [line for line in out.splitlines() if line.rstrip().endswith("FAILED")]

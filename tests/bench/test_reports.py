@@ -25,21 +25,34 @@ from pegel_bench.targets import Target
 
 def row(target: str, number: int, rate: float, **more: object) -> Row:
     return Row(
-        target=target, workload="throughput", case={"acks": "all"}, round=number,
+        target=target,
+        workload="throughput",
+        case={"acks": "all"},
+        round=number,
         figures={"mb_per_s": rate, "records_per_s": rate * 1e4, "p50_ms": 1.0, "p99_ms": 2.0},
-        curve=[(0.0, 0.5), (50.0, 1.0), (99.0, 2.0)], verified=True, **more,  # type: ignore[arg-type]
-    )  # fmt: skip
+        curve=[(0.0, 0.5), (50.0, 1.0), (99.0, 2.0)],
+        verified=True,
+        **more,  # type: ignore[arg-type]
+    )
 
 
 def report(*rows: Row) -> Report:
     return Report(
         command="pegel bench <test>",
-        environment={"at": "now", "cpu": "a & b", "cores": 2, "memory_gib": 1.0,
-                     "copy_gb_per_s": 9.5, "system": "s", "python": "3", "packages": {}},
+        environment={
+            "at": "now",
+            "cpu": "a & b",
+            "cores": 2,
+            "memory_gib": 1.0,
+            "copy_gb_per_s": 9.5,
+            "system": "s",
+            "python": "3",
+            "packages": {},
+        },
         setup={"seed": 0},
         targets={name: {"version": "1"} for name in dict.fromkeys(r.target for r in rows)},
         rows=list(rows),
-    )  # fmt: skip
+    )
 
 
 def test_percentiles_have_three_digits() -> None:
@@ -58,8 +71,10 @@ def test_histograms_of_several_processes_are_added_up() -> None:
     for _ in range(99):
         quick.add(0.001)
     slow.add(5.0)
-    results = [LoadResult(histogram=x.encode(), seconds=1.0, sent=n, verified=True)
-               for x, n in ((slow, 1), (quick, 99))]  # fmt: skip
+    results = [
+        LoadResult(histogram=x.encode(), seconds=1.0, sent=n, verified=True)
+        for x, n in ((slow, 1), (quick, 99))
+    ]
     total = add_up(results)
     found = percentiles_ms(merge([total.histogram]))
     assert total.sent == 100
@@ -72,10 +87,16 @@ def test_the_cpu_time_of_shared_brokers_counts_once() -> None:
 
 
 def test_ratios_are_computed_by_round() -> None:
-    lines = ratio_rows(report(
-        row("pegel", 1, 100), row("kafka", 1, 50), row("kafka", 2, 100), row("pegel", 2, 150),
-        row("pegel", 3, 90), row("kafka", 3, 100),
-    ))  # fmt: skip
+    lines = ratio_rows(
+        report(
+            row("pegel", 1, 100),
+            row("kafka", 1, 50),
+            row("kafka", 2, 100),
+            row("pegel", 2, 150),
+            row("pegel", 3, 90),
+            row("kafka", 3, 100),
+        )
+    )
     assert lines == [
         ["throughput", "acks all", "MB/s", "pegel / kafka", "1.50", "0.90-2.00", "3", "better"]
     ]
@@ -85,8 +106,14 @@ def test_an_unfinished_gap_is_a_lower_bound_and_has_no_ratio() -> None:
     """Runs with Kafka are longer: the ratio would be that of the durations."""
 
     def gap(target: str, number: int, milliseconds: float, *bounds: str) -> Row:
-        return Row(target=target, workload="failover", case={"how": "stop"}, round=number,
-                   figures={"gap_ms": milliseconds}, lower_bounds=list(bounds))  # fmt: skip
+        return Row(
+            target=target,
+            workload="failover",
+            case={"how": "stop"},
+            round=number,
+            figures={"gap_ms": milliseconds},
+            lower_bounds=list(bounds),
+        )
 
     found = report(gap("pegel", 1, 5000, "gap_ms"), gap("kafka", 1, 18000, "gap_ms"))
     assert not ratio_rows(found)
@@ -110,14 +137,23 @@ def test_lost_records_are_in_every_report() -> None:
 
 def test_every_plot_is_well_formed_and_escaped() -> None:
     rows = [row("pegel", 1, 100), row("k<afka", 1, 50)]
-    failed = Row(target="pegel", workload="failover", case={"how": "kill", "client": "prober"},
-                 figures={"gap_ms": 50.0}, series=[(-10.0, 1.0), (40.0, 1.0)],
-                 events=[(0.0, "SIGKILL"), (40.0, "acknowledged again")])  # fmt: skip
+    failed = Row(
+        target="pegel",
+        workload="failover",
+        case={"how": "kill", "client": "prober"},
+        figures={"gap_ms": 50.0},
+        series=[(-10.0, 1.0), (40.0, 1.0)],
+        events=[(0.0, "SIGKILL"), (40.0, "acknowledged again")],
+    )
     grown = [
-        Row(target="pegel", workload="sweep", case={"partitions": n},
-            figures={"cpu_us_per_request": 100.0 + n, "p50_ms": 1.0, "p99_ms": 2.0})
+        Row(
+            target="pegel",
+            workload="sweep",
+            case={"partitions": n},
+            figures={"cpu_us_per_request": 100.0 + n, "p50_ms": 1.0, "p99_ms": 2.0},
+        )
         for n in (1, 1000)
-    ]  # fmt: skip
+    ]
     text = page(report(*rows, failed, *grown))
     plots = re.findall(r"<svg.*?</svg>", text, re.DOTALL)
     assert len(plots) == 2 + 1 + 3
@@ -144,18 +180,25 @@ def test_the_markdown_report_contains_the_conditions_of_the_run() -> None:
     found.setup |= {"replication": 3, "min.insync.replicas": 2, "rounds": 5, "first_warm_up": 8.0}
     found.targets["pegel"]["durability"] = "page cache"
     text = markdown(found)
-    for part in ("replicas 3; min.insync.replicas 2; rounds 5", "seed 0", "pegel: page cache",
-                 "of warm-up before the first 8.0"):  # fmt: skip
+    for part in (
+        "replicas 3; min.insync.replicas 2; rounds 5",
+        "seed 0",
+        "pegel: page cache",
+        "of warm-up before the first 8.0",
+    ):
         assert part in text
 
 
 def _samples(metrics: Metrics) -> dict[tuple[str, str, str], float]:
     return {
-        (s.name.removeprefix("pegel_bench_"), s.labels.get("acks", ""), s.labels.get("le", "")):
-        s.value
+        (
+            s.name.removeprefix("pegel_bench_"),
+            s.labels.get("acks", ""),
+            s.labels.get("le", ""),
+        ): s.value
         for family in metrics.collect()
         for s in family.samples
-    }  # fmt: skip
+    }
 
 
 def _load(acks: int = -1, rate: float = 0.0) -> LoadSpec:
@@ -189,8 +232,12 @@ def test_metrics_include_running_and_completed_loads() -> None:
 def test_latencies_are_reported_by_acks_and_by_outcome() -> None:
     metrics = Metrics()
     buckets = [1] * 17
-    told = {"buckets": buckets, "latency_sum": 1.0, "end_to_end_buckets": buckets,
-            "end_to_end_sum": 2.0}  # fmt: skip
+    told = {
+        "buckets": buckets,
+        "latency_sum": 1.0,
+        "end_to_end_buckets": buckets,
+        "end_to_end_sum": 2.0,
+    }
     for acks in (1, -1):
         metrics.begin([_load(acks)])
         metrics.update("", "measure", [told, told])

@@ -26,9 +26,14 @@ from tests.support.fake_broker import FakeBroker, FakeCluster
 
 async def bench(*arguments: str) -> asyncio.subprocess.Process:
     return await asyncio.create_subprocess_exec(
-        sys.executable, "-m", "pegel", "bench", *arguments,
-        stdout=asyncio.subprocess.PIPE, stderr=asyncio.subprocess.PIPE,
-    )  # fmt: skip
+        sys.executable,
+        "-m",
+        "pegel",
+        "bench",
+        *arguments,
+        stdout=asyncio.subprocess.PIPE,
+        stderr=asyncio.subprocess.PIPE,
+    )
 
 
 async def finished(process: asyncio.subprocess.Process) -> tuple[int, str, str]:
@@ -81,9 +86,25 @@ def test_a_pause_of_a_second_counts_for_all_requests_due_in_it(client: str) -> N
 
     async def body(cluster: FakeCluster) -> None:
         process = await bench(
-            "latency", "-b", cluster.bootstrap, "--mode", "open", "--acks", "1", "--rate", "100",
-            "--seconds", "3", "--warm-up", "0", "--partitions", "1", "--client", client, "--json",
-        )  # fmt: skip
+            "latency",
+            "-b",
+            cluster.bootstrap,
+            "--mode",
+            "open",
+            "--acks",
+            "1",
+            "--rate",
+            "100",
+            "--seconds",
+            "3",
+            "--warm-up",
+            "0",
+            "--partitions",
+            "1",
+            "--client",
+            client,
+            "--json",
+        )
         await until_produced(cluster, 50)
         async with stalled_for_a_second(cluster):
             pass
@@ -102,9 +123,20 @@ def test_a_pause_of_a_second_counts_for_all_requests_due_in_it(client: str) -> N
 def test_our_client_sends_no_batches_above_the_brokers_limit() -> None:
     async def body(cluster: FakeCluster) -> None:
         process = await bench(
-            "throughput", "-b", cluster.bootstrap, "--client", "pegel", "--acks", "1",
-            "--partitions", "1", "--seconds", "0.3", "--warm-up", "0",
-        )  # fmt: skip
+            "throughput",
+            "-b",
+            cluster.bootstrap,
+            "--client",
+            "pegel",
+            "--acks",
+            "1",
+            "--partitions",
+            "1",
+            "--seconds",
+            "0.3",
+            "--warm-up",
+            "0",
+        )
         code, _, err = await finished(process)
         assert code == 0, err
         sent = [
@@ -129,9 +161,22 @@ def test_a_lost_acknowledged_record_fails_the_run() -> None:
     async def body(cluster: FakeCluster) -> None:
         cluster.script(ApiKey.PRODUCE, lie)
         process = await bench(
-            "latency", "-b", cluster.bootstrap, "--mode", "one", "--acks", "1", "--warm-up", "0",
-            "--seconds", "0.5", "--partitions", "1", "--batch-records", "3",
-        )  # fmt: skip
+            "latency",
+            "-b",
+            cluster.bootstrap,
+            "--mode",
+            "one",
+            "--acks",
+            "1",
+            "--warm-up",
+            "0",
+            "--seconds",
+            "0.5",
+            "--partitions",
+            "1",
+            "--batch-records",
+            "3",
+        )
         code, out, _ = await finished(process)
         assert code == 1
         assert "3 acknowledged records lost" in out
@@ -155,9 +200,20 @@ def test_a_batch_with_other_content_counts_as_lost() -> None:
     async def body(cluster: FakeCluster) -> None:
         cluster.script(ApiKey.PRODUCE, honest, swap)  # a slow machine sends only these
         process = await bench(
-            "latency", "-b", cluster.bootstrap, "--mode", "one", "--acks", "1", "--warm-up", "0",
-            "--seconds", "0.3", "--partitions", "1",
-        )  # fmt: skip
+            "latency",
+            "-b",
+            cluster.bootstrap,
+            "--mode",
+            "one",
+            "--acks",
+            "1",
+            "--warm-up",
+            "0",
+            "--seconds",
+            "0.3",
+            "--partitions",
+            "1",
+        )
         code, out, _ = await finished(process)
         assert code == 1
         assert "1 acknowledged records lost" in out
@@ -258,9 +314,20 @@ def test_one_request_at_a_time_whatever_the_number_of_connections() -> None:
 
         cluster.script(ApiKey.PRODUCE, *[later] * 1000)
         process = await bench(
-            "latency", "-b", cluster.bootstrap, "--mode", "one", "--acks", "1", "--warm-up", "0",
-            "--seconds", "0.3", "--connections", "8",
-        )  # fmt: skip
+            "latency",
+            "-b",
+            cluster.bootstrap,
+            "--mode",
+            "one",
+            "--acks",
+            "1",
+            "--warm-up",
+            "0",
+            "--seconds",
+            "0.3",
+            "--connections",
+            "8",
+        )
         code, _, err = await finished(process)
         assert code == 0, err
         assert most == 1
@@ -272,9 +339,22 @@ def test_one_request_at_a_time_whatever_the_number_of_connections() -> None:
 def test_an_unreachable_rate_is_reported() -> None:
     async def body(cluster: FakeCluster) -> None:
         process = await bench(
-            "latency", "-b", cluster.bootstrap, "--mode", "open", "--acks", "1",
-            "--rate", "400000", "--seconds", "0.1", "--warm-up", "0", "--partitions", "1",
-        )  # fmt: skip
+            "latency",
+            "-b",
+            cluster.bootstrap,
+            "--mode",
+            "open",
+            "--acks",
+            "1",
+            "--rate",
+            "400000",
+            "--seconds",
+            "0.1",
+            "--warm-up",
+            "0",
+            "--partitions",
+            "1",
+        )
         code, out, err = await finished(process)
         assert code == 0, err
         assert "of 400,000 requests a second" in out
@@ -287,9 +367,18 @@ def test_an_unreachable_rate_is_reported() -> None:
 def test_ctrl_c_prints_partial_results_and_deletes_the_topic(number: signal.Signals) -> None:
     async def body(cluster: FakeCluster) -> None:
         process = await bench(
-            "throughput", "-b", cluster.bootstrap, "--acks", "1", "--partitions", "1",
-            "--seconds", "600", "--warm-up", "0",
-        )  # fmt: skip
+            "throughput",
+            "-b",
+            cluster.bootstrap,
+            "--acks",
+            "1",
+            "--partitions",
+            "1",
+            "--seconds",
+            "600",
+            "--warm-up",
+            "0",
+        )
         await until_produced(cluster, 20)
         assert len(cluster.topics) == 1
         process.send_signal(number)
@@ -308,28 +397,58 @@ def test_two_targets_alternate_and_the_files_contain_every_round(tmp_path: Path)
     async def main() -> None:
         async with FakeCluster() as one, FakeCluster() as other:
             process = await bench(
-                "throughput", "-b", one.bootstrap, "--compare", f"other={other.bootstrap}",
-                "--rounds", "2", "--acks", "0,1", "--partitions", "1", "--seconds", "0.2",
-                "--warm-up", "0", "--first-warm-up", "0", "--batch-bytes", "5000", "--processes",
-                "1", "--json", "--seed", "7", "--csv", str(tmp_path / "a.csv"),
-                "--html", str(tmp_path / "a.html"),
-            )  # fmt: skip
+                "throughput",
+                "-b",
+                one.bootstrap,
+                "--compare",
+                f"other={other.bootstrap}",
+                "--rounds",
+                "2",
+                "--acks",
+                "0,1",
+                "--partitions",
+                "1",
+                "--seconds",
+                "0.2",
+                "--warm-up",
+                "0",
+                "--first-warm-up",
+                "0",
+                "--batch-bytes",
+                "5000",
+                "--processes",
+                "1",
+                "--json",
+                "--seed",
+                "7",
+                "--csv",
+                str(tmp_path / "a.csv"),
+                "--html",
+                str(tmp_path / "a.html"),
+            )
             code, out, err = await finished(process)
         assert code == 0, err
         document = json.loads(out)
         order = [(r["target"], r["case"]["acks"], r["round"]) for r in document["rows"]]
         assert order == [
-            ("target", "0", 1), ("other", "0", 1), ("other", "0", 2), ("target", "0", 2),
-            ("target", "1", 1), ("other", "1", 1), ("other", "1", 2), ("target", "1", 2),
-        ]  # fmt: skip
+            ("target", "0", 1),
+            ("other", "0", 1),
+            ("other", "0", 2),
+            ("target", "0", 2),
+            ("target", "1", 1),
+            ("other", "1", 1),
+            ("other", "1", 2),
+            ("target", "1", 2),
+        ]
         assert all(row["verified"] and row["ok"] for row in document["rows"])
         assert all(row["figures"]["mb_per_s"] > 0 for row in document["rows"])
         assert document["setup"]["seed"] == 7
         assert document["setup"]["first_warm_up"] == 0.0
         assert document["environment"]["cores"] >= 1
         assert {r["case"] for r in document["ratios"]} == {
-            "acks 0, partitions 1", "acks 1, partitions 1",
-        }  # fmt: skip
+            "acks 0, partitions 1",
+            "acks 1, partitions 1",
+        }
         with (tmp_path / "a.csv").open() as file:
             lines = list(csv.DictReader(file))
         assert [line["round"] for line in lines] == ["1", "1", "2", "2"] * 2
@@ -351,9 +470,25 @@ def test_two_targets_alternate_and_the_files_contain_every_round(tmp_path: Path)
 def test_several_load_generators_divide_the_partitions() -> None:
     async def body(cluster: FakeCluster) -> None:
         process = await bench(
-            "latency", "-b", cluster.bootstrap, "--mode", "open", "--acks", "1", "--rate", "100",
-            "--seconds", "0.5", "--warm-up", "0", "--partitions", "3", "--processes", "2", "--json",
-        )  # fmt: skip
+            "latency",
+            "-b",
+            cluster.bootstrap,
+            "--mode",
+            "open",
+            "--acks",
+            "1",
+            "--rate",
+            "100",
+            "--seconds",
+            "0.5",
+            "--warm-up",
+            "0",
+            "--partitions",
+            "3",
+            "--processes",
+            "2",
+            "--json",
+        )
         code, out, err = await finished(process)
         assert code == 0, err
         row = row_of(out)

@@ -92,8 +92,9 @@ def test_missing_and_duplicated_copies_are_detected() -> None:
     assert (copies.next, findings.lines) == ([3, 1], [])
     copies.take(0, [b"2", b"3", b"5"])
     assert findings.lines == [
-        "copied twice: partition 0, 3 to 2", "left out of the copies: partition 0, 4 to 5",
-    ]  # fmt: skip
+        "copied twice: partition 0, 3 to 2",
+        "left out of the copies: partition 0, 4 to 5",
+    ]
 
 
 def test_compaction_keeps_the_newest_value_of_each_key() -> None:
@@ -102,8 +103,9 @@ def test_compaction_keeps_the_newest_value_of_each_key() -> None:
     assert not findings.count
     compare_newest({b"a": 5, b"b": 6}, {b"a": 4}, findings)
     assert findings.lines == [
-        "compacted away: key a is 4, not 5", "compacted away: key b is None, not 6",
-    ]  # fmt: skip
+        "compacted away: key a is 4, not 5",
+        "compacted away: key b is None, not 6",
+    ]
 
 
 def test_only_the_first_of_many_violations_are_kept() -> None:

@@ -54,10 +54,23 @@ def test_the_requested_dimension_grows(
     async def main() -> tuple[int, str, str]:
         watching = asyncio.ensure_future(watch(cluster.bootstrap, topics))
         process = await bench(
-            "sweep", "--bootstrap", cluster.bootstrap, "--over", over, "--rounds", "1",
-            "--values", ",".join(map(str, VALUES)), "--rate", "200", "--seconds", "0.5",
-            "--warm-up", "0", "--json",
-        )  # fmt: skip
+            "sweep",
+            "--bootstrap",
+            cluster.bootstrap,
+            "--over",
+            over,
+            "--rounds",
+            "1",
+            "--values",
+            ",".join(map(str, VALUES)),
+            "--rate",
+            "200",
+            "--seconds",
+            "0.5",
+            "--warm-up",
+            "0",
+            "--json",
+        )
         done = await finished(process)
         watching.cancel()
         with contextlib.suppress(asyncio.CancelledError):

@@ -17,11 +17,24 @@ def test_transactions_of_several_sizes_and_producers() -> None:
     async def main(bootstrap: str) -> tuple[int, str, str]:
         return await finished(
             await bench(
-                "transactions", "--bootstrap", bootstrap, "--records", "1,10", "--producers", "1,3",
-                "--replication", "1", "--seconds", "2", "--warm-up", "0", "--megabytes", "2",
+                "transactions",
+                "--bootstrap",
+                bootstrap,
+                "--records",
+                "1,10",
+                "--producers",
+                "1,3",
+                "--replication",
+                "1",
+                "--seconds",
+                "2",
+                "--warm-up",
+                "0",
+                "--megabytes",
+                "2",
                 "--json",
             )
-        )  # fmt: skip
+        )
 
     with LocalCluster(brokers=1) as cluster:
         code, out, err = asyncio.run(main(cluster.bootstrap))

@@ -156,15 +156,17 @@ SETTINGS: dict[str, tuple[str, Callable[[NodeUnderTest], object]]] = {
     "replica.replacement.timeout.ms": ("7", _lost_after),
     "request.slow.log.ms": ("7", _slow_requests),
     "ssl.cipher.suites": (
-        "TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256", lambda n: len(_tls(n).accepting.get_ciphers())
+        "TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256",
+        lambda n: len(_tls(n).accepting.get_ciphers()),
     ),
     "ssl.client.auth": ("required", lambda n: _tls(n).accepting.verify_mode),
     "ssl.enabled.protocols": ("TLSv1.3", lambda n: _tls(n).accepting.minimum_version),
     "ssl.endpoint.identification.algorithm": ("", lambda n: _tls(n).connecting.check_hostname),
     "unclean.leader.election.enable": (
-        "true", lambda n: _controller(n).proposed.policy(n.topic_id("t"))[1]
+        "true",
+        lambda n: _controller(n).proposed.policy(n.topic_id("t"))[1],
     ),
-}  # fmt: skip
+}
 
 
 async def _alter(client: RawClient, name: str, operation: int, value: str | None) -> None:

@@ -55,8 +55,12 @@ def _kept(node: NodeUnderTest) -> set[str]:
     assert node.node.broker is not None
     image = node.node.broker.image
     found = {PASSWORD, TOKEN, NODE_SECRET, KEY_PASSWORD, PLUGIN}
-    keys = [key for own in image.credentials.values() for c in own.values()
-            for key in (c.stored_key, c.server_key)]  # fmt: skip
+    keys = [
+        key
+        for own in image.credentials.values()
+        for c in own.values()
+        for key in (c.stored_key, c.server_key)
+    ]
     assert keys
     assert image.inter_broker_secret
     certificate = Path(NODE).read_text()
@@ -107,12 +111,15 @@ def test_no_secret_is_revealed(
         told.extend(
             repr(shown)
             for shown in (
-                node.node.config, broker.image, node.node._secrets, credentials,
+                node.node.config,
+                broker.image,
+                node.node._secrets,
+                credentials,
                 m.MetadataFetchResponse(entries=entries, snapshot=data),
                 [Entry(e.index, e.term, EntryKind.COMMAND, e.data) for e in entries],
                 [decode_records(e.data) for e in entries],
             )
-        )  # fmt: skip
+        )
         secrets = _kept(node)
         text = "\n".join([caplog.text, *told])
         assert "a handler that is broken" in text
@@ -148,10 +155,15 @@ def test_errors_in_files_are_reported_without_their_secrets() -> None:
         f'org.apache.kafka.common.security.plain.PlainLoginModule required password="{PASSWORD}";'
     )
     with pytest.raises(NodeConfigError) as refused:
-        node_config({
-            "node.id": "1", "data.dir": "/x", "controllers": "1@h:1", "sasl.jaas.config": jaas,
-            "listener.name.plaintext.plain.sasl.jaas.config": jaas,
-        })  # fmt: skip
+        node_config(
+            {
+                "node.id": "1",
+                "data.dir": "/x",
+                "controllers": "1@h:1",
+                "sasl.jaas.config": jaas,
+                "listener.name.plaintext.plain.sasl.jaas.config": jaas,
+            }
+        )
     assert "the cluster stores its users" in str(refused.value)
     assert PASSWORD not in str(refused.value)
 

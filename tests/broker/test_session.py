@@ -73,9 +73,12 @@ def test_existing_metadata_is_applied_at_once() -> None:
             World(LoopClock(), RealNetwork(), MemoryDisk(), LoopDiskQueues(), Random(1)),
             controller,  # type: ignore[arg-type]
             m.RegisterBrokerRequest(1, INCARNATION, "h", 1),
-            0.01, lambda _delta, image: seen.append(image), lambda _until: None, lambda: None,
+            0.01,
+            lambda _delta, image: seen.append(image),
+            lambda _until: None,
+            lambda: None,
             lambda _partitions: (),
-        )  # fmt: skip
+        )
         session.start()
         async with asyncio.timeout(120):
             await session.caught_up.wait()
@@ -103,9 +106,13 @@ def test_metadata_counts_as_applied_once_its_replicas_exist() -> None:
             World(LoopClock(), RealNetwork(), MemoryDisk(), LoopDiskQueues(), Random(1)),
             controller,  # type: ignore[arg-type]
             m.RegisterBrokerRequest(1, INCARNATION, "h", 1),
-            60.0, lambda _delta, _image: None, lambda _until: None, lambda: None,
-            lambda _partitions: (), arriving=lambda: arriving,
-        )  # fmt: skip
+            60.0,
+            lambda _delta, _image: None,
+            lambda _until: None,
+            lambda: None,
+            lambda _partitions: (),
+            arriving=lambda: arriving,
+        )
         session.start()
         async with asyncio.timeout(120):
             while session.image.index < 3 or not controller.fetched or controller.fetched[-1] < 3:

@@ -118,9 +118,12 @@ def test_values_stored_by_an_older_release_keep_their_meaning() -> None:
 
 @pytest.mark.parametrize(
     ("settings", "segments"),
-    [({"segment_ms": 1_000}, [0, 2]), ({"segment_index_bytes": 16, "index_interval_bytes": 1},
-                                       [0, 2]), ({}, [0])],
-)  # fmt: skip
+    [
+        ({"segment_ms": 1_000}, [0, 2]),
+        ({"segment_index_bytes": 16, "index_interval_bytes": 1}, [0, 2]),
+        ({}, [0]),
+    ],
+)
 def test_segments_are_rolled_by_age_and_index_size(
     settings: dict[str, int], segments: list[int]
 ) -> None:
@@ -151,10 +154,14 @@ def test_timestamps_beyond_the_configured_difference_are_rejected() -> None:
 def test_max_compaction_lag_applies_however_clean_the_log_is() -> None:
     async def main() -> None:
         h = Harness()
-        manager = await h.manager(config(
-            cleanup_policy="compact", segment_bytes=150, min_cleanable_dirty_ratio=1,
-            max_compaction_lag_ms=1_000,
-        ))  # fmt: skip
+        manager = await h.manager(
+            config(
+                cleanup_policy="compact",
+                segment_bytes=150,
+                min_cleanable_dirty_ratio=1,
+                max_compaction_lag_ms=1_000,
+            )
+        )
         log = manager.create("t", 0, TOPIC_ID)
         for _ in range(3):
             log.append_as_leader(encode_batch([b"x" * 50], keys=[b"k"], timestamps=NOW), 0, NOW)
@@ -171,8 +178,11 @@ def test_max_compaction_lag_applies_however_clean_the_log_is() -> None:
 
 
 def test_consumer_offsets_is_created_with_its_settings() -> None:
-    settings = {"offsets.topic.num.partitions": "3", "offsets.topic.replication.factor": "2",
-                "offsets.topic.segment.bytes": "5000"}  # fmt: skip
+    settings = {
+        "offsets.topic.num.partitions": "3",
+        "offsets.topic.replication.factor": "2",
+        "offsets.topic.segment.bytes": "5000",
+    }
     topic = internal_topic("__consumer_offsets", 0, _numbers(**settings).number_at_start)
     assert topic is not None
     assert (topic.num_partitions, topic.replication_factor) == (3, 1)  # no broker is there yet
@@ -180,10 +190,12 @@ def test_consumer_offsets_is_created_with_its_settings() -> None:
 
 
 def test_transaction_state_is_created_with_its_settings() -> None:
-    settings = {"transaction.state.log.num.partitions": "3",
-                "transaction.state.log.replication.factor": "2",
-                "transaction.state.log.segment.bytes": "5000",
-                "transaction.state.log.min.isr": "2"}  # fmt: skip
+    settings = {
+        "transaction.state.log.num.partitions": "3",
+        "transaction.state.log.replication.factor": "2",
+        "transaction.state.log.segment.bytes": "5000",
+        "transaction.state.log.min.isr": "2",
+    }
     topic = internal_topic("__transaction_state", 0, _numbers(**settings).number_at_start)
     assert topic is not None
     assert (topic.num_partitions, topic.replication_factor) == (3, 1)
@@ -195,22 +207,30 @@ def test_transaction_state_is_created_with_its_settings() -> None:
 
 def test_transaction_settings_are_applied() -> None:
     told = _numbers(
-        transaction_max_timeout_ms="1", transactional_id_expiration_ms="2",
+        transaction_max_timeout_ms="1",
+        transactional_id_expiration_ms="2",
         transaction_remove_expired_transaction_cleanup_interval_ms="3",
-    )  # fmt: skip
+    )
     assert TransactionOptions.from_numbers(told.number_at_start) == TransactionOptions(1, 2, 3)
 
 
 def test_group_settings_are_applied() -> None:
     told = _numbers(
-        group_min_session_timeout_ms="2", group_max_session_timeout_ms="3", group_max_size="4",
-        group_max_groups="5", offsets_retention_minutes="7",
+        group_min_session_timeout_ms="2",
+        group_max_session_timeout_ms="3",
+        group_max_size="4",
+        group_max_groups="5",
+        offsets_retention_minutes="7",
         offsets_retention_check_interval_ms="8000",
-    )  # fmt: skip
+    )
     assert GroupOptions.from_numbers(told.number_at_start) == GroupOptions(
-        session_timeout_min_ms=2, session_timeout_max_ms=3, max_size=4, max_groups=5,
-        offsets_retention_ms=420_000, offsets_retention_check_interval=8.0,
-    )  # fmt: skip
+        session_timeout_min_ms=2,
+        session_timeout_max_ms=3,
+        max_size=4,
+        max_groups=5,
+        offsets_retention_ms=420_000,
+        offsets_retention_check_interval=8.0,
+    )
 
 
 def test_a_node_passes_on_its_settings() -> None:
@@ -229,11 +249,19 @@ def test_a_node_passes_on_its_settings() -> None:
         assert node.session is not None
         assert node.session.disk_timeout == 3.0
 
-    run(main, replica_fetch_wait_max_ms=300, replica_fetch_max_bytes=5_000,
+    run(
+        main,
+        replica_fetch_wait_max_ms=300,
+        replica_fetch_max_bytes=5_000,
         replica_fetch_response_max_bytes=6_000,
-        leader_imbalance_check_interval_seconds=7, unclean_recovery_timeout_ms=8_000,
-        log_cleaner_enable=False, log_dir_reserved_bytes=4_000, offsets_commit_timeout_ms=9_000,
-        broker_heartbeat_interval_ms=100, broker_disk_timeout_ms=3_000)  # fmt: skip
+        leader_imbalance_check_interval_seconds=7,
+        unclean_recovery_timeout_ms=8_000,
+        log_cleaner_enable=False,
+        log_dir_reserved_bytes=4_000,
+        offsets_commit_timeout_ms=9_000,
+        broker_heartbeat_interval_ms=100,
+        broker_disk_timeout_ms=3_000,
+    )
 
 
 # -- what clients see

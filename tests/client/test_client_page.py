@@ -30,14 +30,13 @@ def test_objects_instead_of_bytes(capsys: pytest.CaptureFixture[str]) -> None:
 
 
 def test_avro_protobuf_and_json_schema(capsys: pytest.CaptureFixture[str]) -> None:
-    with (
-        served() as cluster, Client(cluster.bootstrap) as client, schema_registry() as registry
-    ):  # fmt: skip
+    with served() as cluster, Client(cluster.bootstrap) as client, schema_registry() as registry:
         client.create_topic("payments")
         [code] = examples(
-            "client.md", "Avro, Protobuf and JSON Schema",
+            "client.md",
+            "Avro, Protobuf and JSON Schema",
             **{"localhost:9092": cluster.bootstrap, "http://localhost:8081": registry.url},
-        )  # fmt: skip
+        )
         exec(code, {})
         assert "/subjects/payments-value/versions" in "".join(registry.asked)
     assert capsys.readouterr().out == "{'euros': 10}\n"
@@ -58,12 +57,14 @@ def test_try_a_record_again_later() -> None:
                 raise _Enough
 
         [code] = examples(
-            "client.md", "Try a record again later",
+            "client.md",
+            "Try a record again later",
             **{
-                "localhost:9092": cluster.bootstrap, "+ 5.0": "+ 0.05",
+                "localhost:9092": cluster.bootstrap,
+                "+ 5.0": "+ 0.05",
                 'print("delivering", record.value)': "handle(record)",
             },
-        )  # fmt: skip
+        )
         with pytest.raises(_Enough):
             exec(code, {"handle": deliver})
         assert [offset for partition, offset in attempts if partition == 0] == [0, 1, 2, 3, 3, 3, 4]
@@ -78,12 +79,13 @@ def test_stop_a_loop() -> None:
         client.create_topic("sales")
         client.send_many("sales", [b"%d" % i for i in range(5)])
         [code] = examples(
-            "client.md", "Stop a loop",
+            "client.md",
+            "Stop a loop",
             **{
                 "localhost:9092": cluster.bootstrap,
                 "print(record.offset)": "record.offset == 2 and os.kill(os.getpid(), 15)",
             },
-        )  # fmt: skip
+        )
         try:
             exec(code, {"os": os})
         finally:

@@ -160,9 +160,15 @@ def test_errors_are_reported_once_and_still_raised() -> None:
     unknown = "TopicNotFoundError"
     refused = "AuthorizationError"
     assert witness.outcomes == [
-        (b"0", unknown), (b"1", unknown), (b"2", unknown), (b"3", unknown), (b"4", "ValueError"),
-        ("5", "TypeError"), (b"7", refused), (b"6", refused),
-    ]  # fmt: skip
+        (b"0", unknown),
+        (b"1", unknown),
+        (b"2", unknown),
+        (b"3", unknown),
+        (b"4", "ValueError"),
+        ("5", "TypeError"),
+        (b"7", refused),
+        (b"6", refused),
+    ]
 
 
 def test_errors_of_interceptors_affect_nothing(caplog: pytest.LogCaptureFixture) -> None:
@@ -203,9 +209,13 @@ def test_batches_and_single_records_passed_to_on_consume() -> None:
         client.create_topic("t")
         client.send_many("t", [b"%d" % i for i in range(10)])
         with client.consumer(
-            "t", group="g", offset_reset="earliest", max_records=4, interceptors=[witness],
+            "t",
+            group="g",
+            offset_reset="earliest",
+            max_records=4,
+            interceptors=[witness],
             value_deserializer=int,
-        ) as consumer:  # fmt: skip
+        ) as consumer:
             next(consumer)
             assert next(consumer).value == 1
             assert consumer.next_batch().values == [2, 3]

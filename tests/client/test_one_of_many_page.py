@@ -33,12 +33,13 @@ def cluster() -> Iterator[LocalCluster]:
 
 def test_a_job_runs_once(cluster: LocalCluster, capsys: pytest.CaptureFixture[str]) -> None:
     [code] = examples(
-        PAGE, "A job that runs once",
+        PAGE,
+        "A job that runs once",
         **{
             "localhost:9092": cluster.bootstrap,
             "datetime.date.today()": "datetime.date(2026, 1, 1)",  # also around midnight
         },
-    )  # fmt: skip
+    )
     copies = [threading.Thread(target=exec, args=(code, {})) for _ in range(3)]
     for copy in copies:
         copy.start()
@@ -49,12 +50,14 @@ def test_a_job_runs_once(cluster: LocalCluster, capsys: pytest.CaptureFixture[st
 
 def test_a_leader_is_elected(cluster: LocalCluster) -> None:
     [code] = examples(
-        PAGE, "Leader election",
+        PAGE,
+        "Leader election",
         **{
-            "localhost:9092": cluster.bootstrap, "socket.gethostname()": '"host-1"',
+            "localhost:9092": cluster.bootstrap,
+            "socket.gethostname()": '"host-1"',
             'print("in charge")': "await enough()",
         },
-    )  # fmt: skip
+    )
 
     async def enough() -> None:
         async with pegel.AsyncClient(cluster.bootstrap) as client:
@@ -101,9 +104,10 @@ def test_a_paused_owner_cannot_write(cluster: LocalCluster, tmp_path: Path) -> N
 
 def test_settings_are_followed(cluster: LocalCluster) -> None:
     [code] = examples(
-        PAGE, "Settings that all copies see",
+        PAGE,
+        "Settings that all copies see",
         **{"localhost:9092": cluster.bootstrap, "print(settings)": "seen(settings)"},
-    )  # fmt: skip
+    )
     found: list[dict[str, bytes]] = []
 
     def seen(settings: dict[str, bytes]) -> None:

@@ -41,8 +41,13 @@ def test_records_are_read_as_they_were_whatever_way_they_are_written() -> None:
             records = list(islice(consumer, 6))
         assert [record.key for record in records] == ["ä", "b", "c", "d", None, None]
         assert [record.value for record in records] == [
-            {"n": 0}, {"n": 1}, {"n": 2}, {"n": 3}, None, {"n": 5}
-        ]  # fmt: skip
+            {"n": 0},
+            {"n": 1},
+            {"n": 2},
+            {"n": 3},
+            None,
+            {"n": 5},
+        ]
         assert pickle.loads(pickle.dumps(records)) == records
 
 
@@ -77,9 +82,12 @@ def test_a_loop_continues_after_a_record_that_cannot_be_deserialized() -> None:
         read: list[object] = []
         told: list[list[str]] = []
         with client.consumer(
-            "t", group="g", offset_reset="earliest", key_deserializer=_to_int,
+            "t",
+            group="g",
+            offset_reset="earliest",
+            key_deserializer=_to_int,
             value_deserializer=from_json,
-        ) as consumer:  # fmt: skip
+        ) as consumer:
             for record in islice(consumer, 3):
                 try:
                     read.append(record.value)

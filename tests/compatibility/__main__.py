@@ -84,10 +84,25 @@ def _try(title: str, only: str) -> dict[str, Outcome]:
     with _serving(title) as variables, tempfile.TemporaryDirectory() as folder:
         report = Path(folder, "report.xml")
         done = subprocess.run(
-            [sys.executable, "-m", "pytest", "-q", "-n", "0", "-m", "", "-k", chosen, str(_SUITE),
-             f"--junitxml={report}"],
-            env={**os.environ, **variables}, capture_output=True, text=True, check=False,
-        )  # fmt: skip
+            [
+                sys.executable,
+                "-m",
+                "pytest",
+                "-q",
+                "-n",
+                "0",
+                "-m",
+                "",
+                "-k",
+                chosen,
+                str(_SUITE),
+                f"--junitxml={report}",
+            ],
+            env={**os.environ, **variables},
+            capture_output=True,
+            text=True,
+            check=False,
+        )
         if not report.exists():
             raise ClusterError(f"the suite did not run: {(done.stdout + done.stderr)[-2000:]}")
         return read(report.read_text())

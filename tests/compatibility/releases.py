@@ -169,8 +169,10 @@ def _java(
     with (folder / f"{name}.out").open("wb") as out:
         return subprocess.Popen(
             ["java", *options, "-cp", jars, main, *arguments],
-            stdin=subprocess.DEVNULL, stdout=out, stderr=out,
-        )  # fmt: skip
+            stdin=subprocess.DEVNULL,
+            stdout=out,
+            stderr=out,
+        )
 
 
 def _wait_ready(bootstrap: str, processes: list[subprocess.Popen[bytes]], folder: Path) -> None:

@@ -116,25 +116,35 @@ def main() -> int:
         parser.add_argument(name, action="store_true", default=bool(env(variable)), help=text)
 
     parser.add_argument(
-        "--only", default=env("ONLY") or "*", metavar="NAME",
+        "--only",
+        default=env("ONLY") or "*",
+        metavar="NAME",
         help="conversations whose name matches or contains this (ONLY)",
-    )  # fmt: skip
+    )
     parser.add_argument(
-        "--kafka", default=env("KAFKA_BOOTSTRAP", ""), metavar="HOST:PORT",
+        "--kafka",
+        default=env("KAFKA_BOOTSTRAP", ""),
+        metavar="HOST:PORT",
         help="an Apache Kafka that runs, with an authorizer for --sequences (KAFKA_BOOTSTRAP)",
-    )  # fmt: skip
+    )
     flag("--kept", "KEPT", "compare with the answers that are kept; needs no Java")
     flag("--new", "NEW", "conversations of which an answer is not kept yet")
     flag("--record", "RECORD", "keep what Apache Kafka answers")
     flag("--reasons", "REASONS", "show the differences that have a reason too")
     parser.add_argument(
-        "--sequences", type=int, default=int(env("SEQUENCES") or 0), metavar="N",
+        "--sequences",
+        type=int,
+        default=int(env("SEQUENCES") or 0),
+        metavar="N",
         help="hold N random sequences of requests instead (SEQUENCES)",
-    )  # fmt: skip
+    )
     parser.add_argument(
-        "--seed", type=int, default=int(env("SEED") or 0), metavar="S",
+        "--seed",
+        type=int,
+        default=int(env("SEED") or 0),
+        metavar="S",
         help="the seed of the first of them (SEED)",
-    )  # fmt: skip
+    )
     parser.add_argument(
         "--page", action="store_true", help="write docs/differences.md from the reasons, and end"
     )
@@ -145,9 +155,13 @@ def main() -> int:
         return 0
     if options.sequences:
         return command.run(
-            options.sequences, options.seed, options.only, options.kafka,
-            record=options.record, every=options.reasons,
-        )  # fmt: skip
+            options.sequences,
+            options.seed,
+            options.only,
+            options.kafka,
+            record=options.record,
+            every=options.reasons,
+        )
     wanted = conversations(options.only)
     before = kept.read(wanted)
     if options.new:

@@ -59,11 +59,13 @@ def reasons() -> list[Reason]:
     """The accepted differences, in the order of the manual."""
     return [
         Reason(
-            title, said["group"], said["text"],
+            title,
+            said["group"],
+            said["text"],
             tuple((at, field) for at, fields in said["where"].items() for field in fields),
         )
         for title, said in load(FOLDER / "differences.yaml").items()
-    ]  # fmt: skip
+    ]
 
 
 def differences(

@@ -59,9 +59,13 @@ def write(every: Iterable[Conversation], answers: Answers, version: str) -> None
                 lots = _lots(conversation, answers)
                 sections.setdefault(conversation.section, {})[conversation.title] = lots
         text = yaml.dump(
-            sections, Dumper=Dumper, sort_keys=False, allow_unicode=True, width=100,
+            sections,
+            Dumper=Dumper,
+            sort_keys=False,
+            allow_unicode=True,
+            width=100,
             default_flow_style=None,
-        )  # fmt: skip
+        )
         (ANSWERS / f"{area}.yaml").write_text(
             f"# What Apache Kafka answered. Written by `make conformance RECORD=1`.\n{text}"
         )

@@ -31,8 +31,12 @@ _KEYS = (
 _SHORT = ("value", "timestamp", "fetch_offset", "committed_offset", "records", "leader_epoch")
 # Lists without a meaningful order.
 _SETS = {
-    "isr_nodes", "offline_replicas", "eligible_leader_replicas", "last_known_elr", "partitions",
-}  # fmt: skip
+    "isr_nodes",
+    "offline_replicas",
+    "eligible_leader_replicas",
+    "last_known_elr",
+    "partitions",
+}
 RESOURCES = {2: "topic", 4: "broker", 8: "broker logger", 16: "client metrics", 32: "group"}
 _RESOURCE_NUMBERS = {name: number for number, name in RESOURCES.items()}
 

@@ -52,9 +52,12 @@ class Operation:
         if self.installed:
             log.save_snapshot(_snapshot(self.installed))
         log.append(
-            self.truncate_from, self.entries, self.hard, sync=True,
+            self.truncate_from,
+            self.entries,
+            self.hard,
+            sync=True,
             compacted=self.installed or None,
-        )  # fmt: skip
+        )
         if self.installed:
             log.compact(self.installed)
 

@@ -78,8 +78,10 @@ class Containers:
         with log.open("ab") as output:
             return subprocess.Popen(
                 self._lan.command(self._hosts[service.name], inside),
-                env={"PATH": path, **service.environment}, stdout=output, stderr=output,
-            )  # fmt: skip
+                env={"PATH": path, **service.environment},
+                stdout=output,
+                stderr=output,
+            )
 
     def publish(self, service: Service) -> None:
         """Makes its ports available on localhost, where this process is."""

@@ -110,9 +110,12 @@ class Pods:
         inside = ["unshare", "--mount", "sh", "-ec", _MOUNTS, volume, *command]
         with (self._root / f"{node}.log").open("a") as log:
             return subprocess.Popen(
-                self._lan.command(node, inside), env=self.environment(node), stdout=subprocess.PIPE
-                if command != self.container["command"] else log, stderr=log, text=True,
-            )  # fmt: skip
+                self._lan.command(node, inside),
+                env=self.environment(node),
+                stdout=subprocess.PIPE if command != self.container["command"] else log,
+                stderr=log,
+                text=True,
+            )
 
     def start(self, node: int) -> subprocess.Popen[str]:
         return self.run(node, self.container["command"])
@@ -150,9 +153,10 @@ def rolling_restart(pods: Pods) -> dict[str, object]:
         password = Path(own["PEGEL_PASSWORD_FILE"]).read_text().strip()
         exits, in_sync, sent = [], [], 0
         with pegel.Client(
-            own["PEGEL_BOOTSTRAP"], tls=own["PEGEL_TLS_CA"],
+            own["PEGEL_BOOTSTRAP"],
+            tls=own["PEGEL_TLS_CA"],
             credentials=pegel.Scram512(own["PEGEL_USER"], password),
-        ) as client:  # fmt: skip
+        ) as client:
             client.create_topic("orders", partitions=6)
             for node in reversed(NODES):  # the order of a StatefulSet
                 nodes[node].terminate()
@@ -175,9 +179,13 @@ def rolling_restart(pods: Pods) -> dict[str, object]:
                 read = {int(record.value) for _, record in zip(range(sent), consumer, strict=False)}
         told = pods.run(1, ["pegel", "cluster", "health"]).communicate(timeout=PATIENCE)[0]
         return {
-            "exits": exits, "in sync": in_sync, "lost": sent - len(read), "health": told.strip(),
-            "brokers": brokers, "voters": voters,
-        }  # fmt: skip
+            "exits": exits,
+            "in sync": in_sync,
+            "lost": sent - len(read),
+            "health": told.strip(),
+            "brokers": brokers,
+            "voters": voters,
+        }
     finally:
         for process in nodes.values():
             process.kill()

@@ -100,43 +100,69 @@ def test_listeners_are_derived_from_advertised_listeners() -> None:
 
 
 ALONE = {
-    "KAFKA_NODE_ID": "1", "KAFKA_PROCESS_ROLES": "broker,controller",
+    "KAFKA_NODE_ID": "1",
+    "KAFKA_PROCESS_ROLES": "broker,controller",
     "KAFKA_CONTROLLER_LISTENER_NAMES": "CONTROLLER",
     "KAFKA_CONTROLLER_QUORUM_VOTERS": "1@kafka:9093",
-}  # fmt: skip
+}
 
 
 @pytest.mark.parametrize(
     ("environment", "listeners"),
     [
         pytest.param(
-            {**ALONE, "KAFKA_LISTENERS": "PLAINTEXT://:9092,CONTROLLER://:9093",
-             "KAFKA_ADVERTISED_LISTENERS": "PLAINTEXT://localhost:9092",
-             "CLUSTER_ID": "shop-kafka-cluster-001", "KAFKA_JMX_PORT": "9101"},
-            ["PLAINTEXT://localhost:9092"], id="no-protocol-map"),
+            {
+                **ALONE,
+                "KAFKA_LISTENERS": "PLAINTEXT://:9092,CONTROLLER://:9093",
+                "KAFKA_ADVERTISED_LISTENERS": "PLAINTEXT://localhost:9092",
+                "CLUSTER_ID": "shop-kafka-cluster-001",
+                "KAFKA_JMX_PORT": "9101",
+            },
+            ["PLAINTEXT://localhost:9092"],
+            id="no-protocol-map",
+        ),
         pytest.param(
-            {**ALONE, "KAFKA_LISTENERS": "IN://0.0.0.0:29092, CONTROLLER://0.0.0.0:9093, OUT://:9092",
-             "KAFKA_ADVERTISED_LISTENERS": "IN://kafka:29092,OUT://localhost:9092",
-             "KAFKA_LISTENER_SECURITY_PROTOCOL_MAP": "IN:PLAINTEXT,OUT:PLAINTEXT,"
-             "CONTROLLER:PLAINTEXT\n",
-             "KAFKA_INTER_BROKER_LISTENER_NAME": "IN", "KAFKA_BROKER_ID": "1"},
-            ["IN://kafka:29092", "OUT://localhost:9092"], id="host-and-containers"),
+            {
+                **ALONE,
+                "KAFKA_LISTENERS": "IN://0.0.0.0:29092, CONTROLLER://0.0.0.0:9093, OUT://:9092",
+                "KAFKA_ADVERTISED_LISTENERS": "IN://kafka:29092,OUT://localhost:9092",
+                "KAFKA_LISTENER_SECURITY_PROTOCOL_MAP": "IN:PLAINTEXT,OUT:PLAINTEXT,"
+                "CONTROLLER:PLAINTEXT\n",
+                "KAFKA_INTER_BROKER_LISTENER_NAME": "IN",
+                "KAFKA_BROKER_ID": "1",
+            },
+            ["IN://kafka:29092", "OUT://localhost:9092"],
+            id="host-and-containers",
+        ),
         pytest.param(
-            {**ALONE, "KAFKA_PROCESS_ROLES": "broker", "KAFKA_NODE_ID": "4",
-             "KAFKA_LISTENERS": "PLAINTEXT://:9092",
-             "KAFKA_ADVERTISED_LISTENERS": "PLAINTEXT://kafka-1:9092"},
-            ["PLAINTEXT://kafka-1:9092"], id="only-a-broker"),
+            {
+                **ALONE,
+                "KAFKA_PROCESS_ROLES": "broker",
+                "KAFKA_NODE_ID": "4",
+                "KAFKA_LISTENERS": "PLAINTEXT://:9092",
+                "KAFKA_ADVERTISED_LISTENERS": "PLAINTEXT://kafka-1:9092",
+            },
+            ["PLAINTEXT://kafka-1:9092"],
+            id="only-a-broker",
+        ),
         pytest.param(
-            {**ALONE, "KAFKA_LISTENERS": "TC-0://kafka:19092,PLAINTEXT://:9092,BROKER://:9093,"
-             "CONTROLLER://:9094", "KAFKA_CONTROLLER_QUORUM_VOTERS": "1@localhost:9094",
-             "KAFKA_LISTENER_SECURITY_PROTOCOL_MAP": "BROKER:PLAINTEXT,PLAINTEXT:PLAINTEXT,"
-             "CONTROLLER:PLAINTEXT,TC-0:PLAINTEXT", "KAFKA_INTER_BROKER_LISTENER_NAME": "BROKER",
-             "KAFKA_ADVERTISED_LISTENERS": "PLAINTEXT://localhost:32768,BROKER://1a2b:9093,"
-             "TC-0://kafka:19092", "KAFKA_LOG_FLUSH_INTERVAL_MESSAGES": str(2**63 - 1)},
+            {
+                **ALONE,
+                "KAFKA_LISTENERS": "TC-0://kafka:19092,PLAINTEXT://:9092,BROKER://:9093,"
+                "CONTROLLER://:9094",
+                "KAFKA_CONTROLLER_QUORUM_VOTERS": "1@localhost:9094",
+                "KAFKA_LISTENER_SECURITY_PROTOCOL_MAP": "BROKER:PLAINTEXT,PLAINTEXT:PLAINTEXT,"
+                "CONTROLLER:PLAINTEXT,TC-0:PLAINTEXT",
+                "KAFKA_INTER_BROKER_LISTENER_NAME": "BROKER",
+                "KAFKA_ADVERTISED_LISTENERS": "PLAINTEXT://localhost:32768,BROKER://1a2b:9093,"
+                "TC-0://kafka:19092",
+                "KAFKA_LOG_FLUSH_INTERVAL_MESSAGES": str(2**63 - 1),
+            },
             ["BROKER://1a2b:9093", "TC-0://kafka:19092", "PLAINTEXT://localhost:32768"],
-            id="testcontainers"),
+            id="testcontainers",
+        ),
     ],
-)  # fmt: skip
+)
 def test_what_compose_files_have_in_common(
     environment: dict[str, str], listeners: list[str]
 ) -> None:
@@ -168,8 +194,11 @@ def test_settings_are_the_same_as_in_apache_kafka(file: Path) -> None:
 def test_compose_files_run_unchanged(file: Path, tmp_path: Path) -> None:
     done = subprocess.run(
         [sys.executable, "-m", "tests.deploy.compose_up", str(file), str(tmp_path)],
-        capture_output=True, text=True, timeout=500, check=False,
-    )  # fmt: skip
+        capture_output=True,
+        text=True,
+        timeout=500,
+        check=False,
+    )
     logs = "".join(log.read_text() for log in tmp_path.glob("*.log"))
     assert done.returncode == 0, done.stderr + logs
     found = json.loads(done.stdout)
@@ -180,10 +209,14 @@ def test_compose_files_run_unchanged(file: Path, tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("value", "password"),
     [
-        ("0a1b", "0a1b"), ("'a \"b\"'", 'a "b"'), (r'"c\"d\\"', 'c"d\\'), ('"//"', "//"),
-        (r'"\n\t\x\101\1234\777"', "\n\txAS4?7"), ('""', ""),
+        ("0a1b", "0a1b"),
+        ("'a \"b\"'", 'a "b"'),
+        (r'"c\"d\\"', 'c"d\\'),
+        ('"//"', "//"),
+        (r'"\n\t\x\101\1234\777"', "\n\txAS4?7"),
+        ('""', ""),
     ],
-)  # fmt: skip
+)
 def test_passwords_are_read_like_in_java(value: str, password: str) -> None:
     """Other than in Java, values need no quotes."""
     gone = "// user_eve=1\n /* user_mallory=2 */"
@@ -233,22 +266,28 @@ def container(tmp_path_factory: pytest.TempPathFactory) -> Iterator[tuple[str, s
     folder = tmp_path_factory.mktemp("container")
     outside, inside, controller = free_port(), free_port(), free_port()
     environment = {
-        **os.environ, "PATH": f"{Path(sys.executable).parent}:{os.environ['PATH']}",
-        "KAFKA_PROCESS_ROLES": "broker,controller", "KAFKA_CONTROLLER_LISTENER_NAMES": "CONTROLLER",
+        **os.environ,
+        "PATH": f"{Path(sys.executable).parent}:{os.environ['PATH']}",
+        "KAFKA_PROCESS_ROLES": "broker,controller",
+        "KAFKA_CONTROLLER_LISTENER_NAMES": "CONTROLLER",
         "KAFKA_CONTROLLER_QUORUM_VOTERS": f"1@localhost:{controller}",
         "KAFKA_LISTENERS": f"OUT://:{outside},IN://:{inside},CONTROLLER://:{controller}",
         "KAFKA_ADVERTISED_LISTENERS": f"OUT://localhost:{outside},IN://127.0.0.1:{inside}",
-        "KAFKA_LISTENER_SECURITY_PROTOCOL_MAP":
-            "OUT:SASL_PLAINTEXT,IN:PLAINTEXT,CONTROLLER:PLAINTEXT",
-        "KAFKA_INTER_BROKER_LISTENER_NAME": "IN", "KAFKA_LOG_DIRS": str(folder / "data"),
+        "KAFKA_LISTENER_SECURITY_PROTOCOL_MAP": (
+            "OUT:SASL_PLAINTEXT,IN:PLAINTEXT,CONTROLLER:PLAINTEXT"
+        ),
+        "KAFKA_INTER_BROKER_LISTENER_NAME": "IN",
+        "KAFKA_LOG_DIRS": str(folder / "data"),
         "KAFKA_OPTS": f"-Djava.security.auth.login.config={folder}/jaas.conf",
         "KAFKA_SASL_ENABLED_MECHANISMS": "PLAIN",
-    }  # fmt: skip
+    }
     (folder / "jaas.conf").write_text('KafkaServer { x required user_alice="alice-secret"; };')
     with subprocess.Popen(
         [IMAGE / "etc/kafka/docker/run", "KAFKA_NODE_ID=1"],
-        env=environment, stdout=subprocess.PIPE, text=True,
-    ) as node:  # fmt: skip
+        env=environment,
+        stdout=subprocess.PIPE,
+        text=True,
+    ) as node:
         try:
             assert node.stdout is not None
             assert any("Transitioning from RECOVERY to RUNNING" in line for line in node.stdout)

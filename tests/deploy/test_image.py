@@ -15,9 +15,10 @@ from tests.deploy.podman import IMAGE, Podman, podman
 from tests.process.harness import until
 
 pytestmark = [
-    pytest.mark.process, pytest.mark.long,
+    pytest.mark.process,
+    pytest.mark.long,
     pytest.mark.skipif(not IMAGE, reason="PEGEL_TEST_IMAGE names no image: run make image"),
-]  # fmt: skip
+]
 # As users write it, with KRaft and with ZooKeeper.
 TESTCONTAINERS = """
 import pegel
@@ -64,14 +65,30 @@ def test_records_outlive_the_container() -> None:
     data = "/var/lib/kafka/data"
     for round_ in range(2):
         podman(
-            "run", "--detach", "--name", name, "--publish", "127.0.0.1:9092:9092",
-            "--volume", f"{name}:{data}", "--env", f"KAFKA_LOG_DIRS={data}",
-            "--env", "KAFKA_PROCESS_ROLES=broker,controller", "--env", "KAFKA_NODE_ID=1",
-            "--env", "KAFKA_LISTENERS=PLAINTEXT://:9092,CONTROLLER://:9093",
-            "--env", "KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://localhost:9092",
-            "--env", "KAFKA_CONTROLLER_LISTENER_NAMES=CONTROLLER",
-            "--env", "KAFKA_CONTROLLER_QUORUM_VOTERS=1@localhost:9093", IMAGE,
-        )  # fmt: skip
+            "run",
+            "--detach",
+            "--name",
+            name,
+            "--publish",
+            "127.0.0.1:9092:9092",
+            "--volume",
+            f"{name}:{data}",
+            "--env",
+            f"KAFKA_LOG_DIRS={data}",
+            "--env",
+            "KAFKA_PROCESS_ROLES=broker,controller",
+            "--env",
+            "KAFKA_NODE_ID=1",
+            "--env",
+            "KAFKA_LISTENERS=PLAINTEXT://:9092,CONTROLLER://:9093",
+            "--env",
+            "KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://localhost:9092",
+            "--env",
+            "KAFKA_CONTROLLER_LISTENER_NAMES=CONTROLLER",
+            "--env",
+            "KAFKA_CONTROLLER_QUORUM_VOTERS=1@localhost:9093",
+            IMAGE,
+        )
         try:
             until(lambda: STARTED in podman("logs", name), "the node starts")
             assert podman("exec", name, "id", "--user") == "1000"

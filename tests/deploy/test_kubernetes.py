@@ -202,11 +202,18 @@ def test_pods_survive_a_rolling_restart_and_another_joins(tmp_path: Path) -> Non
     assert _plan(tmp_path / "plan") == ""
     done = subprocess.run(
         [sys.executable, "-m", "tests.deploy.pods", str(tmp_path / "plan"), str(tmp_path / "pods")],
-        capture_output=True, text=True, timeout=500, check=False,
-    )  # fmt: skip
+        capture_output=True,
+        text=True,
+        timeout=500,
+        check=False,
+    )
     logs = "".join(log.read_text() for log in (tmp_path / "pods").glob("*.log"))
     assert done.returncode == 0, done.stderr + logs
     assert json.loads(done.stdout) == {
-        "exits": [0, 0, 0], "in sync": [3, 3, 3], "lost": 0, "health": "healthy",
-        "brokers": [1, 2, 3, 4], "voters": [1, 2, 3],
-    }  # fmt: skip
+        "exits": [0, 0, 0],
+        "in sync": [3, 3, 3],
+        "lost": 0,
+        "health": "healthy",
+        "brokers": [1, 2, 3, 4],
+        "voters": [1, 2, 3],
+    }

@@ -251,9 +251,20 @@ def _start(settings: Path, data: Path) -> subprocess.Popen[str]:
     own = Path(f"{data}.properties")
     own.write_text(re.sub(f"{DATA_DIR}.*", str(data), text))
     return subprocess.Popen(
-        [sys.executable, "-m", "pegel", "server", "--config", str(own), "--json",
-         "--log-file", f"{data}.log"], stdout=subprocess.PIPE, text=True,
-    )  # fmt: skip
+        [
+            sys.executable,
+            "-m",
+            "pegel",
+            "server",
+            "--config",
+            str(own),
+            "--json",
+            "--log-file",
+            f"{data}.log",
+        ],
+        stdout=subprocess.PIPE,
+        text=True,
+    )
 
 
 @pytest.mark.process
@@ -301,9 +312,10 @@ def test_three_hosts_start_from_their_files_and_restart(tmp_path: Path) -> None:
         token = (output / "prometheus" / "prometheus.token").read_text().strip()
         bootstrap = ",".join(f"{host}:9092" for host in hosts)
         with pegel.Client(
-            bootstrap, tls=str(output / "authority.pem"),
+            bootstrap,
+            tls=str(output / "authority.pem"),
             credentials=pegel.Scram512("admin", secret),
-        ) as client:  # fmt: skip
+        ) as client:
             client.create_topic("orders")
             for host in hosts:
                 client.send("orders", b"10 euros")

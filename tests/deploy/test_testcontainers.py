@@ -28,12 +28,13 @@ KRAFT = {
     **COMMON,
     "KAFKA_NODE_ID": "1",
     "KAFKA_LISTENERS": f"{COMMON['KAFKA_LISTENERS']},CONTROLLER://0.0.0.0:9094",
-    "KAFKA_LISTENER_SECURITY_PROTOCOL_MAP":
-        f"{COMMON['KAFKA_LISTENER_SECURITY_PROTOCOL_MAP']},CONTROLLER:PLAINTEXT",
+    "KAFKA_LISTENER_SECURITY_PROTOCOL_MAP": (
+        f"{COMMON['KAFKA_LISTENER_SECURITY_PROTOCOL_MAP']},CONTROLLER:PLAINTEXT"
+    ),
     "KAFKA_PROCESS_ROLES": "broker,controller",
     "KAFKA_CONTROLLER_LISTENER_NAMES": "CONTROLLER",
     "KAFKA_CONTROLLER_QUORUM_VOTERS": "1@localhost:9094",
-}  # fmt: skip
+}
 ZOOKEEPER = {**COMMON, "KAFKA_ZOOKEEPER_CONNECT": "localhost:2181"}
 ADVERTISED = "export KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://localhost:9093,BROKER://localhost:9092"
 FORMAT = "'kafka-storage format --ignore-formatted -t \"{}\" -c /etc/kafka/kafka.properties'"
@@ -43,7 +44,8 @@ MODULES = {
     "java": (KRAFT, READY, f"{ADVERTISED}\nexec /etc/kafka/docker/run"),
     "java-confluent": (KRAFT, READY, f"{ADVERTISED}\nexec /etc/confluent/docker/run"),
     "java-with-zookeeper": (
-        ZOOKEEPER, "[KafkaServer id=1] started",
+        ZOOKEEPER,
+        "[KafkaServer id=1] started",
         f"""{ADVERTISED}
         echo '' > /etc/confluent/docker/ensure
         echo 'clientPort=2181' > /tmp/zookeeper.properties
@@ -51,7 +53,8 @@ MODULES = {
         exec /etc/confluent/docker/run""",
     ),
     "python": (
-        KRAFT, "Kafka Server started",
+        KRAFT,
+        "Kafka Server started",
         f"""sed -i '/KAFKA_ZOOKEEPER_CONNECT/d' /etc/confluent/docker/configure
         echo {FORMAT.format("MkU3OEVBNTcwNTJENDM2Qk")} >> /etc/confluent/docker/configure
         {ADVERTISED}
@@ -60,7 +63,8 @@ MODULES = {
         exec /etc/confluent/docker/launch""",
     ),
     "go": (
-        KRAFT, READY,
+        KRAFT,
+        READY,
         f"""source /etc/confluent/docker/bash-config
         {ADVERTISED}
         sed -i '/KAFKA_ZOOKEEPER_CONNECT/d' /etc/confluent/docker/configure
@@ -69,7 +73,7 @@ MODULES = {
         /etc/confluent/docker/configure
         exec /etc/confluent/docker/launch""",
     ),
-}  # fmt: skip
+}
 # Node's module calls the same as Java's for Confluent's image, with and without ZooKeeper.
 
 
@@ -90,10 +94,12 @@ def test_a_module_starts_the_image(module: str, tmp_path: Path) -> None:
         file.write_text(here(file.read_text()))
     path = tmp_path / "usr/local/bin", Path(sys.executable).parent, os.environ["PATH"]
     with subprocess.Popen(
-        ["bash", "-c", here(script)], stdout=subprocess.PIPE, text=True,
+        ["bash", "-c", here(script)],
+        stdout=subprocess.PIPE,
+        text=True,
         env={name: here(value) for name, value in environment.items()}
         | {"PATH": ":".join(map(str, path)), "KAFKA_LOG_DIRS": str(tmp_path / "data")},
-    ) as node:  # fmt: skip
+    ) as node:
         try:
             assert node.stdout is not None
             assert any(ready in line for line in node.stdout)

@@ -16,9 +16,11 @@ def main() -> int:
         "--seconds", type=float, default=300.0, help="duration for each application"
     )
     parser.add_argument(
-        "applications", nargs="*", metavar="APPLICATION",
+        "applications",
+        nargs="*",
+        metavar="APPLICATION",
         help=f"choose from {', '.join(APPLICATIONS)} (default: all)",
-    )  # fmt: skip
+    )
     arguments = parser.parse_args()
     wrong = False
     for name in arguments.applications or APPLICATIONS:

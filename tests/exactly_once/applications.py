@@ -41,24 +41,38 @@ def _streams(bootstrap: str, folder: Path) -> Sequence[str]:
         assert compiler, "there is no javac here"
         subprocess.run([compiler, "-cp", jars, "-d", str(classes), str(_SOURCE)], check=True)
     return [
-        "java", "-Xmx384m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1",
-        "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn", "-Dorg.slf4j.simpleLogger.showDateTime=1",
+        "java",
+        "-Xmx384m",
+        "-XX:+UseSerialGC",
+        "-XX:TieredStopAtLevel=1",
+        "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn",
+        "-Dorg.slf4j.simpleLogger.showDateTime=1",
         "-Dorg.slf4j.simpleLogger.dateTimeFormat=HH:mm:ss.SSS",
-        "-cp", f"{classes}:{jars}", "Counting", bootstrap, str(folder / "state"),
-    ]  # fmt: skip
+        "-cp",
+        f"{classes}:{jars}",
+        "Counting",
+        bootstrap,
+        str(folder / "state"),
+    ]
 
 
 def _loop(client: str) -> Callable[[str, Path], Sequence[str]]:
     return lambda bootstrap, _: [
-        sys.executable, "-m", "tests.exactly_once.loops", client, bootstrap,
-    ]  # fmt: skip
+        sys.executable,
+        "-m",
+        "tests.exactly_once.loops",
+        client,
+        bootstrap,
+    ]
 
 
 APPLICATIONS = {
     one.name: one
     for one in (
         Application(
-            "streams", "counting", _streams,
+            "streams",
+            "counting",
+            _streams,
             lambda lines, pairs: {"counts": counted(lines), "joined": joined(pairs)},
             purged="counting-words-repartition",
         ),
@@ -67,4 +81,4 @@ APPLICATIONS = {
             for name in ("librdkafka", "pegel")
         ),
     )
-}  # fmt: skip
+}

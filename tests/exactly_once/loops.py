@@ -24,10 +24,13 @@ def with_pegel(bootstrap: str) -> None:
         pegel.Client(bootstrap) as client,
         client.producer(transactional_id=NAME) as producer,
         client.consumer(
-            "lines", group=NAME, offset_reset="earliest", isolation="read_committed",
+            "lines",
+            group=NAME,
+            offset_reset="earliest",
+            isolation="read_committed",
             session_timeout=SESSION_MS / 1000,
         ) as consumer,
-    ):  # fmt: skip
+    ):
         while True:
             batch = consumer.next_batch()
             try:
@@ -47,14 +50,24 @@ def with_pegel(bootstrap: str) -> None:
 
 
 def with_librdkafka(bootstrap: str) -> None:
-    producer = Producer({
-        "bootstrap.servers": bootstrap, "transactional.id": NAME, "log_level": 0,
-    })  # fmt: skip
-    consumer = Consumer({
-        "bootstrap.servers": bootstrap, "group.id": NAME, "isolation.level": "read_committed",
-        "enable.auto.commit": False, "auto.offset.reset": "earliest", "log_level": 0,
-        "session.timeout.ms": SESSION_MS,
-    })  # fmt: skip
+    producer = Producer(
+        {
+            "bootstrap.servers": bootstrap,
+            "transactional.id": NAME,
+            "log_level": 0,
+        }
+    )
+    consumer = Consumer(
+        {
+            "bootstrap.servers": bootstrap,
+            "group.id": NAME,
+            "isolation.level": "read_committed",
+            "enable.auto.commit": False,
+            "auto.offset.reset": "earliest",
+            "log_level": 0,
+            "session.timeout.ms": SESSION_MS,
+        }
+    )
     _insist(lambda: producer.init_transactions(STEP_S))
     consumer.subscribe(["lines"])
     while True:
@@ -69,9 +82,10 @@ def with_librdkafka(bootstrap: str) -> None:
             _insist(
                 lambda: producer.send_offsets_to_transaction(
                     consumer.position(consumer.assignment()),
-                    consumer.consumer_group_metadata(), STEP_S,
+                    consumer.consumer_group_metadata(),
+                    STEP_S,
                 )
-            )  # fmt: skip
+            )
             _insist(lambda: producer.commit_transaction(STEP_S))
         except KafkaException as error:
             print(f"aborted: {error}", flush=True)

@@ -179,9 +179,12 @@ class Run:
     """``say`` is called with a line for each kill."""
 
     def __init__(
-        self, application: Application, cluster: LocalCluster, folder: Path,
+        self,
+        application: Application,
+        cluster: LocalCluster,
+        folder: Path,
         say: Callable[[str], None] = lambda _: None,
-    ) -> None:  # fmt: skip
+    ) -> None:
         self.result = Result(application.name)
         self._application, self._cluster, self._say = application, cluster, say
         topics = sorted(application.expected([], 0))

@@ -141,10 +141,17 @@ def sasl_tokens(r: Random) -> list[bytes]:
     nonce = r.getrandbits(128).to_bytes(16, "big").hex().encode()
     final = b"c=biws,r=" + nonce + b",p=" + b"A" * 43 + b"="
     return [
-        b"\0alice\0guess", b"alice\0alice\0guess", b"\0alice\0", b"n,,n=alice,r=" + nonce,
-        b"n,a=alice,n=alice,r=" + nonce, b"y,,n=alice,r=" + nonce, b"n,,n=__broker,r=" + nonce,
-        b"p=tls-unique,,n=alice,r=" + nonce, b"n,,n=alice,r=" + nonce + b",tokenauth=true", final,
-    ]  # fmt: skip
+        b"\0alice\0guess",
+        b"alice\0alice\0guess",
+        b"\0alice\0",
+        b"n,,n=alice,r=" + nonce,
+        b"n,a=alice,n=alice,r=" + nonce,
+        b"y,,n=alice,r=" + nonce,
+        b"n,,n=__broker,r=" + nonce,
+        b"p=tls-unique,,n=alice,r=" + nonce,
+        b"n,,n=alice,r=" + nonce + b",tokenauth=true",
+        final,
+    ]
 
 
 def batches(r: Random) -> list[bytes]:
@@ -261,12 +268,20 @@ _PATHS = (
 def http_request(r: Random) -> bytes:
     headers = b"".join(
         r.choice(
-            (b"Accept: */*\r\n", b"Content-Length: 5\r\n", b"Transfer-Encoding: chunked\r\n",
-             b"Connection: close\r\n", b"Accept-Encoding: gzip\r\n", b"X: " + b"y" * 5000 + b"\r\n",
-             b"Content-Length: -1\r\n", b"Expect: 100-continue\r\n", b"Upgrade: h2c\r\n")
+            (
+                b"Accept: */*\r\n",
+                b"Content-Length: 5\r\n",
+                b"Transfer-Encoding: chunked\r\n",
+                b"Connection: close\r\n",
+                b"Accept-Encoding: gzip\r\n",
+                b"X: " + b"y" * 5000 + b"\r\n",
+                b"Content-Length: -1\r\n",
+                b"Expect: 100-continue\r\n",
+                b"Upgrade: h2c\r\n",
+            )
         )
         for _ in range(r.randrange(4))
-    )  # fmt: skip
+    )
     request = _REQUEST % (r.choice(_PATHS), headers)
     if r.random() < 0.3:
         return request

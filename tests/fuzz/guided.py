@@ -116,10 +116,20 @@ class _Run:
             (work / "seeds" / f"kept-{number}").write_bytes(data)
         with self._log.open("wb") as log:
             self._process = subprocess.Popen(
-                [sys.executable, "-m", "tests.fuzz.guided", self._target, "--worker",
-                 str(self._deadline), str(self._found), str(work / "seeds")],
-                stdin=subprocess.DEVNULL, stdout=log, stderr=subprocess.STDOUT,
-            )  # fmt: skip
+                [
+                    sys.executable,
+                    "-m",
+                    "tests.fuzz.guided",
+                    self._target,
+                    "--worker",
+                    str(self._deadline),
+                    str(self._found),
+                    str(work / "seeds"),
+                ],
+                stdin=subprocess.DEVNULL,
+                stdout=log,
+                stderr=subprocess.STDOUT,
+            )
         return self
 
     def __exit__(self, *_error: object) -> None:
@@ -230,10 +240,17 @@ def worker(target: str, deadline: float, found: str, seeds: str) -> None:
     print(BEGUN.decode(), flush=True)
     seconds = max(1, int(deadline - time.time()))  # 0 would mean for ever
     arguments = [
-        sys.argv[0], found, seeds, f"-max_total_time={seconds}", f"-max_len={INPUT_BYTES_MAX}",
-        f"-timeout={INPUT_SECONDS_MAX}", f"-rss_limit_mb={MEMORY_MIB_MAX}", "-len_control=0",
-        f"-artifact_prefix={found}/failed-", "-print_final_stats=1",
-    ]  # fmt: skip
+        sys.argv[0],
+        found,
+        seeds,
+        f"-max_total_time={seconds}",
+        f"-max_len={INPUT_BYTES_MAX}",
+        f"-timeout={INPUT_SECONDS_MAX}",
+        f"-rss_limit_mb={MEMORY_MIB_MAX}",
+        "-len_control=0",
+        f"-artifact_prefix={found}/failed-",
+        "-print_final_stats=1",
+    ]
     atheris.Setup(arguments, one)
     atheris.Fuzz()
 

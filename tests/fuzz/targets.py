@@ -76,9 +76,13 @@ class _NodeTarget:
         self.disk.write_file("/users", b"alice:secret")
         world = World(RealClock(), self.network, self.disk, LoopDiskQueues(), random.Random(1))
         config = NodeConfig(
-            node_id=1, data_dir="/node", controllers={1: ("127.0.0.1", free_port())},
-            listen=("127.0.0.1", 0), http=("127.0.0.1", 0), settings=self.settings,
-        )  # fmt: skip
+            node_id=1,
+            data_dir="/node",
+            controllers={1: ("127.0.0.1", free_port())},
+            listen=("127.0.0.1", 0),
+            http=("127.0.0.1", 0),
+            settings=self.settings,
+        )
         self.node = Node(world, config)
         await self.node.start()
         await asyncio.wait_for(self.node.ready.wait(), 120)

@@ -39,10 +39,15 @@ def confluent(bootstrap: str, group: str, topic: str, instance: str | None) -> N
     from confluent_kafka import Consumer, KafkaException
 
     config: dict[str, Any] = {
-        "bootstrap.servers": bootstrap, "group.id": group, "auto.offset.reset": "earliest",
-        "enable.auto.commit": False, "partition.assignment.strategy": "range", "log_level": 0,
-        "session.timeout.ms": session_ms(instance), "heartbeat.interval.ms": HEARTBEAT_MS,
-    }  # fmt: skip
+        "bootstrap.servers": bootstrap,
+        "group.id": group,
+        "auto.offset.reset": "earliest",
+        "enable.auto.commit": False,
+        "partition.assignment.strategy": "range",
+        "log_level": 0,
+        "session.timeout.ms": session_ms(instance),
+        "heartbeat.interval.ms": HEARTBEAT_MS,
+    }
     if instance is not None:
         config["group.instance.id"] = instance
     consumer = Consumer(config)
@@ -73,11 +78,16 @@ def kafka_python(bootstrap: str, group: str, topic: str, instance: str | None) -
             told_assigned(assigned)
 
     consumer = KafkaConsumer(
-        bootstrap_servers=bootstrap, group_id=group, auto_offset_reset="earliest",
-        enable_auto_commit=False, partition_assignment_strategy=[RangePartitionAssignor],
-        session_timeout_ms=session_ms(instance), heartbeat_interval_ms=HEARTBEAT_MS,
-        max_poll_records=20, group_instance_id=instance,
-    )  # fmt: skip
+        bootstrap_servers=bootstrap,
+        group_id=group,
+        auto_offset_reset="earliest",
+        enable_auto_commit=False,
+        partition_assignment_strategy=[RangePartitionAssignor],
+        session_timeout_ms=session_ms(instance),
+        heartbeat_interval_ms=HEARTBEAT_MS,
+        max_poll_records=20,
+        group_instance_id=instance,
+    )
     consumer.subscribe([topic], listener=Listener())
     while not stopping:
         # There are always records. A poll that ends between its JoinGroup and its SyncGroup, as a
@@ -115,11 +125,15 @@ async def _aiokafka(bootstrap: str, group: str, topic: str, instance: str | None
             told_assigned(assigned)
 
     consumer = AIOKafkaConsumer(
-        bootstrap_servers=bootstrap, group_id=group, auto_offset_reset="earliest",
-        enable_auto_commit=False, partition_assignment_strategy=[RangePartitionAssignor],
-        session_timeout_ms=session_ms(instance), heartbeat_interval_ms=HEARTBEAT_MS,
+        bootstrap_servers=bootstrap,
+        group_id=group,
+        auto_offset_reset="earliest",
+        enable_auto_commit=False,
+        partition_assignment_strategy=[RangePartitionAssignor],
+        session_timeout_ms=session_ms(instance),
+        heartbeat_interval_ms=HEARTBEAT_MS,
         group_instance_id=instance,
-    )  # fmt: skip
+    )
     consumer.subscribe([topic], listener=Listener())
     await consumer.start()
     while not stopping:

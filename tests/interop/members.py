@@ -47,9 +47,11 @@ def pegel(bootstrap: str, topic: str, group: str, protocol: str, instance: str |
 
     stopped = told_to_stop()
     classic: dict[str, Any] = {
-        "instance_id": instance, "assignors": ["range"], "session_timeout": SESSION_MS / 1000,
+        "instance_id": instance,
+        "assignors": ["range"],
+        "session_timeout": SESSION_MS / 1000,
         "heartbeat_interval": HEARTBEAT_MS / 1000,
-    }  # fmt: skip
+    }
     with (
         Client(bootstrap) as client,
         client.consumer(
@@ -72,14 +74,18 @@ def confluent(bootstrap: str, topic: str, group: str, protocol: str, instance: s
 
     stopped = told_to_stop()
     settings: dict[str, Any] = {
-        "bootstrap.servers": bootstrap, "group.id": group, "auto.offset.reset": "earliest",
-        "enable.auto.commit": False, "group.protocol": protocol,
-    }  # fmt: skip
+        "bootstrap.servers": bootstrap,
+        "group.id": group,
+        "auto.offset.reset": "earliest",
+        "enable.auto.commit": False,
+        "group.protocol": protocol,
+    }
     if protocol == "classic":
         settings |= {
-            "session.timeout.ms": SESSION_MS, "heartbeat.interval.ms": HEARTBEAT_MS,
+            "session.timeout.ms": SESSION_MS,
+            "heartbeat.interval.ms": HEARTBEAT_MS,
             "partition.assignment.strategy": "range",
-        }  # fmt: skip
+        }
     if instance:
         settings["group.instance.id"] = instance
     consumer = Consumer(settings)
@@ -102,11 +108,16 @@ def kafka_python(
 
     stopped = told_to_stop()
     consumer = KafkaConsumer(
-        topic, bootstrap_servers=bootstrap.split(","), group_id=group,
-        auto_offset_reset="earliest", enable_auto_commit=False, session_timeout_ms=SESSION_MS,
+        topic,
+        bootstrap_servers=bootstrap.split(","),
+        group_id=group,
+        auto_offset_reset="earliest",
+        enable_auto_commit=False,
+        session_timeout_ms=SESSION_MS,
         heartbeat_interval_ms=HEARTBEAT_MS,
-        partition_assignment_strategy=[RangePartitionAssignor], group_instance_id=instance,
-    )  # fmt: skip
+        partition_assignment_strategy=[RangePartitionAssignor],
+        group_instance_id=instance,
+    )
     while not stopped():
         polled = consumer.poll(timeout_ms=100)
         reads = {where.partition: [r.offset for r in found] for where, found in polled.items()}
@@ -129,11 +140,16 @@ def aiokafka(bootstrap: str, topic: str, group: str, protocol: str, instance: st
 
         stopped = told_to_stop()
         consumer = AIOKafkaConsumer(
-            topic, bootstrap_servers=bootstrap, group_id=group, auto_offset_reset="earliest",
-            enable_auto_commit=False, session_timeout_ms=SESSION_MS,
-            heartbeat_interval_ms=HEARTBEAT_MS, group_instance_id=instance,
+            topic,
+            bootstrap_servers=bootstrap,
+            group_id=group,
+            auto_offset_reset="earliest",
+            enable_auto_commit=False,
+            session_timeout_ms=SESSION_MS,
+            heartbeat_interval_ms=HEARTBEAT_MS,
+            group_instance_id=instance,
             partition_assignment_strategy=(RangePartitionAssignor,),
-        )  # fmt: skip
+        )
         await consumer.start()
         while not stopped():
             polled = await consumer.getmany(timeout_ms=100)

@@ -40,9 +40,12 @@ def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[LocalCluster]:
 
 def test_confluent(cluster: LocalCluster) -> None:
     settings = {
-        "bootstrap.servers": cluster.bootstrap, "security.protocol": "SSL",
-        "ssl.ca.location": AUTHORITY, "ssl.certificate.location": ALICE, "ssl.key.location": ALICE,
-    }  # fmt: skip
+        "bootstrap.servers": cluster.bootstrap,
+        "security.protocol": "SSL",
+        "ssl.ca.location": AUTHORITY,
+        "ssl.certificate.location": ALICE,
+        "ssl.key.location": ALICE,
+    }
     errors: dict[str, object] = {}
     producer = Producer(settings)
     for topic in ("hers", "other"):
@@ -68,8 +71,21 @@ def test_kafkas_console_producer(cluster: LocalCluster, tmp_path: Path) -> None:
     )
     for topic, refused in (("hers", False), ("other", True)):
         done = subprocess.run(
-            ["java", "-cp", CLASSPATH, "org.apache.kafka.tools.ConsoleProducer", "--topic", topic,
-             "--command-config", str(file), "--bootstrap-server", cluster.bootstrap],
-            input=b"java\n", capture_output=True, timeout=100, check=False,
-        )  # fmt: skip
+            [
+                "java",
+                "-cp",
+                CLASSPATH,
+                "org.apache.kafka.tools.ConsoleProducer",
+                "--topic",
+                topic,
+                "--command-config",
+                str(file),
+                "--bootstrap-server",
+                cluster.bootstrap,
+            ],
+            input=b"java\n",
+            capture_output=True,
+            timeout=100,
+            check=False,
+        )
         assert (b"TopicAuthorizationException" in done.stderr + done.stdout) == refused, done

@@ -45,9 +45,13 @@ def test_idempotent_producers_can_follow_each_other(driver: Driver, topic: str) 
 def test_every_client_reads_committed_transactions(
     driver: Driver, clients: Clients, topic: str
 ) -> None:
-    producer = confluent_kafka.Producer({
-        "bootstrap.servers": clients.bootstrap, "transactional.id": topic, "log_level": 0,
-    })  # fmt: skip
+    producer = confluent_kafka.Producer(
+        {
+            "bootstrap.servers": clients.bootstrap,
+            "transactional.id": topic,
+            "log_level": 0,
+        }
+    )
     producer.init_transactions(180)
     for number in (0, 2, 4):
         producer.begin_transaction()

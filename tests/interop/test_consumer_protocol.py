@@ -20,10 +20,14 @@ class Reader:
     def __init__(
         self, bootstrap: str, group: str, *topics: str, protocol: str = "consumer"
     ) -> None:
-        self.consumer = Consumer({
-            "bootstrap.servers": bootstrap, "group.id": group, "group.protocol": protocol,
-            "auto.offset.reset": "earliest",
-        })  # fmt: skip
+        self.consumer = Consumer(
+            {
+                "bootstrap.servers": bootstrap,
+                "group.id": group,
+                "group.protocol": protocol,
+                "auto.offset.reset": "earliest",
+            }
+        )
         self.consumer.subscribe(list(topics))
         self.read: Counter[bytes] = Counter()
 

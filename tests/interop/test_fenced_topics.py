@@ -83,10 +83,14 @@ def test_librdkafka_goes_on_after_a_refusal(
 ) -> None:
     old, new = tokens
     errors = []
-    producer = confluent_kafka.Producer({
-        "bootstrap.servers": cluster.bootstrap, "enable.idempotence": True, "log_level": 0,
-        "compression.type": codec,
-    })  # fmt: skip
+    producer = confluent_kafka.Producer(
+        {
+            "bootstrap.servers": cluster.bootstrap,
+            "enable.idempotence": True,
+            "log_level": 0,
+            "compression.type": codec,
+        }
+    )
     for value, token in ((b"late", old), (b"in time", new)):
         producer.produce(
             topic, value, headers=header(token), callback=lambda error, _: errors.append(error)
@@ -102,9 +106,13 @@ def test_a_refusal_aborts_a_transaction(
 ) -> None:
     """librdkafka also fails the next one, as with every record that Kafka finds invalid."""
     old, new = tokens
-    producer = confluent_kafka.Producer({
-        "bootstrap.servers": cluster.bootstrap, "transactional.id": topic, "log_level": 0,
-    })  # fmt: skip
+    producer = confluent_kafka.Producer(
+        {
+            "bootstrap.servers": cluster.bootstrap,
+            "transactional.id": topic,
+            "log_level": 0,
+        }
+    )
     producer.init_transactions(180)
     errors = []
     for value, token in ((b"late", old), (b"next", new), (b"in time", new)):
@@ -126,9 +134,16 @@ def test_a_refusal_aborts_a_transaction(
 def test_javas_client(cluster: LocalCluster, topic: str, tokens: tuple[int, int]) -> None:
     def write(token: int) -> None:
         tool(
-            "ConsoleProducer", "--bootstrap-server", cluster.bootstrap, "--topic", topic, "--sync",
-            "--reader-property", "parse.headers=true", lines=f"fencing-token:{token}\t{token}\n",
-        )  # fmt: skip
+            "ConsoleProducer",
+            "--bootstrap-server",
+            cluster.bootstrap,
+            "--topic",
+            topic,
+            "--sync",
+            "--reader-property",
+            "parse.headers=true",
+            lines=f"fencing-token:{token}\t{token}\n",
+        )
 
     old, new = tokens
     with pytest.raises(AssertionError, match=f"InvalidRecordException: Fenced: the token {old} is"):

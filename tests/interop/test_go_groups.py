@@ -44,8 +44,10 @@ class Member:
         self.done: list[tuple[int, int]] = []
         self._process = subprocess.Popen(
             [program, cluster.bootstrap, "t", kind, kind],
-            stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True,
-        )  # fmt: skip
+            stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE,
+            text=True,
+        )
         self._listener = threading.Thread(target=self._listen)
         self._listener.start()
 

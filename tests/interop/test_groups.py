@@ -124,20 +124,40 @@ class Scene:
         if library == "java":
             assert JAVA is not None
             command = [
-                JAVA, "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xmx256m", "-cp", CLASSPATH,
+                JAVA,
+                "-XX:TieredStopAtLevel=1",
+                "-XX:+UseSerialGC",
+                "-Xmx256m",
+                "-cp",
+                CLASSPATH,
                 "org.apache.kafka.tools.consumer.ConsoleConsumer",
-                "--bootstrap-server", self.bootstrap, "--topic", self.topic, "--group", self.group,
-                "--from-beginning", "--formatter-property", "print.partition=true",
-                "--formatter-property", "print.offset=true",
-                "--consumer-property", f"session.timeout.ms={SESSION_MS}",
-                "--consumer-property", "heartbeat.interval.ms=500",
-            ]  # fmt: skip
+                "--bootstrap-server",
+                self.bootstrap,
+                "--topic",
+                self.topic,
+                "--group",
+                self.group,
+                "--from-beginning",
+                "--formatter-property",
+                "print.partition=true",
+                "--formatter-property",
+                "print.offset=true",
+                "--consumer-property",
+                f"session.timeout.ms={SESSION_MS}",
+                "--consumer-property",
+                "heartbeat.interval.ms=500",
+            ]
         else:
             command = [
-                sys.executable, "-m", "tests.interop.member",
-                library, self.bootstrap, self.group, self.topic,
+                sys.executable,
+                "-m",
+                "tests.interop.member",
+                library,
+                self.bootstrap,
+                self.group,
+                self.topic,
                 *([] if instance is None else [instance]),
-            ]  # fmt: skip
+            ]
         member = Member(command)
         self.members.append(member)
         return member

@@ -54,8 +54,12 @@ def run(cluster: LocalCluster, main: str, *arguments: str) -> tuple[int, str]:
     """The exit status and the whole output."""
     done = subprocess.run(
         command(main, "--bootstrap-server", cluster.bootstrap, *arguments),
-        stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=TIMEOUT_S, check=False,
-    )  # fmt: skip
+        stdout=subprocess.PIPE,
+        stderr=subprocess.STDOUT,
+        text=True,
+        timeout=TIMEOUT_S,
+        check=False,
+    )
     return done.returncode, done.stdout
 
 
@@ -130,10 +134,19 @@ def test_a_reassignment_is_rolled_back_and_leaves_no_throttle(
 def test_identical_replicas_are_recognized(cluster: LocalCluster) -> None:
     """The tool reads from leaders and followers, as replica -2, and never exits by itself."""
     tool = subprocess.Popen(
-        command(f"{TOOLS}.ReplicaVerificationTool", "--broker-list", cluster.bootstrap,
-                "--topics-include", "t", "--report-interval-ms", "100"),
-        stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
-    )  # fmt: skip
+        command(
+            f"{TOOLS}.ReplicaVerificationTool",
+            "--broker-list",
+            cluster.bootstrap,
+            "--topics-include",
+            "t",
+            "--report-interval-ms",
+            "100",
+        ),
+        stdout=subprocess.PIPE,
+        stderr=subprocess.STDOUT,
+        text=True,
+    )
     try:
         assert tool.stdout is not None
         lines = (line for line in tool.stdout if "max lag is" in line)

@@ -26,9 +26,13 @@ def cluster() -> Iterator[LocalCluster]:
 
 def reassign(cluster: LocalCluster, plan: Path, *arguments: str) -> str:
     return tool(
-        "reassign.ReassignPartitionsCommand", "--bootstrap-server", cluster.bootstrap,
-        "--reassignment-json-file", str(plan), *arguments,
-    )  # fmt: skip
+        "reassign.ReassignPartitionsCommand",
+        "--bootstrap-server",
+        cluster.bootstrap,
+        "--reassignment-json-file",
+        str(plan),
+        *arguments,
+    )
 
 
 def until(condition: object, what: str) -> str:
@@ -104,13 +108,25 @@ def test_metadata_quorum_describes_removes_and_knows_the_last_voters(
     assert sorted(node for node, _ in states) == ["1", "2", "3", "4"], replication
     leader = next(node for node, state in states if state == "Leader")
     said = tool(
-        "MetadataQuorumCommand", *bootstrap, "remove-controller", "--controller-id", leader,
-        "--controller-directory-id", "AAAAAAAAAAAAAAAAAAAAAA",
-    )  # fmt: skip
+        "MetadataQuorumCommand",
+        *bootstrap,
+        "remove-controller",
+        "--controller-id",
+        leader,
+        "--controller-directory-id",
+        "AAAAAAAAAAAAAAAAAAAAAA",
+    )
     assert re.search(rf"Removed +KRaft controller {leader} ", said), said
     replication = tool("MetadataQuorumCommand", *bootstrap, "describe", "--replication")
     states = re.findall(r"^(\d).*\s(Leader|Follower|Observer)\s*$", replication, re.MULTILINE)
     assert (leader, "Observer") in states, replication
     with pytest.raises(AssertionError, match="VoterNotFound"):
-        tool("MetadataQuorumCommand", *bootstrap, "remove-controller", "--controller-id", "9",
-             "--controller-directory-id", "AAAAAAAAAAAAAAAAAAAAAA")  # fmt: skip
+        tool(
+            "MetadataQuorumCommand",
+            *bootstrap,
+            "remove-controller",
+            "--controller-id",
+            "9",
+            "--controller-directory-id",
+            "AAAAAAAAAAAAAAAAAAAAAA",
+        )

@@ -173,10 +173,16 @@ def mirror(
     )
     assert JAVA is not None
     command = [
-        JAVA, "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xmx384m", "-Dlog4j2.level=INFO",
-        "-cp", f"{classpath(f'mirror-{VERSION}', JARS)}:{CLASSPATH}",
-        "org.apache.kafka.connect.mirror.MirrorMaker", str(properties),
-    ]  # fmt: skip
+        JAVA,
+        "-XX:TieredStopAtLevel=1",
+        "-XX:+UseSerialGC",
+        "-Xmx384m",
+        "-Dlog4j2.level=INFO",
+        "-cp",
+        f"{classpath(f'mirror-{VERSION}', JARS)}:{CLASSPATH}",
+        "org.apache.kafka.connect.mirror.MirrorMaker",
+        str(properties),
+    ]
     with (folder / "mirror.log").open("ab") as log:
         process = subprocess.Popen(command, stdout=log, stderr=log)
     try:

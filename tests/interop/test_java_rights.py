@@ -57,9 +57,13 @@ def acls(cluster: LocalCluster, tmp_path: Path) -> Acls:
     def run(arguments: str) -> str:
         place = ("--bootstrap-server", cluster.bootstrap, "--command-config", str(file))
         done = subprocess.run(
-            command(f"{TOOLS}.AclCommand", *place, *arguments.split()), text=True, check=False,
-            stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=TIMEOUT_S,
-        )  # fmt: skip
+            command(f"{TOOLS}.AclCommand", *place, *arguments.split()),
+            text=True,
+            check=False,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+            timeout=TIMEOUT_S,
+        )
         assert done.returncode == 0, done.stdout
         assert "Exception" not in done.stdout
         return done.stdout
@@ -87,9 +91,11 @@ def test_acls_are_added_listed_and_removed(acls: Acls, admin: pegel.Client) -> N
 def test_the_short_forms_for_producers_and_consumers(acls: Acls, admin: pegel.Client) -> None:
     acls("--add --allow-principal User:alice --producer --idempotent --topic orders")
     assert set(admin.admin.rules("alice")) == {
-        rule(O.CREATE, R.TOPIC, "orders"), rule(O.DESCRIBE, R.TOPIC, "orders"),
-        rule(O.WRITE, R.TOPIC, "orders"), rule(O.IDEMPOTENT_WRITE, R.CLUSTER, "kafka-cluster"),
-    }  # fmt: skip
+        rule(O.CREATE, R.TOPIC, "orders"),
+        rule(O.DESCRIBE, R.TOPIC, "orders"),
+        rule(O.WRITE, R.TOPIC, "orders"),
+        rule(O.IDEMPOTENT_WRITE, R.CLUSTER, "kafka-cluster"),
+    }
     acls("--remove --force --allow-principal User:alice --producer --idempotent --topic orders")
     assert admin.admin.rules() == []
     acls(
@@ -97,6 +103,7 @@ def test_the_short_forms_for_producers_and_consumers(acls: Acls, admin: pegel.Cl
         "--resource-pattern-type prefixed"
     )
     assert set(admin.admin.rules("alice")) == {
-        rule(O.READ, R.TOPIC, "ord", 4), rule(O.DESCRIBE, R.TOPIC, "ord", 4),
+        rule(O.READ, R.TOPIC, "ord", 4),
+        rule(O.DESCRIBE, R.TOPIC, "ord", 4),
         rule(O.READ, R.GROUP, "bil", 4),
-    }  # fmt: skip
+    }

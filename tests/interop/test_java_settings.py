@@ -35,25 +35,52 @@ def _configs(cluster: LocalCluster, line: str) -> tuple[int, str]:
     """The exit status and output of ``kafka-configs``."""
     assert JAVA is not None
     done = subprocess.run(
-        [JAVA, "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xmx256m", "-cp", CLASSPATH,
-         "kafka.admin.ConfigCommand", "--bootstrap-server", cluster.bootstrap, *line.split()],
-        capture_output=True, text=True, timeout=TIMEOUT_S, check=False,
-    )  # fmt: skip
+        [
+            JAVA,
+            "-XX:TieredStopAtLevel=1",
+            "-XX:+UseSerialGC",
+            "-Xmx256m",
+            "-cp",
+            CLASSPATH,
+            "kafka.admin.ConfigCommand",
+            "--bootstrap-server",
+            cluster.bootstrap,
+            *line.split(),
+        ],
+        capture_output=True,
+        text=True,
+        timeout=TIMEOUT_S,
+        check=False,
+    )
     return done.returncode, done.stdout + done.stderr
 
 
 @pytest.mark.parametrize(
     ("entity", "setting", "synonyms", "unknown"),
     [
-        ("topics --entity-name t", "retention.ms=7200000",
-         "DYNAMIC_TOPIC_CONFIG:retention.ms=7200000", "Unknown topic config name: nope"),
-        ("brokers --entity-name 1", "log.retention.ms=5000000",
-         "DYNAMIC_BROKER_CONFIG:log.retention.ms=5000000, DEFAULT_CONFIG:log.retention.hours=168",
-         ""),
-        ("brokers --entity-default", "message.max.bytes=2000000",
-         "DYNAMIC_DEFAULT_BROKER_CONFIG:message.max.bytes=2000000", ""),
+        (
+            "topics --entity-name t",
+            "retention.ms=7200000",
+            "DYNAMIC_TOPIC_CONFIG:retention.ms=7200000",
+            "Unknown topic config name: nope",
+        ),
+        (
+            "brokers --entity-name 1",
+            "log.retention.ms=5000000",
+            (
+                "DYNAMIC_BROKER_CONFIG:log.retention.ms=5000000, "
+                "DEFAULT_CONFIG:log.retention.hours=168"
+            ),
+            "",
+        ),
+        (
+            "brokers --entity-default",
+            "message.max.bytes=2000000",
+            "DYNAMIC_DEFAULT_BROKER_CONFIG:message.max.bytes=2000000",
+            "",
+        ),
     ],
-)  # fmt: skip
+)
 def test_a_setting_is_changed_described_and_reset(
     cluster: LocalCluster, entity: str, setting: str, synonyms: str, unknown: str
 ) -> None:

@@ -35,11 +35,24 @@ class Worker:
         assert JAVA is not None
         self.got: list[str] = []
         self._process = subprocess.Popen(
-            [JAVA, "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xmx256m", "-cp", CLASSPATH,
-             "org.apache.kafka.tools.consumer.ConsoleShareConsumer", "--bootstrap-server",
-             cluster.bootstrap, "--topic", "jobs", "--group", "workers"],
-            stdout=subprocess.PIPE, text=True,
-        )  # fmt: skip
+            [
+                JAVA,
+                "-XX:TieredStopAtLevel=1",
+                "-XX:+UseSerialGC",
+                "-Xmx256m",
+                "-cp",
+                CLASSPATH,
+                "org.apache.kafka.tools.consumer.ConsoleShareConsumer",
+                "--bootstrap-server",
+                cluster.bootstrap,
+                "--topic",
+                "jobs",
+                "--group",
+                "workers",
+            ],
+            stdout=subprocess.PIPE,
+            text=True,
+        )
         self._listener = threading.Thread(target=self._listen)
         self._listener.start()
 

@@ -52,10 +52,22 @@ def tool(name: str, *arguments: str, lines: str = "") -> str:
     assert JAVA is not None
     done = subprocess.run(
         # These run for a second: a JVM without compilation starts faster.
-        [JAVA, "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xmx256m", "-cp", CLASSPATH,
-         f"org.apache.kafka.tools.{name}", *arguments],
-        input=lines, capture_output=True, text=True, timeout=TIMEOUT_S, check=False,
-    )  # fmt: skip
+        [
+            JAVA,
+            "-XX:TieredStopAtLevel=1",
+            "-XX:+UseSerialGC",
+            "-Xmx256m",
+            "-cp",
+            CLASSPATH,
+            f"org.apache.kafka.tools.{name}",
+            *arguments,
+        ],
+        input=lines,
+        capture_output=True,
+        text=True,
+        timeout=TIMEOUT_S,
+        check=False,
+    )
     assert done.returncode == 0, f"{name} {arguments}:\n{done.stdout}\n{done.stderr}"
     return done.stdout
 
@@ -66,16 +78,38 @@ def topics(cluster: LocalCluster, *arguments: str) -> str:
 
 def consume(cluster: LocalCluster, topic: str, partition: int, count: int) -> list[str]:
     printed = tool(
-        "consumer.ConsoleConsumer", "--bootstrap-server", cluster.bootstrap, "--topic", topic,
-        "--partition", str(partition), "--offset", "earliest", "--max-messages", str(count),
-        "--timeout-ms", "20000", "--isolation-level", "read_committed",
-    )  # fmt: skip
+        "consumer.ConsoleConsumer",
+        "--bootstrap-server",
+        cluster.bootstrap,
+        "--topic",
+        topic,
+        "--partition",
+        str(partition),
+        "--offset",
+        "earliest",
+        "--max-messages",
+        str(count),
+        "--timeout-ms",
+        "20000",
+        "--isolation-level",
+        "read_committed",
+    )
     return printed.splitlines()
 
 
 def test_topics_are_created_extended_and_deleted(cluster: LocalCluster, topic: str) -> None:
-    topics(cluster, "--create", "--topic", topic, "--partitions", "2", "--replication-factor", "3",
-           "--config", "retention.ms=3600000")  # fmt: skip
+    topics(
+        cluster,
+        "--create",
+        "--topic",
+        topic,
+        "--partitions",
+        "2",
+        "--replication-factor",
+        "3",
+        "--config",
+        "retention.ms=3600000",
+    )
     described = topics(cluster, "--describe", "--topic", topic)
     assert re.search(r"PartitionCount: 2\s+ReplicationFactor: 3\s", described)
     assert "retention.ms=3600000" in described
@@ -98,9 +132,16 @@ def test_records_of_the_java_producer_can_be_read(
     # One of them waits for each line, and lingers for a second by default.
     how = ("--batch-size", "8192") if codec != "none" else ("--sync", "--timeout", "0")
     tool(
-        "ConsoleProducer", "--bootstrap-server", cluster.bootstrap, "--topic", topic,
-        "--compression-codec", codec, *how, lines="".join(f"{value}\n" for value in values),
-    )  # fmt: skip
+        "ConsoleProducer",
+        "--bootstrap-server",
+        cluster.bootstrap,
+        "--topic",
+        topic,
+        "--compression-codec",
+        codec,
+        *how,
+        lines="".join(f"{value}\n" for value in values),
+    )
     received = client.consume(topic, 0, 0, len(values))
     assert [(r.value or b"").decode() for r in received] == values
 
@@ -134,10 +175,12 @@ def partition_directories(tmp_path_factory: pytest.TempPathFactory) -> list[Path
         client.create_topic("dumped", 1, 3, config)
         for i, codec in enumerate((None, "gzip", "snappy", "lz4", "zstd")):
             client.produce(
-                "dumped", 0,
+                "dumped",
+                0,
                 _in_small_batches(700 * i, 700 * (i + 1)),
-                idempotent=i % 2 == 0, compression=codec,
-            )  # fmt: skip
+                idempotent=i % 2 == 0,
+                compression=codec,
+            )
     found = sorted(data_dir.rglob("dumped-0"))
     assert len(found) == 3
     return found
@@ -201,10 +244,21 @@ def test_groups_are_described_reset_and_deleted(
     topics(cluster, "--create", "--topic", topic, "--partitions", "1", "--replication-factor", "3")
     Confluent(cluster.bootstrap).produce(topic, 0, [(None, b"%d" % n) for n in range(20)])
     tool(
-        "consumer.ConsoleConsumer", "--bootstrap-server", cluster.bootstrap, "--topic", topic,
-        "--group", topic, "--from-beginning", "--max-messages", "20", "--timeout-ms", "20000",
-        "--consumer-property", f"group.protocol={protocol}",
-    )  # fmt: skip
+        "consumer.ConsoleConsumer",
+        "--bootstrap-server",
+        cluster.bootstrap,
+        "--topic",
+        topic,
+        "--group",
+        topic,
+        "--from-beginning",
+        "--max-messages",
+        "20",
+        "--timeout-ms",
+        "20000",
+        "--consumer-property",
+        f"group.protocol={protocol}",
+    )
     described = groups(cluster, "--describe", "--group", topic)
     assert re.search(rf"{topic}\s+{topic}\s+0\s+20\s+20\s+0\s", described), described
     assert re.search(rf"{topic}\s+Empty", groups(cluster, "--list", "--state"))
@@ -228,12 +282,26 @@ def test_kafkas_own_decoder_reads_the_internal_topic(
     topics(cluster, "--create", "--topic", topic, "--partitions", "1", "--replication-factor", "3")
     Confluent(cluster.bootstrap).produce(topic, 0, [(None, b"%d" % n) for n in range(20)])
     tool(
-        "consumer.ConsoleConsumer", "--bootstrap-server", cluster.bootstrap, "--topic", topic,
-        "--group", topic, "--from-beginning", "--max-messages", "20", "--timeout-ms", "20000",
-        "--consumer-property", f"group.protocol={protocol}",
-    )  # fmt: skip
-    files = [p for p in cluster.data_dir.glob("node-1/log/__consumer_offsets-*/*.log")
-             if topic.encode() in p.read_bytes()]  # fmt: skip
+        "consumer.ConsoleConsumer",
+        "--bootstrap-server",
+        cluster.bootstrap,
+        "--topic",
+        topic,
+        "--group",
+        topic,
+        "--from-beginning",
+        "--max-messages",
+        "20",
+        "--timeout-ms",
+        "20000",
+        "--consumer-property",
+        f"group.protocol={protocol}",
+    )
+    files = [
+        p
+        for p in cluster.data_dir.glob("node-1/log/__consumer_offsets-*/*.log")
+        if topic.encode() in p.read_bytes()
+    ]
     (file,) = files
     dumped = tool("DumpLogSegments", "--files", str(file), "--offsets-decoder", "--print-data-log")
     for part in written:
@@ -253,9 +321,18 @@ def test_a_share_group_works_and_is_described_reset_and_deleted(
 
     def work(count: int) -> list[str]:
         printed = tool(
-            "consumer.ConsoleShareConsumer", "--bootstrap-server", cluster.bootstrap, "--topic",
-            topic, "--group", topic, "--max-messages", str(count), "--timeout-ms", "20000",
-        )  # fmt: skip
+            "consumer.ConsoleShareConsumer",
+            "--bootstrap-server",
+            cluster.bootstrap,
+            "--topic",
+            topic,
+            "--group",
+            topic,
+            "--max-messages",
+            str(count),
+            "--timeout-ms",
+            "20000",
+        )
         return printed.split()
 
     def groups(*arguments: str) -> str:

@@ -60,23 +60,32 @@ def clusters(
     """Two clusters: one requires client certificates, the other does not."""
     with ExitStack() as stack:
         yield {
-            certificate: stack.enter_context(LocalCluster(
-                1, prepare(tmp_path_factory.mktemp("cluster") / "data", 1), {
-                    "ssl.client.auth": asked, "sasl.enabled.mechanisms": ",".join(MECHANISMS),
-                    "sasl.oauthbearer.expected.audience": AUDIENCE,
-                    "sasl.oauthbearer.jwks.endpoint.url": identity.keys_url,
-                }, sasl=True, tls=True,
-            ))
+            certificate: stack.enter_context(
+                LocalCluster(
+                    1,
+                    prepare(tmp_path_factory.mktemp("cluster") / "data", 1),
+                    {
+                        "ssl.client.auth": asked,
+                        "sasl.enabled.mechanisms": ",".join(MECHANISMS),
+                        "sasl.oauthbearer.expected.audience": AUDIENCE,
+                        "sasl.oauthbearer.jwks.endpoint.url": identity.keys_url,
+                    },
+                    sasl=True,
+                    tls=True,
+                )
+            )
             for certificate, asked in (("", "none"), (ALICE, "required"))
-        }  # fmt: skip
+        }
 
 
 def librdkafka(cases: Sequence[Case], _: Path) -> None:
     for case in cases:
         settings = {
-            "bootstrap.servers": case.bootstrap, "security.protocol": "SASL_SSL",
-            "ssl.ca.location": AUTHORITY, "sasl.mechanism": case.mechanism,
-        }  # fmt: skip
+            "bootstrap.servers": case.bootstrap,
+            "security.protocol": "SASL_SSL",
+            "ssl.ca.location": AUTHORITY,
+            "sasl.mechanism": case.mechanism,
+        }
         if case.certificate:
             settings |= {"ssl.certificate.location": ALICE, "ssl.key.location": ALICE}
         if case.mechanism == "OAUTHBEARER":
@@ -95,11 +104,16 @@ def kafka_python(cases: Sequence[Case], _: Path) -> None:
 
     for case in cases:
         producer = KafkaProducer(
-            bootstrap_servers=case.bootstrap, security_protocol="SASL_SSL", ssl_cafile=AUTHORITY,
-            ssl_certfile=case.certificate or None, ssl_keyfile=case.certificate or None,
-            sasl_mechanism=case.mechanism, sasl_plain_username="admin",
-            sasl_plain_password=case.secret, sasl_oauth_token_provider=Tokens(),
-        )  # fmt: skip
+            bootstrap_servers=case.bootstrap,
+            security_protocol="SASL_SSL",
+            ssl_cafile=AUTHORITY,
+            ssl_certfile=case.certificate or None,
+            ssl_keyfile=case.certificate or None,
+            sasl_mechanism=case.mechanism,
+            sasl_plain_username="admin",
+            sasl_plain_password=case.secret,
+            sasl_oauth_token_provider=Tokens(),
+        )
         producer.send(case.topic, case.value.encode()).get(PATIENCE)
         producer.close()
 
@@ -117,10 +131,14 @@ def aiokafka(cases: Sequence[Case], _: Path) -> None:
         if case.certificate:
             context.load_cert_chain(case.certificate)
         producer = AIOKafkaProducer(
-            bootstrap_servers=case.bootstrap, security_protocol="SASL_SSL", ssl_context=context,
-            sasl_mechanism=case.mechanism, sasl_plain_username="admin",
-            sasl_plain_password=case.secret, sasl_oauth_token_provider=Tokens(case.secret),
-        )  # fmt: skip
+            bootstrap_servers=case.bootstrap,
+            security_protocol="SASL_SSL",
+            ssl_context=context,
+            sasl_mechanism=case.mechanism,
+            sasl_plain_username="admin",
+            sasl_plain_password=case.secret,
+            sasl_oauth_token_provider=Tokens(case.secret),
+        )
         async with producer:
             await producer.send_and_wait(case.topic, case.value.encode())
 
@@ -139,10 +157,14 @@ def java(cases: Sequence[Case], folder: Path) -> None:
     files = []
     for case in cases:
         settings = {
-            "bootstrap.servers": case.bootstrap, "topic": case.topic, "value": case.value,
-            "security.protocol": "SASL_SSL", "ssl.truststore.type": "PEM",
-            "ssl.truststore.location": AUTHORITY, "sasl.mechanism": case.mechanism,
-        }  # fmt: skip
+            "bootstrap.servers": case.bootstrap,
+            "topic": case.topic,
+            "value": case.value,
+            "security.protocol": "SASL_SSL",
+            "ssl.truststore.type": "PEM",
+            "ssl.truststore.location": AUTHORITY,
+            "sasl.mechanism": case.mechanism,
+        }
         if case.certificate:
             settings |= {"ssl.keystore.type": "PEM", "ssl.keystore.location": case.certificate}
         who = f'username="admin" password="{case.secret}"'
@@ -163,9 +185,16 @@ def franz_go(cases: Sequence[Case], folder: Path) -> None:
     for case in cases:
         own = [case.certificate] if case.certificate else []
         run(
-            folder / "login", case.bootstrap, case.topic, case.value, case.mechanism, "admin",
-            case.secret, AUTHORITY, *own,
-        )  # fmt: skip
+            folder / "login",
+            case.bootstrap,
+            case.topic,
+            case.value,
+            case.mechanism,
+            "admin",
+            case.secret,
+            AUTHORITY,
+            *own,
+        )
 
 
 def run(*command: str | Path, within: Path | None = None) -> None:
@@ -178,17 +207,25 @@ def run(*command: str | Path, within: Path | None = None) -> None:
 @pytest.mark.parametrize(
     "write",
     [
-        librdkafka, kafka_python, aiokafka,
-        pytest.param(java, marks=[
-            pytest.mark.java,
-            pytest.mark.skipif(not (CLASSPATH and shutil.which("javac")), reason=MISSING),
-        ]),
-        pytest.param(franz_go, marks=[
-            pytest.mark.long,  # Go brings the client from its index
-            pytest.mark.skipif(not shutil.which("go"), reason="there is no go here"),
-        ]),
+        librdkafka,
+        kafka_python,
+        aiokafka,
+        pytest.param(
+            java,
+            marks=[
+                pytest.mark.java,
+                pytest.mark.skipif(not (CLASSPATH and shutil.which("javac")), reason=MISSING),
+            ],
+        ),
+        pytest.param(
+            franz_go,
+            marks=[
+                pytest.mark.long,  # Go brings the client from its index
+                pytest.mark.skipif(not shutil.which("go"), reason="there is no go here"),
+            ],
+        ),
     ],
-)  # fmt: skip
+)
 def test_each_mechanism_with_and_without_a_certificate(
     write: Callable[[Sequence[Case], Path], None],
     clusters: dict[str, LocalCluster],
@@ -202,13 +239,17 @@ def test_each_mechanism_with_and_without_a_certificate(
             client.create_topic(topic, partitions=1)
             cases = [
                 Case(
-                    cluster.bootstrap, topic, mechanism, certificate,
-                    identity.key.token() if mechanism == "OAUTHBEARER"
+                    cluster.bootstrap,
+                    topic,
+                    mechanism,
+                    certificate,
+                    identity.key.token()
+                    if mechanism == "OAUTHBEARER"
                     else cluster.credentials.password,
                     identity.token_url,
                 )
                 for mechanism in MECHANISMS
-            ]  # fmt: skip
+            ]
             write(cases, tmp_path)
             with client.consumer(topic, offset_reset="earliest") as consumer:
                 found: list[str] = []

@@ -106,15 +106,37 @@ class Party:
 
     def join(self, library: str, instance: str | None = None, protocol: str = "classic") -> Member:
         """kafka-python and aiokafka have only the classic protocol."""
-        command = [sys.executable, "-m", "tests.interop.members", library, self.bootstrap,
-                   self.topic, self.group, protocol, *([instance] if instance else [])]  # fmt: skip
+        command = [
+            sys.executable,
+            "-m",
+            "tests.interop.members",
+            library,
+            self.bootstrap,
+            self.topic,
+            self.group,
+            protocol,
+            *([instance] if instance else []),
+        ]
         if library == "java":
             command = [
-                "java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xmx256m", "-cp", CLASSPATH,
-                "org.apache.kafka.tools.VerifiableConsumer", "--bootstrap-server", self.bootstrap,
-                "--topic", self.topic, "--group-id", self.group, "--reset-policy", "earliest",
-                "--group-protocol", protocol,
-            ]  # fmt: skip
+                "java",
+                "-XX:TieredStopAtLevel=1",
+                "-XX:+UseSerialGC",
+                "-Xmx256m",
+                "-cp",
+                CLASSPATH,
+                "org.apache.kafka.tools.VerifiableConsumer",
+                "--bootstrap-server",
+                self.bootstrap,
+                "--topic",
+                self.topic,
+                "--group-id",
+                self.group,
+                "--reset-policy",
+                "earliest",
+                "--group-protocol",
+                protocol,
+            ]
             if protocol == "classic":  # its heartbeats come every three seconds
                 command += ["--session-timeout", str(2 * SESSION_MS)]
         process = subprocess.Popen(
@@ -181,9 +203,10 @@ class Party:
 @pytest.fixture(scope="module")
 def cluster() -> Iterator[LocalCluster]:
     settings = {
-        "group.initial.rebalance.delay.ms": "0", "group.min.session.timeout.ms": "1000",
+        "group.initial.rebalance.delay.ms": "0",
+        "group.min.session.timeout.ms": "1000",
         "offsets.topic.num.partitions": "4",
-    }  # fmt: skip
+    }
     with LocalCluster(brokers=3, settings=settings) as cluster:
         yield cluster
 
@@ -303,16 +326,25 @@ def test_our_client_shares_partitions_with_librdkafka_by_every_assignor(
         with Client(cluster.bootstrap) as client:
             topic = f"assignor-{uuid.uuid4().hex[:10]}"
             client.create_topic(topic, partitions=4, replication=1)
-            theirs = Confluent({
-                "bootstrap.servers": cluster.bootstrap, "group.id": topic,
-                "partition.assignment.strategy": name, "session.timeout.ms": SESSION_MS,
-                "heartbeat.interval.ms": HEARTBEAT_MS, "auto.offset.reset": "earliest",
-            })  # fmt: skip
+            theirs = Confluent(
+                {
+                    "bootstrap.servers": cluster.bootstrap,
+                    "group.id": topic,
+                    "partition.assignment.strategy": name,
+                    "session.timeout.ms": SESSION_MS,
+                    "heartbeat.interval.ms": HEARTBEAT_MS,
+                    "auto.offset.reset": "earliest",
+                }
+            )
             theirs.subscribe([topic])
             with client.consumer(
-                topic, group=topic, assignors=[name], heartbeat_interval=HEARTBEAT_MS / 1000,
-                offset_reset="earliest", max_wait=0.05,
-            ) as ours:  # fmt: skip
+                topic,
+                group=topic,
+                assignors=[name],
+                heartbeat_interval=HEARTBEAT_MS / 1000,
+                offset_reset="earliest",
+                max_wait=0.05,
+            ) as ours:
                 try:
                     _both_have_two(ours, theirs)
                 finally:
@@ -324,8 +356,10 @@ def _both_have_two(ours: Consumer, theirs: object) -> None:
     while True:
         theirs.poll(0.05)  # type: ignore[attr-defined]
         ours.next_batch(timeout=0.05)
-        shares = [{p.partition for p in ours.assignment},
-                  {p.partition for p in theirs.assignment()}]  # type: ignore[attr-defined] # fmt: skip
+        shares = [
+            {p.partition for p in ours.assignment},
+            {p.partition for p in theirs.assignment()},
+        ]  # type: ignore[attr-defined]
         if [len(s) for s in shares] == [2, 2] and not shares[0] & shares[1]:
             return
         assert time.monotonic() < deadline, shares

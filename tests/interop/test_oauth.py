@@ -70,11 +70,16 @@ def written(cluster: LocalCluster, identity: IdentityServer, topic: str) -> list
 def librdkafka(cluster: LocalCluster, topic: str, **settings: Any) -> list[str]:
     """The errors of a producer that writes ``VALUES``."""
     errors: list[str] = []
-    producer = Producer({
-        "bootstrap.servers": cluster.bootstrap, "security.protocol": "SASL_PLAINTEXT",
-        "sasl.mechanism": "OAUTHBEARER", "log_level": 0,
-        "error_cb": lambda error: errors.append(error.name()), **settings,
-    })  # fmt: skip
+    producer = Producer(
+        {
+            "bootstrap.servers": cluster.bootstrap,
+            "security.protocol": "SASL_PLAINTEXT",
+            "sasl.mechanism": "OAUTHBEARER",
+            "log_level": 0,
+            "error_cb": lambda error: errors.append(error.name()),
+            **settings,
+        }
+    )
     for value in VALUES:
         producer.produce(topic, value)
     while producer.flush(0.1):
@@ -101,10 +106,12 @@ def test_librdkafka_with_the_client_credentials_grant(
     cluster: LocalCluster, identity: IdentityServer, topic: str
 ) -> None:
     settings = {
-        "sasl.oauthbearer.method": "oidc", "sasl.oauthbearer.client.id": "billing",
-        "sasl.oauthbearer.client.secret": "s3cret", "sasl.oauthbearer.scope": "kafka",
+        "sasl.oauthbearer.method": "oidc",
+        "sasl.oauthbearer.client.id": "billing",
+        "sasl.oauthbearer.client.secret": "s3cret",
+        "sasl.oauthbearer.scope": "kafka",
         "sasl.oauthbearer.token.endpoint.url": identity.token_url,
-    }  # fmt: skip
+    }
     assert librdkafka(cluster, topic, **settings) == []
     assert written(cluster, identity, topic) == VALUES
 
@@ -118,9 +125,10 @@ def test_kafka_python(cluster: LocalCluster, identity: IdentityServer, topic: st
             return identity.key.token(**self.claims)  # type: ignore[arg-type]
 
     settings = {
-        "bootstrap_servers": cluster.bootstrap.split(","), "security_protocol": "SASL_PLAINTEXT",
+        "bootstrap_servers": cluster.bootstrap.split(","),
+        "security_protocol": "SASL_PLAINTEXT",
         "sasl_mechanism": "OAUTHBEARER",
-    }  # fmt: skip
+    }
     producer = KafkaProducer(**settings, sasl_oauth_token_provider=Tokens())
     for value in VALUES:
         producer.send(topic, value)
@@ -129,9 +137,11 @@ def test_kafka_python(cluster: LocalCluster, identity: IdentityServer, topic: st
     assert written(cluster, identity, topic) == VALUES
     with pytest.raises(KafkaError):
         KafkaProducer(
-            **settings, sasl_oauth_token_provider=Tokens(lifetime=-100),
-            bootstrap_timeout_ms=3_000, max_block_ms=3_000,
-        ).send(topic, b"").get(5)  # fmt: skip
+            **settings,
+            sasl_oauth_token_provider=Tokens(lifetime=-100),
+            bootstrap_timeout_ms=3_000,
+            max_block_ms=3_000,
+        ).send(topic, b"").get(5)
 
 
 def test_aiokafka(cluster: LocalCluster, identity: IdentityServer, topic: str) -> None:
@@ -144,9 +154,11 @@ def test_aiokafka(cluster: LocalCluster, identity: IdentityServer, topic: str) -
 
     def producer(**claims: object) -> AIOKafkaProducer:
         return AIOKafkaProducer(
-            bootstrap_servers=cluster.bootstrap, security_protocol="SASL_PLAINTEXT",
-            sasl_mechanism="OAUTHBEARER", sasl_oauth_token_provider=Tokens(**claims),
-        )  # fmt: skip
+            bootstrap_servers=cluster.bootstrap,
+            security_protocol="SASL_PLAINTEXT",
+            sasl_mechanism="OAUTHBEARER",
+            sasl_oauth_token_provider=Tokens(**claims),
+        )
 
     async def main() -> None:
         async with producer() as writer:
@@ -181,11 +193,27 @@ def test_java_with_its_login_callback_handler(
     def java(tool: str, *arguments: str, stdin: str = "") -> subprocess.CompletedProcess[str]:
         allowed = f"-Dorg.apache.kafka.sasl.oauthbearer.allowed.urls={identity.token_url}"
         return subprocess.run(
-            [str(JAVA), "-Xmx128m", allowed, "-cp", CLASSPATH, f"org.apache.kafka.tools.{tool}",
-             "--bootstrap-server", cluster.bootstrap, "--topic", topic,
-             "--command-config", str(config), *arguments],
-            input=stdin, capture_output=True, text=True, timeout=80, check=False,
-        )  # fmt: skip
+            [
+                str(JAVA),
+                "-Xmx128m",
+                allowed,
+                "-cp",
+                CLASSPATH,
+                f"org.apache.kafka.tools.{tool}",
+                "--bootstrap-server",
+                cluster.bootstrap,
+                "--topic",
+                topic,
+                "--command-config",
+                str(config),
+                *arguments,
+            ],
+            input=stdin,
+            capture_output=True,
+            text=True,
+            timeout=80,
+            check=False,
+        )
 
     done = java("ConsoleProducer", stdin="".join(f"{value.decode()}\n" for value in VALUES))
     assert done.returncode == 0, done.stderr + done.stdout

@@ -35,10 +35,13 @@ def confluent(bootstrap: str) -> int:
     began = time.monotonic()
     producer = Producer(
         {
-            "bootstrap.servers": bootstrap, "client.id": "confluent", "linger.ms": 0,
-            "batch.size": 20_000, "throttle_cb": lambda event: waits.append(event.throttle_time),
+            "bootstrap.servers": bootstrap,
+            "client.id": "confluent",
+            "linger.ms": 0,
+            "batch.size": 20_000,
+            "throttle_cb": lambda event: waits.append(event.throttle_time),
         }
-    )  # fmt: skip
+    )
     for value in VALUES:
         producer.produce("t", value, on_delivery=lambda error, _: delivered.append(error))
         producer.poll(0)
@@ -76,22 +79,38 @@ def test_a_producer_stays_within_its_rate(
         ("--entity-type users --entity-name alice", "producer_byte_rate=1000000.0"),
         ("--entity-type users --entity-default", "request_percentage=50.5"),
         ("--entity-type clients --entity-name app", "consumer_byte_rate=2000000.0"),
-        ("--entity-type users --entity-name bob --entity-type clients --entity-default",
-         "controller_mutation_rate=5.0"),
+        (
+            "--entity-type users --entity-name bob --entity-type clients --entity-default",
+            "controller_mutation_rate=5.0",
+        ),
         ("--entity-type ips --entity-name 10.1.2.3", "connection_creation_rate=7.0"),
     ],
-)  # fmt: skip
+)
 def test_kafka_configs_sets_shows_and_deletes(
     cluster: LocalCluster, whose: str, limits: str
 ) -> None:
     def configs(*arguments: str) -> str:
         assert JAVA is not None
         done = subprocess.run(
-            [JAVA, "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xmx256m", "-cp", CLASSPATH,
-             "kafka.admin.ConfigCommand", "--bootstrap-server", cluster.bootstrap, *whose.split(),
-             *arguments],
-            stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=60, check=False,
-        )  # fmt: skip
+            [
+                JAVA,
+                "-XX:TieredStopAtLevel=1",
+                "-XX:+UseSerialGC",
+                "-Xmx256m",
+                "-cp",
+                CLASSPATH,
+                "kafka.admin.ConfigCommand",
+                "--bootstrap-server",
+                cluster.bootstrap,
+                *whose.split(),
+                *arguments,
+            ],
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+            text=True,
+            timeout=60,
+            check=False,
+        )
         assert done.returncode == 0, done.stdout
         return done.stdout
 

@@ -58,10 +58,14 @@ def topic(cluster: LocalCluster) -> str:
 def confluent(bootstrap: str, mechanism: str, user: str, password: str, topic: str) -> list[bytes]:
     errors: list[str] = []
     settings: dict[str, object] = {
-        "bootstrap.servers": bootstrap, "security.protocol": "SASL_PLAINTEXT", "log_level": 0,
-        "sasl.mechanism": mechanism, "sasl.username": user, "sasl.password": password,
+        "bootstrap.servers": bootstrap,
+        "security.protocol": "SASL_PLAINTEXT",
+        "log_level": 0,
+        "sasl.mechanism": mechanism,
+        "sasl.username": user,
+        "sasl.password": password,
         "error_cb": lambda error: errors.append(error.name()),
-    }  # fmt: skip
+    }
     producer = Producer(settings)
     for value in VALUES:
         producer.produce(topic, value)
@@ -81,9 +85,12 @@ def kafka_python(
 ) -> list[bytes]:
     """With a wrong password, it tries again for ``patience_ms``."""
     settings = {
-        "bootstrap_servers": bootstrap.split(","), "security_protocol": "SASL_PLAINTEXT",
-        "sasl_mechanism": mechanism, "sasl_plain_username": user, "sasl_plain_password": password,
-    }  # fmt: skip
+        "bootstrap_servers": bootstrap.split(","),
+        "security_protocol": "SASL_PLAINTEXT",
+        "sasl_mechanism": mechanism,
+        "sasl_plain_username": user,
+        "sasl_plain_password": password,
+    }
     try:
         producer = KafkaProducer(
             **settings, bootstrap_timeout_ms=patience_ms, max_block_ms=patience_ms
@@ -99,9 +106,12 @@ def kafka_python(
         raise Refused from error
     producer.close()
     reader = KafkaConsumer(
-        topic, group_id="k-" + topic, auto_offset_reset="earliest", consumer_timeout_ms=180_000,
+        topic,
+        group_id="k-" + topic,
+        auto_offset_reset="earliest",
+        consumer_timeout_ms=180_000,
         **settings,
-    )  # fmt: skip
+    )
     found = [record.value for _, record in zip(VALUES, reader, strict=False)]
     reader.close()
     return found
@@ -109,9 +119,12 @@ def kafka_python(
 
 def aiokafka(bootstrap: str, mechanism: str, user: str, password: str, topic: str) -> list[bytes]:
     settings = {
-        "bootstrap_servers": bootstrap, "security_protocol": "SASL_PLAINTEXT",
-        "sasl_mechanism": mechanism, "sasl_plain_username": user, "sasl_plain_password": password,
-    }  # fmt: skip
+        "bootstrap_servers": bootstrap,
+        "security_protocol": "SASL_PLAINTEXT",
+        "sasl_mechanism": mechanism,
+        "sasl_plain_username": user,
+        "sasl_plain_password": password,
+    }
 
     async def main() -> list[bytes]:
         producer = AIOKafkaProducer(**settings)
@@ -162,11 +175,15 @@ def test_a_client_with_a_wrong_password_is_rejected(
 
 def test_librdkafkas_admin_manages_users(cluster: LocalCluster, topic: str) -> None:
     own = cluster.credentials
-    admin = AdminClient({
-        "bootstrap.servers": cluster.bootstrap, "security.protocol": "SASL_PLAINTEXT",
-        "sasl.mechanism": "SCRAM-SHA-256", "sasl.username": own.user,
-        "sasl.password": own.password,
-    })  # fmt: skip
+    admin = AdminClient(
+        {
+            "bootstrap.servers": cluster.bootstrap,
+            "security.protocol": "SASL_PLAINTEXT",
+            "sasl.mechanism": "SCRAM-SHA-256",
+            "sasl.username": own.user,
+            "sasl.password": own.password,
+        }
+    )
     info = ScramCredentialInfo(ScramMechanism.SCRAM_SHA_256, 10_000)
     added = UserScramCredentialUpsertion("dora", info, b"a password", b"salt")
     admin.alter_user_scram_credentials([added])["dora"].result(180)
@@ -203,23 +220,45 @@ def test_kafkas_own_tools_authenticate_and_manage_users(
 
     def java(tool: str, *arguments: str, stdin: str = "") -> subprocess.CompletedProcess[str]:
         return subprocess.run(
-            [str(JAVA), "-Xmx128m", "-cp", CLASSPATH, tool,
-             "--bootstrap-server", cluster.bootstrap, *arguments],
-            input=stdin, capture_output=True, text=True, timeout=80, check=False,
-        )  # fmt: skip
+            [
+                str(JAVA),
+                "-Xmx128m",
+                "-cp",
+                CLASSPATH,
+                tool,
+                "--bootstrap-server",
+                cluster.bootstrap,
+                *arguments,
+            ],
+            input=stdin,
+            capture_output=True,
+            text=True,
+            timeout=80,
+            check=False,
+        )
 
     done = java(
-        "kafka.admin.ConfigCommand", "--command-config", config(own.user, own.password), "--alter",
-        "--add-config", "SCRAM-SHA-512=[iterations=8192,password=p4ss]",
-        "--entity-type", "users", "--entity-name", "erna",
-    )  # fmt: skip
+        "kafka.admin.ConfigCommand",
+        "--command-config",
+        config(own.user, own.password),
+        "--alter",
+        "--add-config",
+        "SCRAM-SHA-512=[iterations=8192,password=p4ss]",
+        "--entity-type",
+        "users",
+        "--entity-name",
+        "erna",
+    )
     assert done.returncode == 0, done.stderr + done.stdout
     with pegel.Client(cluster.bootstrap, credentials=pegel.Scram512("erna", "p4ss")) as client:
         client.send_many(topic, VALUES)
         (erna,) = client.admin.describe_users(["erna"])
         assert [(c.mechanism, c.iterations) for c in erna.credentials] == [("SCRAM-SHA-512", 8192)]
     done = java(
-        "org.apache.kafka.tools.GetOffsetShell", "--topic", topic,
-        "--command-config", config("erna", "p4ss"),
-    )  # fmt: skip
+        "org.apache.kafka.tools.GetOffsetShell",
+        "--topic",
+        topic,
+        "--command-config",
+        config("erna", "p4ss"),
+    )
     assert f"{topic}:0:{len(VALUES)}" in done.stdout, done.stderr

@@ -47,10 +47,24 @@ def test_every_kind_of_schema() -> None:
             ) as answer:
                 found = [record["value"] for record in json.load(answer)["records"]]
             printed = subprocess.run(
-                [sys.executable, "-m", "pegel", "consume", "cities", "-b", cluster.bootstrap,
-                 "--from-beginning", "--exit-at-end", "--json", "--schema-registry", registry.url],
-                capture_output=True, check=True, timeout=300,
-            )  # fmt: skip
+                [
+                    sys.executable,
+                    "-m",
+                    "pegel",
+                    "consume",
+                    "cities",
+                    "-b",
+                    cluster.bootstrap,
+                    "--from-beginning",
+                    "--exit-at-end",
+                    "--json",
+                    "--schema-registry",
+                    registry.url,
+                ],
+                capture_output=True,
+                check=True,
+                timeout=300,
+            )
             lines = printed.stdout.splitlines()
             assert [json.loads(line)["value"] for line in lines] == [{"city": "Köln"}] * 4
             assert [(each["name"], json.loads(each["text"])) for each in found] == [

@@ -35,11 +35,15 @@ def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[LocalCluster]:
 
 def confluent(cluster: LocalCluster, topic: str) -> list[bytes]:
     settings = {
-        "bootstrap.servers": cluster.bootstrap, "security.protocol": "SASL_SSL",
-        "ssl.ca.location": AUTHORITY, "ssl.certificate.location": ALICE, "ssl.key.location": ALICE,
-        "sasl.mechanism": "SCRAM-SHA-512", "sasl.username": "admin",
+        "bootstrap.servers": cluster.bootstrap,
+        "security.protocol": "SASL_SSL",
+        "ssl.ca.location": AUTHORITY,
+        "ssl.certificate.location": ALICE,
+        "ssl.key.location": ALICE,
+        "sasl.mechanism": "SCRAM-SHA-512",
+        "sasl.username": "admin",
         "sasl.password": cluster.credentials.password,
-    }  # fmt: skip
+    }
     producer = Producer(settings)
     for value in VALUES:
         producer.produce(topic, value)
@@ -53,11 +57,15 @@ def confluent(cluster: LocalCluster, topic: str) -> list[bytes]:
 
 def kafka_python(cluster: LocalCluster, topic: str) -> list[bytes]:
     settings = {
-        "bootstrap_servers": cluster.bootstrap.split(","), "security_protocol": "SASL_SSL",
-        "ssl_cafile": AUTHORITY, "ssl_certfile": ALICE, "ssl_keyfile": ALICE,
-        "sasl_mechanism": "SCRAM-SHA-512", "sasl_plain_username": "admin",
+        "bootstrap_servers": cluster.bootstrap.split(","),
+        "security_protocol": "SASL_SSL",
+        "ssl_cafile": AUTHORITY,
+        "ssl_certfile": ALICE,
+        "ssl_keyfile": ALICE,
+        "sasl_mechanism": "SCRAM-SHA-512",
+        "sasl_plain_username": "admin",
         "sasl_plain_password": cluster.credentials.password,
-    }  # fmt: skip
+    }
     producer = KafkaProducer(**settings)
     for value in VALUES:
         producer.send(topic, value)
@@ -76,10 +84,13 @@ def aiokafka(cluster: LocalCluster, topic: str) -> list[bytes]:
         context = ssl.create_default_context(cafile=AUTHORITY)
         context.load_cert_chain(ALICE)
         settings = {
-            "bootstrap_servers": cluster.bootstrap, "security_protocol": "SASL_SSL",
-            "ssl_context": context, "sasl_mechanism": "PLAIN", "sasl_plain_username": "admin",
+            "bootstrap_servers": cluster.bootstrap,
+            "security_protocol": "SASL_SSL",
+            "ssl_context": context,
+            "sasl_mechanism": "PLAIN",
+            "sasl_plain_username": "admin",
             "sasl_plain_password": cluster.credentials.password,
-        }  # fmt: skip
+        }
         producer = AIOKafkaProducer(**settings)
         await producer.start()
         for value in VALUES:
@@ -131,10 +142,20 @@ def test_kafkas_console_tools_accept_a_properties_file(
 
     def tool(name: str, *arguments: str, stdin: bytes = b"") -> bytes:
         done = subprocess.run(
-            ["java", "-cp", CLASSPATH, f"org.apache.kafka.tools.{name}", *arguments,
-             "--bootstrap-server", cluster.bootstrap],
-            input=stdin, capture_output=True, timeout=100, check=False,
-        )  # fmt: skip
+            [
+                "java",
+                "-cp",
+                CLASSPATH,
+                f"org.apache.kafka.tools.{name}",
+                *arguments,
+                "--bootstrap-server",
+                cluster.bootstrap,
+            ],
+            input=stdin,
+            capture_output=True,
+            timeout=100,
+            check=False,
+        )
         assert done.returncode == 0, done.stderr.decode()
         return done.stdout
 

@@ -141,9 +141,12 @@ async def holds(rounds: int, seconds: float) -> dict[str, Any]:
     server._MetricsPage.write = timed  # type: ignore[method-assign]
     with tempfile.TemporaryDirectory() as directory:
         config = NodeConfig(
-            node_id=1, data_dir=directory, controllers={1: ("127.0.0.1", free_port())},
-            listen=("127.0.0.1", 0), http=("127.0.0.1", 0),
-        )  # fmt: skip
+            node_id=1,
+            data_dir=directory,
+            controllers={1: ("127.0.0.1", free_port())},
+            listen=("127.0.0.1", 0),
+            http=("127.0.0.1", 0),
+        )
         node = Node(real_world(), config)
         await node.start()
         try:
@@ -168,20 +171,29 @@ async def holds(rounds: int, seconds: float) -> dict[str, Any]:
         finally:
             await node.stop(controlled=False)
     return {
-        "by_the_clock_without": shown(gaps[False], 1), "by_the_clock_with": shown(gaps[True], 1),
+        "by_the_clock_without": shown(gaps[False], 1),
+        "by_the_clock_with": shown(gaps[True], 1),
         "longest_piece": shown(longest, 2) | {"max": round(max(longest), 2)},
         # It imports the modules that write pages.
         "first_page": {"by_the_clock": round(first[0], 1), "longest_piece": round(first[1], 2)},
-    }  # fmt: skip
+    }
 
 
 async def _longest_gap(address: str, seconds: float, path: str) -> float:
     """The time between two iterations of the event loop, in milliseconds, while ``path`` is
     requested."""
     asking = await asyncio.create_subprocess_exec(
-        sys.executable, "-m", __spec__.name, "--ask", address, "--path", path,
-        "--seconds", str(seconds), stdout=asyncio.subprocess.PIPE,
-    )  # fmt: skip
+        sys.executable,
+        "-m",
+        __spec__.name,
+        "--ask",
+        address,
+        "--path",
+        path,
+        "--seconds",
+        str(seconds),
+        stdout=asyncio.subprocess.PIPE,
+    )
     assert asking.stdout is not None
     await asking.stdout.readline()
     longest, before = 0.0, time.perf_counter()
@@ -211,8 +223,15 @@ class Load:
     """A child process that writes until it is closed, and continually reports how much."""
 
     def __init__(self, bootstrap: str, batches_per_second: float) -> None:
-        command = [sys.executable, "-m", __spec__.name, "--load", bootstrap,
-                   "--rate", str(batches_per_second)]  # fmt: skip
+        command = [
+            sys.executable,
+            "-m",
+            __spec__.name,
+            "--load",
+            bootstrap,
+            "--rate",
+            str(batches_per_second),
+        ]
         self._process = subprocess.Popen(
             command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True
         )
@@ -420,10 +439,11 @@ def throughput(
         shares.append(on.scraping / on.cpu_seconds)
         others += [on.others, off.others]
     return {
-        "records_per_second": shown(rates, 4), "ms_of_each_second": shown(costs, 1),
+        "records_per_second": shown(rates, 4),
+        "ms_of_each_second": shown(costs, 1),
         "share_of_cpu": shown(shares, 4),
         "others_cpus": round(statistics.median(others), 2),
-    }  # fmt: skip
+    }
 
 
 def series(address: str) -> int:
@@ -472,8 +492,9 @@ def measure(rounds: int) -> dict[str, Any]:
     found["share_of_a_core"] = round(found["cpu_ms_of_a_scrape_loaded"]["median"] / 1000, 4)
     found["scrape_takes_ms"] = {
         "median": round(statistics.median(scraper.took) * 1000),
-        "max": round(max(scraper.took) * 1000), "bytes": scraper.bytes,
-    }  # fmt: skip
+        "max": round(max(scraper.took) * 1000),
+        "bytes": scraper.bytes,
+    }
     return found
 
 
@@ -486,9 +507,11 @@ def main() -> None:
         description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
     )
     parser.add_argument(
-        "--rounds", type=int, default=32,
+        "--rounds",
+        type=int,
+        default=32,
         help="pairs of turns under full load; the rest uses a fourth or sixth of it (default: 32)",
-    )  # fmt: skip
+    )
     for name in ("--load", "--ask", "--path"):
         parser.add_argument(name, help=argparse.SUPPRESS)
     for name in ("--rate", "--seconds"):

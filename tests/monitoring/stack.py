@@ -82,11 +82,12 @@ class Stack:
         interval = f"{int(SCRAPE_SECONDS * 1000)}ms"
         config: dict[str, Any] = {
             "global": {
-                "scrape_interval": interval, "scrape_timeout": interval,
+                "scrape_interval": interval,
+                "scrape_timeout": interval,
                 "evaluation_interval": interval,
             },
             "rule_files": names,
-        }  # fmt: skip
+        }
         if self._alertmanager:
             target = f"127.0.0.1:{self._alert_port}"
             config["alerting"] = {"alertmanagers": [{"static_configs": [{"targets": [target]}]}]}
@@ -94,12 +95,14 @@ class Stack:
         self._config = config
         self._write({})
         self._start(
-            self._programs[0], f"--config.file={self._directory / 'prometheus.yml'}",
+            self._programs[0],
+            f"--config.file={self._directory / 'prometheus.yml'}",
             f"--storage.tsdb.path={self._directory / 'data'}",
-            f"--web.listen-address=127.0.0.1:{self._port}", "--log.level=warn",
+            f"--web.listen-address=127.0.0.1:{self._port}",
+            "--log.level=warn",
             # A stopped target must be noticed at once, not after five minutes.
             "--query.lookback-delta=5s",
-        )  # fmt: skip
+        )
         self.until(lambda: self._ready(self._port), "Prometheus is ready")
         return self
 
@@ -150,10 +153,12 @@ class Stack:
         if bare:
             pytest.skip(f"Alertmanager: {bare}")
         self._start(
-            *command, f"--config.file={configuration.ALERTMANAGER}",
+            *command,
+            f"--config.file={configuration.ALERTMANAGER}",
             f"--web.listen-address={address}",
-            f"--storage.path={self._directory / 'alerts'}", "--cluster.listen-address=",
-        )  # fmt: skip
+            f"--storage.path={self._directory / 'alerts'}",
+            "--cluster.listen-address=",
+        )
         self.until(lambda: self._ready(self._alert_port), "Alertmanager is ready")
 
     @staticmethod

@@ -23,8 +23,14 @@ from pegel_broker.monitoring.metrics.declared import BROKER
 from tests.monitoring.tools import ROOT, tool
 
 UNITS = {
-    "short", "s", "bytes", "Bps", "cps", "reqps", "percentunit",
-}  # fmt: skip
+    "short",
+    "s",
+    "bytes",
+    "Bps",
+    "cps",
+    "reqps",
+    "percentunit",
+}
 # What no declaration of ours holds: Prometheus' own, and its client library's.
 OTHERS = re.compile(r"time|(process|python)_\w+")
 
@@ -66,8 +72,12 @@ def _units(expr: str) -> set[str]:
         if name.endswith("_bytes_total"):
             return {"Bps"}
         return {"percentunit"} if name.endswith("_seconds_total") else {"cps", "reqps"}
-    for part, unit in (("_seconds", "s"), ("_bytes", "bytes"), ("_imbalance", "percentunit"),
-                       ("_rate", "reqps")):  # fmt: skip
+    for part, unit in (
+        ("_seconds", "s"),
+        ("_bytes", "bytes"),
+        ("_imbalance", "percentunit"),
+        ("_rate", "reqps"),
+    ):
         if part in name:
             return {unit}
     return {"short"}
@@ -174,14 +184,27 @@ def test_an_under_replicated_partition_is_shown_even_if_all_of_its_topic_are(
         for name, value in (("isr_size", isr), ("replicas", replicas))
     }
     path = tmp_path / "panel.yml"
-    path.write_text(json.dumps({"tests": [{
-        "interval": "15s",
-        "input_series": [{"series": k, "values": f"{v}x4"} for k, v in series.items()],
-        "promql_expr_test": [{
-            "expr": f"count by (topic) ({expression})", "eval_time": "1m",
-            "exp_samples": [{"labels": '{topic="a"}', "value": 2}],
-        }],
-    }]}))  # fmt: skip
+    path.write_text(
+        json.dumps(
+            {
+                "tests": [
+                    {
+                        "interval": "15s",
+                        "input_series": [
+                            {"series": k, "values": f"{v}x4"} for k, v in series.items()
+                        ],
+                        "promql_expr_test": [
+                            {
+                                "expr": f"count by (topic) ({expression})",
+                                "eval_time": "1m",
+                                "exp_samples": [{"labels": '{topic="a"}', "value": 2}],
+                            }
+                        ],
+                    }
+                ]
+            }
+        )
+    )
     command = [tool("promtool"), "test", "rules", str(path)]
     done = subprocess.run(command, capture_output=True, text=True, check=False)
     assert done.returncode == 0, done.stdout + done.stderr
@@ -208,9 +231,12 @@ def _schema(directory: Path) -> Path:
     (directory / "package.json").write_text("{}")
     command = ["npm", "install", "--ignore-scripts", "--no-audit", "--no-fund"]
     subprocess.run(
-        [*command, "@grafana/schema@13", "typescript@5"], cwd=directory, check=True, timeout=300,
+        [*command, "@grafana/schema@13", "typescript@5"],
+        cwd=directory,
+        check=True,
+        timeout=300,
         capture_output=True,
-    )  # fmt: skip
+    )
     return directory
 
 
@@ -256,13 +282,22 @@ def test_grafanas_own_types_accept_every_dashboard(tmp_path: Path) -> None:
     for number, text in enumerate(files().values()):
         program = _typescript(number, json.loads(text))
         (folder / f"board{number}.ts").write_text(program)
-    (folder / "tsconfig.json").write_text(json.dumps({
-        "compilerOptions": {
-            "noEmit": True, "strict": True, "skipLibCheck": True, "module": "esnext",
-            "moduleResolution": "bundler", "target": "es2022", "types": [],
-        },
-        "include": ["*.ts"],
-    }))  # fmt: skip
+    (folder / "tsconfig.json").write_text(
+        json.dumps(
+            {
+                "compilerOptions": {
+                    "noEmit": True,
+                    "strict": True,
+                    "skipLibCheck": True,
+                    "module": "esnext",
+                    "moduleResolution": "bundler",
+                    "target": "es2022",
+                    "types": [],
+                },
+                "include": ["*.ts"],
+            }
+        )
+    )
     compiler = home / "node_modules" / ".bin" / "tsc"
 
     def compiled() -> subprocess.CompletedProcess[str]:

@@ -33,9 +33,10 @@ pytestmark = pytest.mark.process
 PUBLIC = f"github.com/danielqsj/kafka_exporter@v{COMPARED.version}"
 # A metric that kafka_exporter lacks: the lag of a group in seconds.
 OURS = {
-    "kafka_consumergroup_lag_seconds", "kafka_consumergroup_lag_seconds_max",
+    "kafka_consumergroup_lag_seconds",
+    "kafka_consumergroup_lag_seconds_max",
     "kafka_consumergroup_catch_up_seconds",
-}  # fmt: skip
+}
 Series = dict[tuple[str, ...], float]
 
 
@@ -115,9 +116,20 @@ def _read_with(url: str, *wanted: str) -> Series:
 
 def _exporter(bootstrap: str, port: int, *more: str) -> list[str]:
     return [
-        sys.executable, "-m", "pegel", "exporter", "-b", bootstrap,
-        "--listen", f"127.0.0.1:{port}", "--interval", "0.5", "--timeout", f"{WAIT}", *more,
-    ]  # fmt: skip
+        sys.executable,
+        "-m",
+        "pegel",
+        "exporter",
+        "-b",
+        bootstrap,
+        "--listen",
+        f"127.0.0.1:{port}",
+        "--interval",
+        "0.5",
+        "--timeout",
+        f"{WAIT}",
+        *more,
+    ]
 
 
 def test_the_values_match_the_cluster(cluster: LocalCluster, began: float) -> None:
@@ -149,8 +161,9 @@ def test_promtool_finds_no_problem(cluster: LocalCluster) -> None:
         _read_with(url, "kafka_topic_partitions", "topic=orders")
         with urllib.request.urlopen(url, timeout=WAIT) as answer:
             page = answer.read()
-    done = subprocess.run([tool("promtool"), "check", "metrics"], input=page, capture_output=True,
-                          check=False)  # fmt: skip
+    done = subprocess.run(
+        [tool("promtool"), "check", "metrics"], input=page, capture_output=True, check=False
+    )
     # These two are named by kafka_exporter, and have to be called so.
     said = {line for line in (done.stdout + done.stderr).decode().splitlines() if line.strip()}
     why = 'non-histogram and non-summary metrics should not have "_sum" suffix'
@@ -212,9 +225,12 @@ def _public(directory: Path) -> str:
     if shutil.which("go") is None:
         pytest.skip("go is not installed")
     built = subprocess.run(
-        ["go", "install", PUBLIC], env={**os.environ, "GOBIN": str(directory)},
-        capture_output=True, text=True, check=False,
-    )  # fmt: skip
+        ["go", "install", PUBLIC],
+        env={**os.environ, "GOBIN": str(directory)},
+        capture_output=True,
+        text=True,
+        check=False,
+    )
     if built.returncode:
         why = built.stderr.strip().splitlines()[-1].strip()
         pytest.fail(  # a requested comparison must not silently be skipped
@@ -227,9 +243,9 @@ def _public(directory: Path) -> str:
 def _version(program: str) -> str:
     """Its version, by its own output or by the module from which go built it; otherwise empty."""
     for command, pattern in (
-        ([program, "--version"], r"version (\d\S*)"), (["go", "version", "-m", program],
-         r"^\s*mod\s+\S*/kafka_exporter\s+v(\d\S*)"),
-    ):  # fmt: skip
+        ([program, "--version"], r"version (\d\S*)"),
+        (["go", "version", "-m", program], r"^\s*mod\s+\S*/kafka_exporter\s+v(\d\S*)"),
+    ):
         if shutil.which(command[0]) is None:
             continue
         done = subprocess.run(command, capture_output=True, text=True, check=False)
@@ -247,9 +263,10 @@ def test_kafka_exporter_has_the_same_values(
     program = _public(tmp_path)
     theirs_port, ours_port = free_port(), free_port()
     theirs_command = [
-        program, *(f"--kafka.server={b}" for b in cluster.bootstrap.split(",")),
+        program,
+        *(f"--kafka.server={b}" for b in cluster.bootstrap.split(",")),
         f"--web.listen-address=127.0.0.1:{theirs_port}",
-    ]  # fmt: skip
+    ]
     with (
         serving(*theirs_command, port=theirs_port) as theirs_url,
         serving(*_exporter(cluster.bootstrap, ours_port), port=ours_port) as ours_url,
@@ -271,8 +288,10 @@ def test_kafka_exporter_has_the_same_values(
         assert names == {key[0] for key in ours} - OURS
         compared = Compared(_version(program), len(theirs), len(names))
         with capsys.disabled():
-            print(f"\nequal to kafka_exporter {compared.version or 'of no known version'}: "
-                  f"{compared.series} series of {compared.names} names")  # fmt: skip
+            print(
+                f"\nequal to kafka_exporter {compared.version or 'of no known version'}: "
+                f"{compared.series} series of {compared.names} names"
+            )
         if compared.version == COMPARED.version:
             assert compared == COMPARED, "grafana/document.py says otherwise"
         assert compared.series > 60

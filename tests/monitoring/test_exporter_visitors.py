@@ -24,10 +24,23 @@ def test_visitors_authenticate_with_a_password_a_token_or_a_certificate(tmp_path
     users = tmp_path / "users"
     users.write_text("prometheus:s3cret\n")
     process = subprocess.Popen(
-        [*COMMAND, "-b", f"127.0.0.1:{free_port()}", "--listen", "127.0.0.1:0",
-         "--web-users", str(users), "--web-certificate", NODE, "--web-ca", AUTHORITY],
-        stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True,
-    )  # fmt: skip
+        [
+            *COMMAND,
+            "-b",
+            f"127.0.0.1:{free_port()}",
+            "--listen",
+            "127.0.0.1:0",
+            "--web-users",
+            str(users),
+            "--web-certificate",
+            NODE,
+            "--web-ca",
+            AUTHORITY,
+        ],
+        stdout=subprocess.PIPE,
+        stderr=subprocess.DEVNULL,
+        text=True,
+    )
     try:
         assert process.stdout is not None
         found = re.search(r"https://\S+/metrics", process.stdout.readline())

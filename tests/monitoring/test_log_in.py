@@ -41,17 +41,28 @@ def test_prometheus_authenticates_with_a_password_a_token_and_a_certificate(tmp_
             "certificate": {"tls_config": {**trusted, "cert_file": ALICE, "key_file": ALICE}},
         }
         jobs = [
-            {"job_name": name, "scheme": "https", "tls_config": trusted,
-             "static_configs": [{"targets": [f"{host}:{pages}"]}], **way}
+            {
+                "job_name": name,
+                "scheme": "https",
+                "tls_config": trusted,
+                "static_configs": [{"targets": [f"{host}:{pages}"]}],
+                **way,
+            }
             for name, way in ways.items()
-        ]  # fmt: skip
+        ]
         file, port = tmp_path / "prometheus.yml", free_port()
         file.write_text(json.dumps({"global": {"scrape_interval": "1s"}, "scrape_configs": jobs}))
         with (tmp_path / "log").open("wb") as log:
             process = subprocess.Popen(
-                [program, f"--config.file={file}", f"--web.listen-address=127.0.0.1:{port}",
-                 f"--storage.tsdb.path={tmp_path / 'data'}"], stdout=log, stderr=log,
-            )  # fmt: skip
+                [
+                    program,
+                    f"--config.file={file}",
+                    f"--web.listen-address=127.0.0.1:{port}",
+                    f"--storage.tsdb.path={tmp_path / 'data'}",
+                ],
+                stdout=log,
+                stderr=log,
+            )
         try:
             async with asyncio.timeout(120):
                 while "unknown" in (found := await asyncio.to_thread(_targets, port)).values() or (
@@ -65,8 +76,13 @@ def test_prometheus_authenticates_with_a_password_a_token_and_a_certificate(tmp_
         assert good == set(ways) - {"nobody", "wrong"}, found
 
     with identity_server() as identity:
-        run(main, certificate=NODE, users="alice:secret", http_tokens_file="/tokens",
+        run(
+            main,
+            certificate=NODE,
+            users="alice:secret",
+            http_tokens_file="/tokens",
             files={"/tokens": "prometheus:t0ken", "/keys": key_set(identity.key).decode()},
             http_authentication="basic,bearer,certificate",
             sasl_oauthbearer_expected_audience=AUDIENCE,
-            sasl_oauthbearer_jwks_endpoint_url="file:///keys")  # fmt: skip
+            sasl_oauthbearer_jwks_endpoint_url="file:///keys",
+        )

@@ -40,11 +40,14 @@ def without_addresses(config: dict[str, Any]) -> dict[str, Any]:
         for static in entry["static_configs"]:
             static["targets"] = len(static["targets"]) > 0
     found["rule_files"] = [
-        sorted(str(path) for path in configuration.PROMETHEUS.glob(pattern.removeprefix(
-            f"{configuration.PROMETHEUS}/"
-        )))
+        sorted(
+            str(path)
+            for path in configuration.PROMETHEUS.glob(
+                pattern.removeprefix(f"{configuration.PROMETHEUS}/")
+            )
+        )
         for pattern in found["rule_files"]
-    ]  # fmt: skip
+    ]
     return found
 
 
@@ -96,9 +99,11 @@ def test_promtool_accepts_the_configuration(tmp_path: Path, alertmanager: str | 
     running = configuration.running(configuration.committed(), TARGETS, alertmanager)
     path.write_text(configuration.text(running))
     done = subprocess.run(
-        [tool("promtool"), "check", "config", str(path)], capture_output=True, text=True,
+        [tool("promtool"), "check", "config", str(path)],
+        capture_output=True,
+        text=True,
         check=False,
-    )  # fmt: skip
+    )
     assert done.returncode == 0, done.stdout + done.stderr
     assert f"{len(list(RULES.glob('*.yml')))} rule files found" in done.stdout
 
@@ -131,16 +136,24 @@ def monitor(directory: Path) -> Iterator[Running]:
     temporary = directory / "tmp"
     temporary.mkdir()
     ports = " ".join(
-        f"--{name}-port 0"
-        for name in ("base", "prometheus", "alertmanager", "exporter", "grafana")
-    )  # fmt: skip
+        f"--{name}-port 0" for name in ("base", "prometheus", "alertmanager", "exporter", "grafana")
+    )
     process = subprocess.Popen(
         # The environment of this test, whatever its name.
-        ["make", f"VENV={sys.prefix}", "-o", f"{sys.prefix}/.complete", "monitor",
-         f"ARGS={ports} --data-dir {directory / 'data'}"],
-        cwd=ROOT, env={**os.environ, "TMPDIR": str(temporary)}, stdout=subprocess.PIPE, text=True,
+        [
+            "make",
+            f"VENV={sys.prefix}",
+            "-o",
+            f"{sys.prefix}/.complete",
+            "monitor",
+            f"ARGS={ports} --data-dir {directory / 'data'}",
+        ],
+        cwd=ROOT,
+        env={**os.environ, "TMPDIR": str(temporary)},
+        stdout=subprocess.PIPE,
+        text=True,
         start_new_session=True,
-    )  # fmt: skip
+    )
     try:
         assert process.stdout is not None
         told: dict[str, list[str]] = {}
@@ -196,10 +209,11 @@ class TestRuns:
 
             Stack.until(
                 # Nothing measures it, and there is no application.
-                lambda: up() == {"pegel": 3, "pegel-exporter": 1, "pegel-bench": 0,
-                                 "pegel-clients": 0},
+                lambda: (
+                    up() == {"pegel": 3, "pegel-exporter": 1, "pegel-bench": 0, "pegel-clients": 0}
+                ),
                 "all targets are up",
-            )  # fmt: skip
+            )
             self._rules_are_ours(prometheus)
             self._configuration_is_ours(prometheus)
             self._alertmanager_is_known(prometheus, addresses["Alertmanager"][0])
@@ -256,10 +270,18 @@ class TestRuns:
         """As soon as the first of its processes exists."""
         tool("prometheus")
         with subprocess.Popen(
-            [sys.executable, "-m", "grafana.monitor", "--base-port=0", "--data-dir",
-             str(tmp_path / "data")],
-            cwd=ROOT, env={**os.environ, "TMPDIR": str(tmp_path)}, stdout=subprocess.PIPE,
-        ) as process:  # fmt: skip
+            [
+                sys.executable,
+                "-m",
+                "grafana.monitor",
+                "--base-port=0",
+                "--data-dir",
+                str(tmp_path / "data"),
+            ],
+            cwd=ROOT,
+            env={**os.environ, "TMPDIR": str(tmp_path)},
+            stdout=subprocess.PIPE,
+        ) as process:
             me = psutil.Process(process.pid)
             Stack.until(lambda: bool(me.children()), "the cluster is being started")
             started = me.children(recursive=True)
@@ -275,11 +297,21 @@ class TestRuns:
         tool("prometheus")
         done = subprocess.run(
             # An invalid port.
-            [sys.executable, "-m", "grafana.monitor", "--base-port=0", "--exporter-port=99999",
-             "--data-dir", str(tmp_path / "data")],
-            cwd=ROOT, env={**os.environ, "TMPDIR": str(tmp_path)}, capture_output=True, text=True,
+            [
+                sys.executable,
+                "-m",
+                "grafana.monitor",
+                "--base-port=0",
+                "--exporter-port=99999",
+                "--data-dir",
+                str(tmp_path / "data"),
+            ],
+            cwd=ROOT,
+            env={**os.environ, "TMPDIR": str(tmp_path)},
+            capture_output=True,
+            text=True,
             check=False,
-        )  # fmt: skip
+        )
         assert done.returncode == 1
         assert re.search(r"monitor: exporter did not start: .+; logs are in ", done.stderr)
         (logs,) = tmp_path.glob("pegel-monitor-*")

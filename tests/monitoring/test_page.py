@@ -82,12 +82,15 @@ def test_no_node_has_more_series_than_documented(cluster: LocalCluster) -> None:
             s for family in read_text(page) for s in family.samples if s.name.startswith("pegel_")
         ]
         found = {
-            "replica": {(s.labels["topic"], s.labels["partition"]) for s in samples
-                        if "partition" in s.labels},
+            "replica": {
+                (s.labels["topic"], s.labels["partition"])
+                for s in samples
+                if "partition" in s.labels
+            },
             "topic": {s.labels["topic"] for s in samples if "topic" in s.labels},
             "API": {s.labels["api"] for s in samples if "api" in s.labels},
             "error": {(s.labels["api"], s.labels["error"]) for s in samples if "error" in s.labels},
-        }  # fmt: skip
+        }
         assert len(found["replica"]) == 3
         allowed = fixed() + sum(each[what] * len(those) for what, those in found.items())
         assert 200 < len(samples) <= allowed
@@ -104,9 +107,12 @@ def test_promtool_finds_no_problem(cluster: LocalCluster) -> None:
     page = get(cluster, 1, "/metrics")
     # ``process_`` and ``python_`` come from the client library.
     done = subprocess.run(
-        [tool("promtool"), "check", "metrics"], input=page, capture_output=True, text=True,
+        [tool("promtool"), "check", "metrics"],
+        input=page,
+        capture_output=True,
+        text=True,
         check=False,
-    )  # fmt: skip
+    )
     assert done.returncode == 0, done.stdout + done.stderr
 
 
@@ -129,9 +135,11 @@ def test_the_values_match_what_was_done(cluster: LocalCluster) -> None:
 
 def test_every_listener_is_counted(cluster: LocalCluster) -> None:
     for name in (
-        "connections", "connections_opened_total", "network_receive_bytes_total",
+        "connections",
+        "connections_opened_total",
+        "network_receive_bytes_total",
         "network_transmit_bytes_total",
-    ):  # fmt: skip
+    ):
         found = values(cluster, f"pegel_{name}")
         assert set(found) == {"client", "controller", "http"}
         assert min(found["client"], found["controller"]) > 0, name
@@ -206,9 +214,12 @@ def _hang_and_lie(cluster: LocalCluster) -> None:
         for number in range(2 * MAX_CONNECTIONS):
             connection = socket.create_connection((host, int(port)), WAIT)
             connection.sendall(
-                (b"GET /metrics HTTP/1.1\r\n", b"GET /metrics HTTP/1.1\r\nhost: x\r\n\r\n" * 20,
-                 b"\x16\x03\x01" * 500)[number % 3]
-            )  # fmt: skip
+                (
+                    b"GET /metrics HTTP/1.1\r\n",
+                    b"GET /metrics HTTP/1.1\r\nhost: x\r\n\r\n" * 20,
+                    b"\x16\x03\x01" * 500,
+                )[number % 3]
+            )
             held.append(connection)
 
     async def write() -> None:

@@ -23,9 +23,13 @@ from tests.support.node import free_port
 pytestmark = pytest.mark.process
 
 _VARIABLES = {
-    "$cluster": ".+", "$job": ".+", "$instance": ".+", "$topic": ".+", "$group": ".+",
+    "$cluster": ".+",
+    "$job": ".+",
+    "$instance": ".+",
+    "$topic": ".+",
+    "$group": ".+",
     "$__rate_interval": "8s",
-}  # fmt: skip
+}
 
 
 def filled_in(expression: str) -> str:
@@ -60,16 +64,29 @@ def stack(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Stack]:
         exporter_port, bench_port = free_port(), free_port()
         commands = (
             ("exporter", "--listen", f"127.0.0.1:{exporter_port}", "--interval", "0.5"),
-            ("bench", "end-to-end", "--rate", "200", "--seconds", "200", "--partitions", "1",
-             "--acks", "1", "--prometheus", f"{bench_port}"),
-        )  # fmt: skip
+            (
+                "bench",
+                "end-to-end",
+                "--rate",
+                "200",
+                "--seconds",
+                "200",
+                "--partitions",
+                "1",
+                "--acks",
+                "1",
+                "--prometheus",
+                f"{bench_port}",
+            ),
+        )
         processes = [
             subprocess.Popen(
                 [sys.executable, "-m", "pegel", *command, "-b", cluster.bootstrap],
-                stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL,
+                stdout=subprocess.DEVNULL,
+                stderr=subprocess.DEVNULL,
             )
             for command in commands
-        ]  # fmt: skip
+        ]
         try:
             with Load(cluster.bootstrap) as load:
                 targets = {

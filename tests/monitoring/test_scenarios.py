@@ -94,8 +94,9 @@ def test_a_follower_is_throttled(stage: Scene) -> None:
 
 def _held_back(stage: Scene) -> None:
     stage.raises(
-        "PegelUnderReplicated", may=IMBALANCE | {"PegelBrokerDown", "PegelFencedBrokers"},
-    )  # fmt: skip
+        "PegelUnderReplicated",
+        may=IMBALANCE | {"PegelBrokerDown", "PegelFencedBrokers"},
+    )
     Stack.until(
         lambda: stage.stack.firing() - HOST - IMBALANCE == {"PegelUnderReplicated"},
         "only the held back follower is left",
@@ -165,12 +166,20 @@ def test_an_unclean_election(stage: Scene) -> None:
     cluster.restart(follower)
     # Two of three were down at once: for a moment there was no majority of controllers.
     stage.raises(
-        "PegelOfflinePartitions", "PegelBrokerDown", "PegelFencedBrokers", "PegelUnderReplicated",
-        may=IMBALANCE | {
-            "PegelUnderMinIsr", "PegelRequestErrors", "PegelNoActiveController",
-            "PegelRaftWithoutLeader", "PegelRaftLeaderFlapping", "PegelStalledConsumer",
+        "PegelOfflinePartitions",
+        "PegelBrokerDown",
+        "PegelFencedBrokers",
+        "PegelUnderReplicated",
+        may=IMBALANCE
+        | {
+            "PegelUnderMinIsr",
+            "PegelRequestErrors",
+            "PegelNoActiveController",
+            "PegelRaftWithoutLeader",
+            "PegelRaftLeaderFlapping",
+            "PegelStalledConsumer",
         },
-    )  # fmt: skip
+    )
     stage.ask(let_anybody_lead)
     stage.ask(write)
     Stack.until(lambda: "PegelUncleanElection" in stage.stack.firing(), "it is noticed")
@@ -188,18 +197,33 @@ def test_the_controllers_lose_their_majority(stage: Scene) -> None:
     stage.cluster.kill(first)
     stage.cluster.kill(second)
     stage.raises(
-        "PegelBrokerDown", "PegelNoActiveController", "PegelRaftWithoutLeader",
-        may=IMBALANCE | frozenset({"PegelUnderReplicated", "PegelUnderMinIsr", "PegelRequestErrors",
-                       "PegelFencedBrokers", "PegelOfflinePartitions", "PegelStalledConsumer"}),
-    )  # fmt: skip
+        "PegelBrokerDown",
+        "PegelNoActiveController",
+        "PegelRaftWithoutLeader",
+        may=IMBALANCE
+        | frozenset(
+            {
+                "PegelUnderReplicated",
+                "PegelUnderMinIsr",
+                "PegelRequestErrors",
+                "PegelFencedBrokers",
+                "PegelOfflinePartitions",
+                "PegelStalledConsumer",
+            }
+        ),
+    )
     # Each waits for the other: no majority, no ready line.
     starting = subprocess.Popen(
         [
-            sys.executable, "-m", "pegel", "server", "--config",
+            sys.executable,
+            "-m",
+            "pegel",
+            "server",
+            "--config",
             str(stage.cluster.nodes[first].data_dir / "server.properties"),
         ],
         stderr=subprocess.DEVNULL,
-    )  # fmt: skip
+    )
     try:
         stage.cluster.restart(second)
         stage.clears()

@@ -32,14 +32,18 @@ MARKS = [
 
 SPEED = 40
 SETTINGS = {
-    "group.initial.rebalance.delay.ms": "100", "offsets.topic.num.partitions": "4",
+    "group.initial.rebalance.delay.ms": "100",
+    "offsets.topic.num.partitions": "4",
     "replica.lag.time.max.ms": "2000",
-}  # fmt: skip
+}
 # A test machine that is busy with something else may raise these by itself.
 HOST = {
-    "PegelEventLoopSaturated", "PegelSlowRequests", "PegelSlowRaftCommit", "PegelSlowFsync",
+    "PegelEventLoopSaturated",
+    "PegelSlowRequests",
+    "PegelSlowRaftCommit",
+    "PegelSlowFsync",
     "PegelDiskFillsIn4Hours",
-}  # fmt: skip
+}
 # A broker that is out of the ISR for long leads nothing, although it is preferred.
 IMBALANCE = frozenset({"PegelPreferredLeaderImbalance"})
 
@@ -183,8 +187,10 @@ def small_disk(directory: Path, megabytes: int) -> Iterator[SmallDisk]:
     directory.mkdir(exist_ok=True)
     mounted = subprocess.run(
         ["mount", "-t", "tmpfs", "-o", f"size={megabytes}m", "pegel-test", str(directory)],
-        capture_output=True, text=True, check=False,
-    )  # fmt: skip
+        capture_output=True,
+        text=True,
+        check=False,
+    )
     if mounted.returncode:
         pytest.skip(f"a small file system cannot be mounted here: {mounted.stderr.strip()}")
     try:

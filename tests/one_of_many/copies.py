@@ -54,8 +54,13 @@ class Copies:
 
     def start(self) -> None:
         self._started += 1
-        command = [sys.executable, "-m", "tests.one_of_many.worker", self.cluster.bootstrap,
-                   f"copy-{self._started}"]  # fmt: skip
+        command = [
+            sys.executable,
+            "-m",
+            "tests.one_of_many.worker",
+            self.cluster.bootstrap,
+            f"copy-{self._started}",
+        ]
         process = subprocess.Popen(command, cwd=ROOT, stdout=self._output)
         self.running[process.pid] = process
 

@@ -13,9 +13,12 @@ from tests.process.harness import WAIT
 
 
 def ask_page(
-    address: str, what: str, order: Mapping[str, object] | None = None, login: str = "",
+    address: str,
+    what: str,
+    order: Mapping[str, object] | None = None,
+    login: str = "",
     trusted: str | None = None,
-) -> dict[str, Any]:  # fmt: skip
+) -> dict[str, Any]:
     """The live page's response; ``login`` is user:password. Raises HTTPError."""
     body = None if order is None else json.dumps(order).encode()
     headers = {"x-pegel-page": "1"}

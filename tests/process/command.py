@@ -13,6 +13,9 @@ def pegel_command(cluster: LocalCluster, *arguments: str) -> tuple[int, str, str
     """The exit code, standard output and standard error of ``pegel …`` with this cluster."""
     done = subprocess.run(
         [sys.executable, "-m", "pegel", *arguments, "-b", cluster.bootstrap],
-        capture_output=True, text=True, timeout=WAIT, check=False,
-    )  # fmt: skip
+        capture_output=True,
+        text=True,
+        timeout=WAIT,
+        check=False,
+    )
     return done.returncode, done.stdout, done.stderr

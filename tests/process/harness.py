@@ -88,9 +88,12 @@ def create(
         }
         async with pegel.AsyncClient(cluster.bootstrap) as client:
             await client.admin.create_topic(
-                topic, partitions=1, replication=len(cluster.nodes), config=settings,
+                topic,
+                partitions=1,
+                replication=len(cluster.nodes),
+                config=settings,
                 assignment=assignment,
-            )  # fmt: skip
+            )
 
     asyncio.run(main())
 
@@ -226,9 +229,10 @@ def send_produce(connection: RawConnection, topic: str, value: bytes, acks: int)
     data = encode_batch([value], timestamps=int(time.time() * 1000))
     part = PartitionProduceData(index=0, records=memoryview(data))
     request = ProduceRequest(
-        acks=acks, timeout_ms=int(WAIT * 1000),
+        acks=acks,
+        timeout_ms=int(WAIT * 1000),
         topic_data=[TopicProduceData(name=topic, partition_data=[part])],
-    )  # fmt: skip
+    )
     connection.send(request, PRODUCE_VERSION)
 
 

@@ -112,10 +112,14 @@ class ConfluentLoad:
         self._topic = topic
         self._stop = threading.Event()
         self._thread = threading.Thread(target=self._write, name="confluent-load")
-        self._producer = confluent_kafka.Producer({
-            "bootstrap.servers": bootstrap, "enable.idempotence": True, "linger.ms": 0,
-            **(settings or {}),
-        })  # fmt: skip
+        self._producer = confluent_kafka.Producer(
+            {
+                "bootstrap.servers": bootstrap,
+                "enable.idempotence": True,
+                "linger.ms": 0,
+                **(settings or {}),
+            }
+        )
 
     async def __aenter__(self) -> ConfluentLoad:
         self._thread.start()

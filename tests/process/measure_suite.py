@@ -137,11 +137,24 @@ def measure(code: str, tests: int, workers: int, *more: str) -> Cost:
         (folder / "test_it.py").write_text((CODE + code).replace("TESTS", str(tests)))
         began = time.monotonic()
         run = subprocess.Popen(
-            [sys.executable, "-m", "pytest", "-p", "pegel.pytest_plugin", "-q", "-p",
-             "no:cacheprovider", *(["-n", str(workers)] if workers > 1 else []), *more],
-            cwd=folder, env={**os.environ, "TMPDIR": name}, text=True,
-            stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
-        )  # fmt: skip
+            [
+                sys.executable,
+                "-m",
+                "pytest",
+                "-p",
+                "pegel.pytest_plugin",
+                "-q",
+                "-p",
+                "no:cacheprovider",
+                *(["-n", str(workers)] if workers > 1 else []),
+                *more,
+            ],
+            cwd=folder,
+            env={**os.environ, "TMPDIR": name},
+            text=True,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+        )
         watch = threading.Thread(target=_watch, args=(folder, run, began, cost))
         watch.start()
         said, _ = run.communicate()

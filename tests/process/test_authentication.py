@@ -125,9 +125,12 @@ def test_the_secret_of_the_brokers_is_replaced_under_load(cluster: LocalCluster)
                 for _ in range(2):
                     command = ["cluster", "new-secret", "-b", cluster.bootstrap, "--user", own.user]
                     told = await asyncio.to_thread(
-                        subprocess.run, [sys.executable, "-m", "pegel", *command], text=True,
-                        env={**os.environ, "PEGEL_PASSWORD": own.password}, capture_output=True,
-                    )  # fmt: skip
+                        subprocess.run,
+                        [sys.executable, "-m", "pegel", *command],
+                        text=True,
+                        env={**os.environ, "PEGEL_PASSWORD": own.password},
+                        capture_output=True,
+                    )
                     assert "no longer works" in told.stdout, told.stderr
                     await load.acknowledged(300)
 
@@ -252,17 +255,23 @@ def test_only_the_user_of_a_node_can_read_its_files(tmp_path: Path) -> None:
 def test_commands_authenticate(cluster: LocalCluster, tmp_path: Path) -> None:
     def pegel_command(*arguments: str, stdin: str = "", **variables: str) -> tuple[int, str, str]:
         done = subprocess.run(
-            [sys.executable, "-m", "pegel", *arguments], input=stdin, capture_output=True,
-            text=True, timeout=PATIENCE, check=False,
+            [sys.executable, "-m", "pegel", *arguments],
+            input=stdin,
+            capture_output=True,
+            text=True,
+            timeout=PATIENCE,
+            check=False,
             env={"PATH": os.environ["PATH"], "PEGEL_BOOTSTRAP": cluster.bootstrap, **variables},
-        )  # fmt: skip
+        )
         return done.returncode, done.stdout, done.stderr
 
     own = cluster.credentials
     admin = {"PEGEL_USER": own.user, "PEGEL_PASSWORD": own.password}
     assert pegel_command("users", "add", "carol", stdin="pass word\n", **admin) == (
-        0, "user carol can log in\n", "",
-    )  # fmt: skip
+        0,
+        "user carol can log in\n",
+        "",
+    )
     code, out, _ = pegel_command("users", "list", "--json", **admin)
     assert code == 0
     assert "carol" in [user["user"] for user in json.loads(out)["users"]]
@@ -271,9 +280,15 @@ def test_commands_authenticate(cluster: LocalCluster, tmp_path: Path) -> None:
     (tmp_path / "empty").write_text("\n")
     for more in ([], ["--mechanism", "plain"], ["--mechanism", "SCRAM-SHA-256"]):
         code, _, err = pegel_command(
-            "topics", "list", "--user", "carol", "--password-file", str(tmp_path / "right"), *more,
+            "topics",
+            "list",
+            "--user",
+            "carol",
+            "--password-file",
+            str(tmp_path / "right"),
+            *more,
             PEGEL_PASSWORD="of somebody else",
-        )  # fmt: skip
+        )
         assert (code, err) == (0, "")
     code, _, err = pegel_command(
         "topics", "list", "--user", "carol", "--password-file", str(tmp_path / "wrong")

@@ -29,9 +29,16 @@ def cluster() -> Iterator[LocalCluster]:
 
 async def command(cluster: LocalCluster, *arguments: str) -> tuple[int, str, str]:
     process = await asyncio.create_subprocess_exec(
-        sys.executable, "-m", "pegel", "cluster", *arguments, "--bootstrap", cluster.bootstrap,
-        stdout=asyncio.subprocess.PIPE, stderr=asyncio.subprocess.PIPE,
-    )  # fmt: skip
+        sys.executable,
+        "-m",
+        "pegel",
+        "cluster",
+        *arguments,
+        "--bootstrap",
+        cluster.bootstrap,
+        stdout=asyncio.subprocess.PIPE,
+        stderr=asyncio.subprocess.PIPE,
+    )
     out, err = await process.communicate()
     assert process.returncode is not None
     return process.returncode, out.decode(), err.decode()
@@ -51,10 +58,19 @@ def test_watch_keeps_the_cluster_balanced_after_a_controller_failover_and_report
 ) -> None:
     async def main() -> None:
         watching = await asyncio.create_subprocess_exec(
-            sys.executable, "-m", "pegel", "cluster", "balance", "--watch", "--interval", "0.2",
-            "--bootstrap", cluster.bootstrap,
-            stdout=asyncio.subprocess.PIPE, stderr=asyncio.subprocess.PIPE,
-        )  # fmt: skip
+            sys.executable,
+            "-m",
+            "pegel",
+            "cluster",
+            "balance",
+            "--watch",
+            "--interval",
+            "0.2",
+            "--bootstrap",
+            cluster.bootstrap,
+            stdout=asyncio.subprocess.PIPE,
+            stderr=asyncio.subprocess.PIPE,
+        )
         assert watching.stdout is not None
         try:
             async with asyncio.timeout(PATIENCE), pegel.AsyncClient(cluster.bootstrap) as client:
@@ -153,9 +169,18 @@ def test_a_limit_outlives_its_command_and_is_removed_after_the_moves() -> None:
             for _ in range(20):
                 await client.send_many("t", [bytes(1000)] * 500, partition=0)
             moving = await asyncio.create_subprocess_exec(
-                sys.executable, "-m", "pegel", "cluster", "drain", "2", "--limit", "100 kB/s",
-                "--bootstrap", cluster.bootstrap, stdout=asyncio.subprocess.DEVNULL,
-            )  # fmt: skip
+                sys.executable,
+                "-m",
+                "pegel",
+                "cluster",
+                "drain",
+                "2",
+                "--limit",
+                "100 kB/s",
+                "--bootstrap",
+                cluster.bootstrap,
+                stdout=asyncio.subprocess.DEVNULL,
+            )
             while not await client.admin.list_reassignments():
                 await asyncio.sleep(0.01)
             moving.kill()

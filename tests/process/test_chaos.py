@@ -22,11 +22,26 @@ pytestmark = [pytest.mark.long, pytest.mark.process]
 
 def test_two_rounds_lose_nothing(tmp_path: Path) -> None:
     done = subprocess.run(
-        [sys.executable, "-m", "pegel", "chaos", "--rounds", "2", "--seed", "11", "--faults",
-         "kill-leader,cut-off-from-all,terminate-leader", "--json", "--html",
-         str(tmp_path / "page.html")],
-        capture_output=True, text=True, timeout=500, check=False,
-    )  # fmt: skip
+        [
+            sys.executable,
+            "-m",
+            "pegel",
+            "chaos",
+            "--rounds",
+            "2",
+            "--seed",
+            "11",
+            "--faults",
+            "kill-leader,cut-off-from-all,terminate-leader",
+            "--json",
+            "--html",
+            str(tmp_path / "page.html"),
+        ],
+        capture_output=True,
+        text=True,
+        timeout=500,
+        check=False,
+    )
     assert done.returncode == 0, done.stdout + done.stderr
     found = json.loads(done.stdout)
     assert found["ok"]
@@ -79,10 +94,25 @@ def _halve(data_dir: Path) -> int:
 def test_a_round_on_hosts_loses_nothing() -> None:
     """Hosts lose their network and power, and must survive what the health check says they can."""
     done = subprocess.run(
-        [sys.executable, "-m", "pegel", "chaos", "--hosts", "--rounds", "2", "--seed", "3",
-         "--faults", "pulled-cable,vanished-host", "--json"],
-        capture_output=True, text=True, timeout=500, check=False,
-    )  # fmt: skip
+        [
+            sys.executable,
+            "-m",
+            "pegel",
+            "chaos",
+            "--hosts",
+            "--rounds",
+            "2",
+            "--seed",
+            "3",
+            "--faults",
+            "pulled-cable,vanished-host",
+            "--json",
+        ],
+        capture_output=True,
+        text=True,
+        timeout=500,
+        check=False,
+    )
     assert done.returncode == 0, done.stdout + done.stderr
     found = json.loads(done.stdout)
     assert [one["findings"] for one in found["rounds"]] == [[], []]

@@ -43,12 +43,16 @@ async def _newest(cluster: LocalCluster) -> tuple[dict[bytes, bytes], int]:
 async def _fill(cluster: LocalCluster) -> None:
     async with pegel.AsyncClient(cluster.bootstrap) as client:
         await client.create_topic(
-            "state", partitions=1, replication=3,
+            "state",
+            partitions=1,
+            replication=3,
             config={
-                "cleanup.policy": "compact", "segment.bytes": 20_000, "min.insync.replicas": 2,
+                "cleanup.policy": "compact",
+                "segment.bytes": 20_000,
+                "min.insync.replicas": 2,
                 "min.cleanable.dirty.ratio": 0.1,
             },
-        )  # fmt: skip
+        )
         for n in range(ROUNDS):
             values = [b"%d" % n] * len(KEYS)
             await client.send_many("state", values, keys=KEYS)

@@ -40,7 +40,11 @@ def test_an_example_passes_as_written(name: str, url: str, tmp_path: Path) -> No
     shutil.copytree(EXAMPLES / name, tmp_path / name)
     for command in RUNS[name]:
         run = subprocess.run(
-            command, cwd=tmp_path / name, env={**os.environ, "PEGEL_TESTING": url},
-            capture_output=True, text=True, check=False,
-        )  # fmt: skip
+            command,
+            cwd=tmp_path / name,
+            env={**os.environ, "PEGEL_TESTING": url},
+            capture_output=True,
+            text=True,
+            check=False,
+        )
         assert run.returncode == 0, run.stdout + run.stderr

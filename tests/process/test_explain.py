@@ -33,8 +33,16 @@ def _until(cluster: LocalCluster, exit_code: int) -> str:
 
 def test_a_killed_leader_is_explained_and_health_has_exit_codes() -> None:
     with LocalCluster(brokers=3, settings=PATIENT) as cluster:
-        pegel_command(cluster, "topics", "create", "orders", "--replication", "3",
-               "--config", "min.insync.replicas=2")  # fmt: skip
+        pegel_command(
+            cluster,
+            "topics",
+            "create",
+            "orders",
+            "--replication",
+            "3",
+            "--config",
+            "min.insync.replicas=2",
+        )
         assert _until(cluster, 0) == "healthy\n"
         first = cluster.leader_of("orders", 0)
         cluster.kill(first)
@@ -89,8 +97,18 @@ def test_the_history_survives_every_controller(tmp_path: Path) -> None:
 
 def test_events_are_followed_until_an_interrupt() -> None:
     with LocalCluster(brokers=1) as cluster:
-        command = [sys.executable, "-m", "pegel", "cluster", "events", "--follow", "--last", "0",
-                   "-b", cluster.bootstrap]  # fmt: skip
+        command = [
+            sys.executable,
+            "-m",
+            "pegel",
+            "cluster",
+            "events",
+            "--follow",
+            "--last",
+            "0",
+            "-b",
+            cluster.bootstrap,
+        ]
         with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as follower:
             assert follower.stdout is not None
             # It may miss the first topics: more are created until it reports one.
@@ -125,10 +143,23 @@ def test_a_topic_or_partition_that_does_not_exist() -> None:
 
 def test_a_missing_cluster_is_unavailable() -> None:
     done = subprocess.run(
-        [sys.executable, "-m", "pegel", "cluster", "health", "--json", "--timeout", "1",
-         "-b", "127.0.0.1:1"],
-        capture_output=True, text=True, timeout=PATIENCE, check=False,
-    )  # fmt: skip
+        [
+            sys.executable,
+            "-m",
+            "pegel",
+            "cluster",
+            "health",
+            "--json",
+            "--timeout",
+            "1",
+            "-b",
+            "127.0.0.1:1",
+        ],
+        capture_output=True,
+        text=True,
+        timeout=PATIENCE,
+        check=False,
+    )
     assert done.returncode == 2
     document = json.loads(done.stdout)
     assert document["health"] == "unavailable"

@@ -33,11 +33,12 @@ MOVING = {
 
 PROTOCOLS: dict[str, dict[str, object]] = {
     "classic": {
-        "partition.assignment.strategy": "range", "session.timeout.ms": 10_000,
+        "partition.assignment.strategy": "range",
+        "session.timeout.ms": 10_000,
         "heartbeat.interval.ms": 500,
     },
     "consumer": {"group.protocol": "consumer"},
-}  # fmt: skip
+}
 
 
 def librdkafka(bootstrap: str, **more: object) -> dict[str, object]:
@@ -77,11 +78,16 @@ class Member(threading.Thread):
         self.assigned: set[int] = set()
         self.failures: list[str] = []
         self._consumer = Consumer(
-            librdkafka(bootstrap, **{
-                "group.id": GROUP, "auto.offset.reset": "earliest", "enable.auto.commit": False,
-                **PROTOCOLS[protocol],
-            })
-        )  # fmt: skip
+            librdkafka(
+                bootstrap,
+                **{
+                    "group.id": GROUP,
+                    "auto.offset.reset": "earliest",
+                    "enable.auto.commit": False,
+                    **PROTOCOLS[protocol],
+                },
+            )
+        )
         self._stop_now = threading.Event()
 
     def _on_assign(self, _consumer: Consumer, _partitions: list[TopicPartition]) -> None:

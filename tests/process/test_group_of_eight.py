@@ -64,12 +64,20 @@ def test_the_coordinator_is_killed_while_eight_consume(cluster: LocalCluster) ->
             await client.create_topic(name, partitions=PARTITIONS, replication=3)
             reading = Reading()
             tasks = [
-                asyncio.create_task(reading.member(client.consumer(
-                    name, group=name, offset_reset="earliest", commit="manual",
-                    heartbeat_interval=0.2, max_wait=0.1,
-                )))
+                asyncio.create_task(
+                    reading.member(
+                        client.consumer(
+                            name,
+                            group=name,
+                            offset_reset="earliest",
+                            commit="manual",
+                            heartbeat_interval=0.2,
+                            max_wait=0.1,
+                        )
+                    )
+                )
                 for _ in range(MEMBERS)
-            ]  # fmt: skip
+            ]
 
             async def feed(count: int) -> None:
                 for partition in range(PARTITIONS):

@@ -70,9 +70,22 @@ def test_nodes_with_tls_can_be_broken_by_clients_with_and_without_it() -> None:
 def test_with_certificates_only_there_is_no_fault_page(tmp_path: Path) -> None:
     """Every user of the machine could use it."""
     command = [
-        sys.executable, "-m", "pegel", "up", "--brokers", "1", "--base-port", "0", "--json",
-        "--until-eof", "--data-dir", "c", "--tls", "--set", "ssl.client.auth=requested",
-    ]  # fmt: skip
+        sys.executable,
+        "-m",
+        "pegel",
+        "up",
+        "--brokers",
+        "1",
+        "--base-port",
+        "0",
+        "--json",
+        "--until-eof",
+        "--data-dir",
+        "c",
+        "--tls",
+        "--set",
+        "ssl.client.auth=requested",
+    ]
     with subprocess.Popen(
         command, cwd=tmp_path, stdin=subprocess.PIPE, stdout=subprocess.PIPE
     ) as up:

@@ -74,10 +74,13 @@ class Member:
     async def _take_part(self) -> None:
         self.generation, self.share = -1, []
         request = JoinGroupRequest(
-            group_id=GROUP, session_timeout_ms=10_000, rebalance_timeout_ms=30_000,
-            member_id=self._id, protocol_type="consumer",
+            group_id=GROUP,
+            session_timeout_ms=10_000,
+            rebalance_timeout_ms=30_000,
+            member_id=self._id,
+            protocol_type="consumer",
             protocols=[JoinGroupRequestProtocol(name="range", metadata=b"")],
-        )  # fmt: skip
+        )
         joined = await self._ask(request, 9, JoinGroupResponse)
         self._id = joined.member_id
         if joined.error_code == ErrorCode.MEMBER_ID_REQUIRED:
@@ -91,9 +94,13 @@ class Member:
             for n, member in enumerate(ids)
         ]
         sync = SyncGroupRequest(
-            group_id=GROUP, generation_id=joined.generation_id, member_id=self._id,
-            protocol_type="consumer", protocol_name=joined.protocol_name, assignments=shares,
-        )  # fmt: skip
+            group_id=GROUP,
+            generation_id=joined.generation_id,
+            member_id=self._id,
+            protocol_type="consumer",
+            protocol_name=joined.protocol_name,
+            assignments=shares,
+        )
         synced = await self._ask(sync, 5, SyncGroupResponse)
         if synced.error_code == ErrorCode.REBALANCE_IN_PROGRESS:
             return await self._take_part()

@@ -87,11 +87,16 @@ class Writer(threading.Thread):
 def seen(bootstrap: str) -> list[str]:
     """All records that a read_committed consumer gets, to the end."""
     consumer = Consumer(
-        librdkafka(bootstrap, **{
-            "group.id": "judge", "isolation.level": "read_committed", "enable.auto.commit": False,
-            "enable.partition.eof": True,
-        })
-    )  # fmt: skip
+        librdkafka(
+            bootstrap,
+            **{
+                "group.id": "judge",
+                "isolation.level": "read_committed",
+                "enable.auto.commit": False,
+                "enable.partition.eof": True,
+            },
+        )
+    )
     consumer.assign([TopicPartition(TOPIC, number, 0) for number in range(PARTITIONS)])
     found, ended, deadline = [], set(), time.monotonic() + PATIENCE
     while len(ended) < PARTITIONS:

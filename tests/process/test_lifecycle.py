@@ -48,8 +48,11 @@ def _pegel(*arguments: str) -> subprocess.CompletedProcess[str]:
     """Runs a command to its end."""
     return subprocess.run(
         [sys.executable, "-m", "pegel", *arguments],
-        capture_output=True, text=True, timeout=WAIT, check=False,
-    )  # fmt: skip
+        capture_output=True,
+        text=True,
+        timeout=WAIT,
+        check=False,
+    )
 
 
 def _refusal(done: subprocess.CompletedProcess[str]) -> str:
@@ -70,9 +73,12 @@ def _is_gone(pid: int) -> bool:
 def _up(directory: Path, *arguments: str) -> tuple[subprocess.Popen[str], dict[str, object]]:
     process = subprocess.Popen(
         [sys.executable, "-m", "pegel", "up", "--json", "--data-dir", str(directory), *arguments],
-        stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, start_new_session=True,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.PIPE,
+        text=True,
+        start_new_session=True,
         executable=sys.executable,
-    )  # fmt: skip
+    )
     assert process.stdout is not None
     line = process.stdout.readline()
     assert line, process.stderr.read() if process.stderr else ""
@@ -228,9 +234,18 @@ def test_a_port_in_use_is_reported(tmp_path: Path) -> None:
         assert f"port {port} is in use" in said
         assert "--base-port" in said
         said = _refusal(
-            _pegel("server", "--node-id", "1", "--data-dir", str(tmp_path / "b"),
-                   "--controllers", f"1@127.0.0.1:{free_port()}", "--listen", f"127.0.0.1:{port}")
-        )  # fmt: skip
+            _pegel(
+                "server",
+                "--node-id",
+                "1",
+                "--data-dir",
+                str(tmp_path / "b"),
+                "--controllers",
+                f"1@127.0.0.1:{free_port()}",
+                "--listen",
+                f"127.0.0.1:{port}",
+            )
+        )
         assert f"cannot listen on 127.0.0.1:{port}" in said
         assert "choose another port" in said
 
@@ -242,9 +257,18 @@ def test_a_second_process_on_a_directory_is_rejected_and_the_first_continues(
         create(cluster, "kept")
         config = tmp_path / "node-1" / "server.properties"
         said = _refusal(
-            _pegel("server", "--config", str(config), "--listen", "127.0.0.1:0", "--controllers",
-                   f"1@127.0.0.1:{free_port()}", "--http", "127.0.0.1:0")
-        )  # fmt: skip
+            _pegel(
+                "server",
+                "--config",
+                str(config),
+                "--listen",
+                "127.0.0.1:0",
+                "--controllers",
+                f"1@127.0.0.1:{free_port()}",
+                "--http",
+                "127.0.0.1:0",
+            )
+        )
         pid = cluster.nodes[1].pid
         assert f"is used by another process, pid {pid}: stop that first (kill {pid})" in said
         files = {p: p.read_bytes() for p in (config, tmp_path / "cluster.json")}
@@ -257,8 +281,19 @@ def test_a_second_process_on_a_directory_is_rejected_and_the_first_continues(
 
 
 def test_a_cluster_on_other_ports_says_how_to_connect(tmp_path: Path) -> None:
-    command = [sys.executable, "-m", "pegel", "up", "--brokers", "1", "--base-port", "0",
-               "--until-eof", "--data-dir", str(tmp_path / "data")]  # fmt: skip
+    command = [
+        sys.executable,
+        "-m",
+        "pegel",
+        "up",
+        "--brokers",
+        "1",
+        "--base-port",
+        "0",
+        "--until-eof",
+        "--data-dir",
+        str(tmp_path / "data"),
+    ]
     with subprocess.Popen(
         command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True
     ) as running:
@@ -370,10 +405,23 @@ def test_the_reported_reason_for_an_exit_is_from_the_current_process(tmp_path: P
     log.parent.mkdir()
     log.write_text("2026-01-01 CRITICAL pegel.node: of another life\n")
     with subprocess.Popen(
-        [sys.executable, "-m", "pegel", "up", "--brokers", "1", "--base-port", "0", "--json",
-         "--data-dir", str(tmp_path)],
-        stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True,
-    ) as up:  # fmt: skip
+        [
+            sys.executable,
+            "-m",
+            "pegel",
+            "up",
+            "--brokers",
+            "1",
+            "--base-port",
+            "0",
+            "--json",
+            "--data-dir",
+            str(tmp_path),
+        ],
+        stdout=subprocess.PIPE,
+        stderr=subprocess.PIPE,
+        text=True,
+    ) as up:
         assert up.stdout is not None
         ready = json.loads(up.stdout.readline())
         (node,) = ready["nodes"]
@@ -392,10 +440,23 @@ def test_the_reported_reason_for_an_exit_is_from_the_current_process(tmp_path: P
 
 def test_a_killed_node_is_reported_with_the_command_that_restarts_it(tmp_path: Path) -> None:
     with subprocess.Popen(
-        [sys.executable, "-m", "pegel", "up", "--brokers", "2", "--base-port", "0", "--json",
-         "--data-dir", str(tmp_path)],
-        stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True,
-    ) as up:  # fmt: skip
+        [
+            sys.executable,
+            "-m",
+            "pegel",
+            "up",
+            "--brokers",
+            "2",
+            "--base-port",
+            "0",
+            "--json",
+            "--data-dir",
+            str(tmp_path),
+        ],
+        stdout=subprocess.PIPE,
+        stderr=subprocess.PIPE,
+        text=True,
+    ) as up:
         assert up.stdout is not None
         assert up.stderr is not None
         os.kill(json.loads(up.stdout.readline())["nodes"][1]["pid"], signal.SIGKILL)
@@ -403,8 +464,10 @@ def test_a_killed_node_is_reported_with_the_command_that_restarts_it(tmp_path: P
         assert command == ["server", "--config", str(tmp_path / "node-2" / "server.properties")]
         with subprocess.Popen(
             [sys.executable, "-m", "pegel", *command, "--json"],
-            stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True,
-        ) as server:  # fmt: skip
+            stdout=subprocess.PIPE,
+            stderr=subprocess.DEVNULL,
+            text=True,
+        ) as server:
             assert server.stdout is not None
             pid = json.loads(server.stdout.readline())["pid"]
             up.terminate()
@@ -527,8 +590,10 @@ def test_a_start_waits_for_a_majority_and_then_continues(tmp_path: Path) -> None
     config = tmp_path / "node-1" / "server.properties"
     alone = subprocess.Popen(
         [sys.executable, "-m", "pegel", "server", "--json", "--config", str(config)],
-        stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True,
-    )  # fmt: skip
+        stdout=subprocess.PIPE,
+        stderr=subprocess.DEVNULL,
+        text=True,
+    )
     try:
         assert alone.stdout is not None
         until(lambda: _readiness(http) == 503, "it lives, and is not ready")
@@ -566,8 +631,10 @@ cluster._stop()
 def test_a_second_ctrl_c_does_not_wait_for_a_node_that_does_not_stop(tmp_path: Path) -> None:
     process = subprocess.Popen(
         [sys.executable, "-c", _STUBBORN, str(tmp_path)],
-        stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True,
-    )  # fmt: skip
+        stdout=subprocess.PIPE,
+        stderr=subprocess.PIPE,
+        text=True,
+    )
     assert process.stdout is not None
     pid = int(process.stdout.readline())
     process.send_signal(signal.SIGINT)
@@ -629,8 +696,11 @@ def test_sighup_reopens_a_log_file_and_ends_nodes_that_log_to_a_terminal(tmp_pat
     with _ports_of(ready):
         server = subprocess.Popen(
             [sys.executable, "-m", "pegel", "server", "--json", "--config", str(config)],
-            stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, executable=sys.executable,
-        )  # fmt: skip
+            stdout=subprocess.PIPE,
+            stderr=subprocess.PIPE,
+            text=True,
+            executable=sys.executable,
+        )
         assert server.stdout is not None
         assert json.loads(server.stdout.readline())["id"] == 1
     server.send_signal(signal.SIGHUP)

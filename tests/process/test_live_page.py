@@ -23,9 +23,10 @@ def cluster() -> Iterator[LocalCluster]:
     # Nobody is fenced because the machine is busy, but for those who are cut off or paused; and who
     # leads does so until the test breaks it.
     settings = {
-        "broker.session.timeout.ms": "8000", "replica.lag.time.max.ms": "30000",
+        "broker.session.timeout.ms": "8000",
+        "replica.lag.time.max.ms": "30000",
         "auto.leader.rebalance.enable": "false",
-    }  # fmt: skip
+    }
     with LocalCluster(settings=settings) as found:
         yield found
 

@@ -119,20 +119,26 @@ def run(commands: list[str], bootstrap: str, directory: Path) -> None:
     for command in commands:
         words, _, file = command.partition(" < ")
         done = subprocess.run(
-            [sys.executable, "-m", *shlex.split(words)], text=True, check=False,
+            [sys.executable, "-m", *shlex.split(words)],
+            text=True,
+            check=False,
             input=(directory / file).read_text() if file else "",
-            stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
             env={**os.environ, "PEGEL_BOOTSTRAP": bootstrap},
-        )  # fmt: skip
+        )
         assert done.returncode == 0, (command, done.stdout)
 
 
 def login(user: str) -> Mapping[str, object]:
     """For librdkafka."""
     return {
-        "security.protocol": "SASL_SSL", "ssl.ca.location": AUTHORITY,
-        "sasl.mechanism": "SCRAM-SHA-512", "sasl.username": user, "sasl.password": PASSWORD,
-    }  # fmt: skip
+        "security.protocol": "SASL_SSL",
+        "ssl.ca.location": AUTHORITY,
+        "sasl.mechanism": "SCRAM-SHA-512",
+        "sasl.username": user,
+        "sasl.password": PASSWORD,
+    }
 
 
 def visit(address: str) -> int:

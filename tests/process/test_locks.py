@@ -15,8 +15,9 @@ pytestmark = pytest.mark.process
 def test_a_lock_survives_its_controller_and_goes_to_the_next() -> None:
     async def main(cluster: LocalCluster) -> None:
         async with (
-            pegel.AsyncClient(cluster.bootstrap) as one, pegel.AsyncClient(cluster.bootstrap) as two
-        ):  # fmt: skip
+            pegel.AsyncClient(cluster.bootstrap) as one,
+            pegel.AsyncClient(cluster.bootstrap) as two,
+        ):
             first = await one.lock("x", ttl=60).acquire()
             waiting = asyncio.create_task(two.lock("x", ttl=60).acquire())
             while len((await one.state.entries("locks/x/")).entries) < 2:

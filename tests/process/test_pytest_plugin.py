@@ -58,9 +58,13 @@ def start(folder: Path, temporary: Path, end: str, *arguments: str) -> subproces
     (folder / "test_it.py").write_text(SUITE.replace("{end}", end))
     return subprocess.Popen(
         [sys.executable, "-m", "pytest", "-p", "pegel.pytest_plugin", "-q", *arguments],
-        cwd=folder, env={**os.environ, "TMPDIR": str(temporary)}, text=True,
-        stdout=subprocess.PIPE, stderr=subprocess.STDOUT, start_new_session=True,
-    )  # fmt: skip
+        cwd=folder,
+        env={**os.environ, "TMPDIR": str(temporary)},
+        text=True,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.STDOUT,
+        start_new_session=True,
+    )
 
 
 def assert_nothing_is_left(temporary: Path) -> None:

@@ -26,10 +26,18 @@ pytestmark = pytest.mark.process
 
 async def added(cluster: LocalCluster, *options: str) -> asyncio.subprocess.Process:
     return await asyncio.create_subprocess_exec(
-        sys.executable, "-m", "pegel", "cluster", "add", "--data-dir", str(cluster.data_dir),
-        "--json", *options,
-        stdout=asyncio.subprocess.PIPE, stderr=asyncio.subprocess.PIPE,
-    )  # fmt: skip
+        sys.executable,
+        "-m",
+        "pegel",
+        "cluster",
+        "add",
+        "--data-dir",
+        str(cluster.data_dir),
+        "--json",
+        *options,
+        stdout=asyncio.subprocess.PIPE,
+        stderr=asyncio.subprocess.PIPE,
+    )
 
 
 async def line(stream: asyncio.StreamReader | None) -> str:
@@ -152,10 +160,18 @@ def test_one_controller_continues_if_the_others_lost_their_disks(tmp_path: Path)
 
     async def recover(node: int, *options: str) -> tuple[int, str]:
         process = await asyncio.create_subprocess_exec(
-            sys.executable, "-m", "pegel", "cluster", "quorum", "recover",
-            "--config", files[node], *options,
-            stdout=asyncio.subprocess.PIPE, stderr=asyncio.subprocess.STDOUT,
-        )  # fmt: skip
+            sys.executable,
+            "-m",
+            "pegel",
+            "cluster",
+            "quorum",
+            "recover",
+            "--config",
+            files[node],
+            *options,
+            stdout=asyncio.subprocess.PIPE,
+            stderr=asyncio.subprocess.STDOUT,
+        )
         out, _ = await process.communicate()
         return process.returncode or 0, out.decode()
 

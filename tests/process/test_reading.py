@@ -93,8 +93,9 @@ def test_deleted_records_are_gone_on_every_replica_for_good() -> None:
         assert "t-0 ends at offset 20: choose one up to there" in err
         code, out, _ = pegel_command(cluster, "topics", "trim", "t", "--before-time", str(middle))
         assert (code, out.splitlines()[-1]) == (
-            0, "would delete 20 records: add --execute to do it"
-        )  # fmt: skip
+            0,
+            "would delete 20 records: add --execute to do it",
+        )
         code, out, _ = pegel_command(
             cluster, "topics", "trim", "t", "--before-time", str(middle), "--execute", "--json"
         )

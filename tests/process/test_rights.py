@@ -41,10 +41,13 @@ def command_of(user: str, password: str, cluster: LocalCluster, *arguments: str)
     """The exit code and the whole output of `pegel` for a user."""
     login = {"PEGEL_USER": user, "PEGEL_PASSWORD": password}
     done = subprocess.run(
-        [sys.executable, "-m", "pegel", *arguments], text=True, check=False,
+        [sys.executable, "-m", "pegel", *arguments],
+        text=True,
+        check=False,
         env={**os.environ, **login, "PEGEL_BOOTSTRAP": cluster.bootstrap},
-        stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
-    )  # fmt: skip
+        stdout=subprocess.PIPE,
+        stderr=subprocess.STDOUT,
+    )
     return done.returncode, done.stdout
 
 
@@ -103,8 +106,9 @@ def test_errors_lead_to_the_rights_that_are_missing(cluster: LocalCluster) -> No
             granted.append(right)
 
     assert rights_for("consume", "guided", "--group", "my group", "--exit-at-end") == [
-        "read guided", "read --group 'my group'"
-    ]  # fmt: skip
+        "read guided",
+        "read --group 'my group'",
+    ]
     assert rights_for("topics", "configs", "guided") == ["describe-configs guided"]
     assert rights_for("quotas", "list") == ["describe-configs --cluster"]
     assert rights_for("cluster", "describe") == ["describe --cluster"]

@@ -63,10 +63,15 @@ class Worker(threading.Thread):
     def __init__(self, bootstrap: str, topic: str, jobs: Jobs) -> None:
         super().__init__(name="worker")
         self.jobs = jobs
-        self.consumer = ShareConsumer({
-            "bootstrap.servers": bootstrap, "group.id": topic, "log_level": 0,
-            "share.acknowledgement.mode": "explicit", "max.poll.records": 10,
-        })  # fmt: skip
+        self.consumer = ShareConsumer(
+            {
+                "bootstrap.servers": bootstrap,
+                "group.id": topic,
+                "log_level": 0,
+                "share.acknowledgement.mode": "explicit",
+                "max.poll.records": 10,
+            }
+        )
         self.consumer.subscribe([topic])
 
     def run(self) -> None:

@@ -42,9 +42,13 @@ def _ask(address: str, frame: bytes) -> socket.socket:
 def test_a_hundred_slow_readers_use_less_than_fifty_megabytes() -> None:
     asked = FetchPartition(partition=0, fetch_offset=0, partition_max_bytes=20_000_000)
     request = FetchRequest(
-        replica_id=-1, max_wait_ms=500, min_bytes=1, max_bytes=20_000_000, session_epoch=-1,
+        replica_id=-1,
+        max_wait_ms=500,
+        min_bytes=1,
+        max_bytes=20_000_000,
+        session_epoch=-1,
         topics=[FetchTopic(topic="t", partitions=[asked])],
-    )  # fmt: skip
+    )
     frame = b"".join(encode_request(request, 12, 1, "slow"))
     with LocalCluster(brokers=1) as cluster:
         (node,) = cluster.nodes.values()

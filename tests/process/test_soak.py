@@ -23,10 +23,24 @@ pytestmark = [pytest.mark.long, pytest.mark.process]
 
 def test_restarts_and_short_retention_lose_nothing() -> None:
     done = subprocess.run(
-        [sys.executable, "-m", "pegel", "soak", "--minutes", "0.2", "--restart-every", "3",
-         "--keep-mib", "2", "--json"],
-        capture_output=True, text=True, timeout=500, check=False,
-    )  # fmt: skip
+        [
+            sys.executable,
+            "-m",
+            "pegel",
+            "soak",
+            "--minutes",
+            "0.2",
+            "--restart-every",
+            "3",
+            "--keep-mib",
+            "2",
+            "--json",
+        ],
+        capture_output=True,
+        text=True,
+        timeout=500,
+        check=False,
+    )
     assert done.returncode == 0, done.stdout + done.stderr
     found = json.loads(done.stdout)
     assert found["findings"] == []
@@ -38,8 +52,10 @@ def test_restarts_and_short_retention_lose_nothing() -> None:
 def test_ctrl_c_prints_the_results_so_far_and_leaves_nothing_behind(tmp_path: Path) -> None:
     running = subprocess.Popen(
         [sys.executable, "-m", "pegel", "soak", "--data-dir", str(tmp_path)],
-        stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True,
-    )  # fmt: skip
+        stdout=subprocess.PIPE,
+        stderr=subprocess.PIPE,
+        text=True,
+    )
     until(lambda: any(tmp_path.rglob("soak-log-0/*.log")), "the log is there")
     running.send_signal(signal.SIGINT)
     out, said = running.communicate(timeout=WAIT)
@@ -73,8 +89,9 @@ def test_leaked_connections_are_detected(tmp_path: Path) -> None:
 
     soak = Soak(
         Options(seconds=100.0, warm_up=0.5, restart_every=200.0, data_dir=str(tmp_path)),
-        say=lambda _: None, status=look,
-    )  # fmt: skip
+        say=lambda _: None,
+        status=look,
+    )
     thread = threading.Thread(target=leak)
     thread.start()
     try:

@@ -37,10 +37,14 @@ class Service(threading.Thread):
                 pegel.Client(self._address) as client,
                 client.producer(transactional_id=NAME) as producer,
                 client.consumer(
-                    "sales", group="billing", offset_reset="earliest", isolation="read_committed",
-                    heartbeat_interval=0.1, max_records=RECORDS,
+                    "sales",
+                    group="billing",
+                    offset_reset="earliest",
+                    isolation="read_committed",
+                    heartbeat_interval=0.1,
+                    max_records=RECORDS,
                 ) as consumer,
-            ):  # fmt: skip
+            ):
                 self.obstacle = producer.obstacle
                 while not self._ends:
                     self.doing = "reads"

@@ -64,15 +64,30 @@ class Nodes:
     def start(self, n: int, sources: Path) -> None:
         paths = os.pathsep.join(str(sources / package) for package in PACKAGES)
         command = [
-            sys.executable, "-c", SERVER, "--node-id", str(n),
-            "--data-dir", str(self.folder / str(n)), "--listen", f"127.0.0.1:{self.clients[n]}",
-            "--controllers", self.controllers, "--json", "--until-eof",
-            "--log-file", str(self.folder / f"{n}.log"),
-        ]  # fmt: skip
+            sys.executable,
+            "-c",
+            SERVER,
+            "--node-id",
+            str(n),
+            "--data-dir",
+            str(self.folder / str(n)),
+            "--listen",
+            f"127.0.0.1:{self.clients[n]}",
+            "--controllers",
+            self.controllers,
+            "--json",
+            "--until-eof",
+            "--log-file",
+            str(self.folder / f"{n}.log"),
+        ]
         self.running[n] = subprocess.Popen(
-            command, executable=sys.executable, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
-            text=True, env=os.environ | {"PYTHONPATH": paths},
-        )  # fmt: skip
+            command,
+            executable=sys.executable,
+            stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE,
+            text=True,
+            env=os.environ | {"PYTHONPATH": paths},
+        )
 
     def ready(self, n: int) -> None:
         output = self.running[n].stdout

@@ -59,16 +59,26 @@ def test_a_compiled_wheel_reads_and_writes_the_same_records(tmp_path: Path) -> N
 
     def run(*command: str, **environment: str) -> str:
         done = subprocess.run(
-            command, cwd=ROOT, env=os.environ | environment, capture_output=True, text=True,
+            command,
+            cwd=ROOT,
+            env=os.environ | environment,
+            capture_output=True,
+            text=True,
             check=False,
-        )  # fmt: skip
+        )
         assert done.returncode == 0, (command, done.stdout, done.stderr)
         return done.stdout
 
     run(
-        *python, "pip", "wheel", "--no-deps", "--wheel-dir", str(tmp_path), str(ROOT),
+        *python,
+        "pip",
+        "wheel",
+        "--no-deps",
+        "--wheel-dir",
+        str(tmp_path),
+        str(ROOT),
         HATCH_BUILD_HOOKS_ENABLE="1",
-    )  # fmt: skip
+    )
     (wheel,) = tmp_path.glob("*.whl")
     run(*python, "pip", "install", "--quiet", "--no-deps", "--target", str(installed), str(wheel))
     used = {"PYTHONPATH": str(installed)}

@@ -246,9 +246,11 @@ def test_imports_go_one_way_only(package: str) -> None:
         for line, name in _imports(path):
             top = name.split(".", maxsplit=1)[0]
             ours = top.startswith("pegel")
-            allowed = top in MAY_IMPORT[package] if ours else (
-                top in sys.stdlib_module_names or top in DEPENDENCIES or top == "__future__"
-            )  # fmt: skip
+            allowed = (
+                top in MAY_IMPORT[package]
+                if ours
+                else (top in sys.stdlib_module_names or top in DEPENDENCIES or top == "__future__")
+            )
             if not allowed:
                 wrong.append(f"{_relative(path)}:{line} imports {name}")
     assert not wrong, "\n".join(wrong)

@@ -66,9 +66,10 @@ class HttpValues:
             same = {"target": "CREATE", "create_revision": "0"}
         put = {"key": _b64(key.encode()), "value": _b64(value)}
         answer = await self._connection.ask(
-            "kv/txn", compare=[{"key": put["key"], "result": "EQUAL", **same}],
+            "kv/txn",
+            compare=[{"key": put["key"], "result": "EQUAL", **same}],
             success=[{"request_put": put}],
-        )  # fmt: skip
+        )
         return bool(answer.get("succeeded"))
 
 

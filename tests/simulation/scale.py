@@ -103,15 +103,19 @@ def main() -> None:
     both = resident_bytes() - before
     print(f"{options.brokers:,} brokers, {options.partitions:,} partitions × 3 replicas")
     print(f"made in                     {seconds:8.2f} s of CPU")
-    print(f"committed and proposed      {both / 1e6:8.1f} MB, {both / options.partitions:.0f} B "
-          "a partition, with the history and the indexes")  # fmt: skip
+    print(
+        f"committed and proposed      {both / 1e6:8.1f} MB, {both / options.partitions:.0f} B "
+        "a partition, with the history and the indexes"
+    )
     image, victim = scale.image, options.brokers // 2
     led = sum(p.leader == victim for t in image.topics_by_id.values() for p in t.partitions)
     seconds, result = timed(lambda: scale.fail(victim))
     assert seconds < 1.0 or options.brokers > 1_000, "all elections are to be decided in a second"
     elected = sum(1 for r in result.records if getattr(r, "leader", -1) >= 0)
-    print(f"broker {victim} fails            {seconds:8.3f} s of CPU: {led} leaders elected, "
-          f"{elected} partitions changed")  # fmt: skip
+    print(
+        f"broker {victim} fails            {seconds:8.3f} s of CPU: {led} leaders elected, "
+        f"{elected} partitions changed"
+    )
     entry = encode_records(result.records)
     gc.collect()
     held = resident_bytes()
@@ -121,8 +125,10 @@ def main() -> None:
     seconds, delta = timed(lambda: MetadataDelta.between(image, scale.image))
     changed = sum(len(topic.partitions) for topic in delta.topics_changed.values())
     more = max(0, resident_bytes() - held) / 1e6
-    print(f"  delta for a broker        {seconds:8.3f} s of CPU: {changed} partitions; the new "
-          f"image adds {more:.1f} MB to the old")  # fmt: skip
+    print(
+        f"  delta for a broker        {seconds:8.3f} s of CPU: {changed} partitions; the new "
+        f"image adds {more:.1f} MB to the old"
+    )
     seconds, snapshot = timed(lambda: encode_snapshot(scale.image))
     print(f"snapshot                    {seconds:8.2f} s of CPU, {len(snapshot) / 1e6:.1f} MB")
     seconds, _ = timed(lambda: decode_snapshot(snapshot))

@@ -105,13 +105,20 @@ class Session:
         world = World(self.clock, None, None, None, random.Random(1))  # type: ignore[arg-type]
         registration = m.RegisterBrokerRequest(1, ME, "localhost", 9092)
         self.session = BrokerSession(
-            world, self.controller, registration, interval,  # type: ignore[arg-type]
+            world,
+            self.controller,
+            registration,
+            interval,  # type: ignore[arg-type]
             lambda delta, _image: self.changes.append(delta),
-            self.leases.append, self._on_lost, self._on_hand_over, lambda: self.stalled,
-            lambda: self.untold, log_ends=self._log_ends,
+            self.leases.append,
+            self._on_lost,
+            self._on_hand_over,
+            lambda: self.stalled,
+            lambda: self.untold,
+            log_ends=self._log_ends,
             image_at=lambda index, term: self.images.get((index, term)),
             reads_state=lambda: self.reads_state,
-        )  # fmt: skip
+        )
 
     def _on_lost(self) -> None:
         self.lost += 1

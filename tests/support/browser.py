@@ -15,9 +15,13 @@ if TYPE_CHECKING:
 
 # It must not contact anything except the page under test.
 FLAGS = [
-    "--disable-gpu", "--disable-quic", "--no-first-run", "--disable-background-networking",
-    "--disable-component-update", "--disable-sync",
-]  # fmt: skip
+    "--disable-gpu",
+    "--disable-quic",
+    "--no-first-run",
+    "--disable-background-networking",
+    "--disable-component-update",
+    "--disable-sync",
+]
 # Timeout for waits; only failing tests reach it.
 PATIENCE_MS = 120_000
 

@@ -64,12 +64,14 @@ def on_metadata(
         live = sorted(n for n, b in cluster.brokers.items() if b.alive)
         partitions = [
             metadata.MetadataResponsePartition(
-                partition_index=i, leader_id=p.leader, leader_epoch=p.leader_epoch,
+                partition_index=i,
+                leader_id=p.leader,
+                leader_epoch=p.leader_epoch,
                 replica_nodes=sorted(cluster.brokers),
                 isr_nodes=[n for n in live if n not in p.adding],
             )
             for i, p in enumerate(topic.partitions)
-        ]  # fmt: skip
+        ]
         topics.append(
             metadata.MetadataResponseTopic(
                 name=name, topic_id=topic.topic_id, partitions=partitions
@@ -274,7 +276,9 @@ def on_describe_configs(
     assert isinstance(message, configs.DescribeConfigsRequest)
     results = [
         configs.DescribeConfigsResult(
-            error_code=error, error_message="", resource_type=r.resource_type,
+            error_code=error,
+            error_message="",
+            resource_type=r.resource_type,
             resource_name=r.resource_name,
             configs=[
                 configs.DescribeConfigsResourceResult(name=k, value=v, config_source=1)
@@ -282,7 +286,7 @@ def on_describe_configs(
             ],
         )
         for r in message.resources
-    ]  # fmt: skip
+    ]
     return configs.DescribeConfigsResponse(results=results)
 
 
@@ -299,10 +303,12 @@ def on_alter_configs(
                 cluster.configs[resource.resource_name].pop(change.name, None)
         response.responses.append(
             alter.AlterConfigsResourceResponse(
-                error_code=error, error_message=None, resource_type=resource.resource_type,
+                error_code=error,
+                error_message=None,
+                resource_type=resource.resource_type,
                 resource_name=resource.resource_name,
             )
-        )  # fmt: skip
+        )
     return response
 
 
@@ -360,9 +366,13 @@ def on_alter_users(
 
 # APIs that a broker with ZooKeeper handles only while it is the controller.
 CONTROLLER_ONLY = {
-    ApiKey.CREATE_TOPICS, ApiKey.DELETE_TOPICS, ApiKey.CREATE_PARTITIONS, ApiKey.ELECT_LEADERS,
-    ApiKey.LIST_PARTITION_REASSIGNMENTS, ApiKey.ALTER_USER_SCRAM_CREDENTIALS,
-}  # fmt: skip
+    ApiKey.CREATE_TOPICS,
+    ApiKey.DELETE_TOPICS,
+    ApiKey.CREATE_PARTITIONS,
+    ApiKey.ELECT_LEADERS,
+    ApiKey.LIST_PARTITION_REASSIGNMENTS,
+    ApiKey.ALTER_USER_SCRAM_CREDENTIALS,
+}
 
 HANDLERS: dict[ApiKey, Callable[..., Any]] = {
     ApiKey.CONSUMER_GROUP_HEARTBEAT: modern_group.on_heartbeat,

@@ -63,8 +63,9 @@ class FakeGroup:
         if self.state == "PreparingRebalance":
             return
         for member in self.members.values():
-            _resolve(member.syncing, sync.SyncGroupResponse(
-                error_code=ErrorCode.REBALANCE_IN_PROGRESS))  # fmt: skip
+            _resolve(
+                member.syncing, sync.SyncGroupResponse(error_code=ErrorCode.REBALANCE_IN_PROGRESS)
+            )
         self.state = "PreparingRebalance"
         loop = asyncio.get_running_loop()
         self.deadline = loop.call_later(self.rebalance_timeout, self._drop_absent)
@@ -104,16 +105,26 @@ class FakeGroup:
         self.protocol = sorted(set.intersection(*names))[0]
         for member in self.members.values():
             leads = member.member_id == self.leader
-            _resolve(member.joining, join.JoinGroupResponse(
-                generation_id=self.generation, protocol_type="consumer",
-                protocol_name=self.protocol, leader=self.leader, member_id=member.member_id,
-                members=[
-                    join.JoinGroupResponseMember(
-                        member_id=m.member_id, group_instance_id=m.instance_id,
-                        metadata=m.protocols[self.protocol],
-                    ) for m in self.members.values()
-                ] if leads else [],
-            ))  # fmt: skip
+            _resolve(
+                member.joining,
+                join.JoinGroupResponse(
+                    generation_id=self.generation,
+                    protocol_type="consumer",
+                    protocol_name=self.protocol,
+                    leader=self.leader,
+                    member_id=member.member_id,
+                    members=[
+                        join.JoinGroupResponseMember(
+                            member_id=m.member_id,
+                            group_instance_id=m.instance_id,
+                            metadata=m.protocols[self.protocol],
+                        )
+                        for m in self.members.values()
+                    ]
+                    if leads
+                    else [],
+                ),
+            )
             member.joining = None
 
     def stop(self) -> None:
@@ -139,13 +150,21 @@ def on_find_coordinator(
     return find_coordinator.FindCoordinatorResponse(
         coordinators=[
             find_coordinator.Coordinator(
-                key=key, node_id=broker.node_id, host="127.0.0.1", port=broker.port,
-                error_code=code, error_message=None,
-            ) for key in message.coordinator_keys
+                key=key,
+                node_id=broker.node_id,
+                host="127.0.0.1",
+                port=broker.port,
+                error_code=code,
+                error_message=None,
+            )
+            for key in message.coordinator_keys
         ],
-        node_id=broker.node_id, host="127.0.0.1", port=broker.port, error_code=code,
+        node_id=broker.node_id,
+        host="127.0.0.1",
+        port=broker.port,
+        error_code=code,
         error_message=None,
-    )  # fmt: skip
+    )
 
 
 def on_join_group(
@@ -186,8 +205,9 @@ def on_sync_group(
 ) -> Answer:
     assert isinstance(message, sync.SyncGroupRequest)
     group = cluster.group(message.group_id)
-    code = error or _check(cluster, node_id, group, message.member_id, message.generation_id,
-                           message.group_instance_id)  # fmt: skip
+    code = error or _check(
+        cluster, node_id, group, message.member_id, message.generation_id, message.group_instance_id
+    )
     if code:
         return sync.SyncGroupResponse(error_code=code)
     member = group.members[message.member_id]
@@ -209,9 +229,13 @@ def _wrong_node(cluster: FakeCluster, node_id: int) -> int:
 
 
 def _check(
-    cluster: FakeCluster, node_id: int, group: FakeGroup, member_id: str, generation: int,
+    cluster: FakeCluster,
+    node_id: int,
+    group: FakeGroup,
+    member_id: str,
+    generation: int,
     instance_id: str | None,
-) -> int:  # fmt: skip
+) -> int:
     if _wrong_node(cluster, node_id):
         return ErrorCode.NOT_COORDINATOR
     if member_id in group.modern.members:
@@ -233,8 +257,9 @@ def on_heartbeat(
 ) -> Message:
     assert isinstance(message, heartbeat.HeartbeatRequest)
     group = cluster.group(message.group_id)
-    code = error or _check(cluster, node_id, group, message.member_id, message.generation_id,
-                           message.group_instance_id)  # fmt: skip
+    code = error or _check(
+        cluster, node_id, group, message.member_id, message.generation_id, message.group_instance_id
+    )
     if not code and group.state == "PreparingRebalance":
         code = ErrorCode.REBALANCE_IN_PROGRESS
     return heartbeat.HeartbeatResponse(error_code=code)
@@ -261,9 +286,14 @@ def on_offset_commit(
         if not code and (group.members or group.modern.members):
             code = ErrorCode.UNKNOWN_MEMBER_ID
     else:
-        code = _check(cluster, node_id, group, message.member_id,
-                      message.generation_id_or_member_epoch,
-                      message.group_instance_id)  # fmt: skip
+        code = _check(
+            cluster,
+            node_id,
+            group,
+            message.member_id,
+            message.generation_id_or_member_epoch,
+            message.group_instance_id,
+        )
     response = offset_commit.OffsetCommitResponse()
     for topic in message.topics:
         out = offset_commit.OffsetCommitResponseTopic(name=topic.name)
@@ -271,8 +301,10 @@ def on_offset_commit(
         for p in topic.partitions:
             if not (code or gone):
                 group.offsets[TopicPartition(topic.name, p.partition_index)] = (
-                    p.committed_offset, p.committed_leader_epoch, p.committed_metadata or "",
-                )  # fmt: skip
+                    p.committed_offset,
+                    p.committed_leader_epoch,
+                    p.committed_metadata or "",
+                )
             out.partitions.append(
                 offset_commit.OffsetCommitResponsePartition(
                     partition_index=p.partition_index, error_code=code or gone
@@ -304,10 +336,12 @@ def on_offset_fetch(
             )
             topic.partitions.append(
                 offset_fetch.OffsetFetchResponsePartitions(
-                    partition_index=tp.partition, committed_offset=offset,
-                    committed_leader_epoch=epoch, metadata=text,
+                    partition_index=tp.partition,
+                    committed_offset=offset,
+                    committed_leader_epoch=epoch,
+                    metadata=text,
                 )
-            )  # fmt: skip
+            )
         groups.append(
             offset_fetch.OffsetFetchResponseGroup(
                 group_id=wanted.group_id, topics=list(topics.values()), error_code=code
@@ -344,17 +378,23 @@ def on_describe_groups(
             continue
         groups.append(
             describe_groups.DescribedGroup(
-                error_code=error or _wrong_node(cluster, node_id), group_id=name,
-                group_state=group.state, protocol_type="consumer", protocol_data=group.protocol,
+                error_code=error or _wrong_node(cluster, node_id),
+                group_id=name,
+                group_state=group.state,
+                protocol_type="consumer",
+                protocol_data=group.protocol,
                 members=[
                     describe_groups.DescribedGroupMember(
-                        member_id=m.member_id, group_instance_id=m.instance_id,
-                        client_id="pegel", client_host="/127.0.0.1",
+                        member_id=m.member_id,
+                        group_instance_id=m.instance_id,
+                        client_id="pegel",
+                        client_host="/127.0.0.1",
                         member_assignment=m.assignment,
-                    ) for m in group.members.values()
+                    )
+                    for m in group.members.values()
                 ],
             )
-        )  # fmt: skip
+        )
     return describe_groups.DescribeGroupsResponse(groups=groups)
 
 

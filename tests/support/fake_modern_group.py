@@ -48,8 +48,9 @@ class ModernGroup:
             for index in range(len(topic.partitions))
         )
         most = -(-len(every) // max(1, len(self.members)))
-        self.target = {m.member_id: set(sorted(m.assigned & {*every})[:most])
-                       for m in self.members.values()}  # fmt: skip
+        self.target = {
+            m.member_id: set(sorted(m.assigned & {*every})[:most]) for m in self.members.values()
+        }
         free = [part for part in every if not any(part in t for t in self.target.values())]
         for part in free:
             min(self.target.values(), key=len).add(part)
@@ -68,8 +69,12 @@ class ModernGroup:
             member.revoking &= owned
         if member.revoking:
             return
-        taken = {part for other in self.members.values() if other is not member
-                 for part in other.assigned | other.revoking}  # fmt: skip
+        taken = {
+            part
+            for other in self.members.values()
+            if other is not member
+            for part in other.assigned | other.revoking
+        }
         member.assigned |= target - taken
         member.epoch = self.epoch
 
@@ -102,19 +107,24 @@ def on_heartbeat(
         return beat.ConsumerGroupHeartbeatResponse(error_code=code)
     if member is None:
         member = modern.members[message.member_id] = ModernMember(
-            message.member_id, message.instance_id,
-            message.subscribed_topic_names or [], message.subscribed_topic_regex,
-        )  # fmt: skip
+            message.member_id,
+            message.instance_id,
+            message.subscribed_topic_names or [],
+            message.subscribed_topic_regex,
+        )
         modern.rebalance(cluster)
     modern.reconcile(member, parts)
     full = message.rebalance_timeout_ms >= 0
     news = full or member.assigned != member.told
     member.told = set(member.assigned)
     return beat.ConsumerGroupHeartbeatResponse(
-        member_id=member.member_id, member_epoch=member.epoch, heartbeat_interval_ms=5000,
+        member_id=member.member_id,
+        member_epoch=member.epoch,
+        heartbeat_interval_ms=5000,
         assignment=beat.Assignment(topic_partitions=_topics(member.assigned, beat.TopicPartitions))
-        if news else None,
-    )  # fmt: skip
+        if news
+        else None,
+    )
 
 
 def on_describe(
@@ -139,19 +149,30 @@ def on_describe(
 
         modern = group.modern
         settled = all(m.assigned == modern.target[m.member_id] for m in modern.members.values())
-        groups.append(describe.DescribedGroup(
-            group_id=name, group_state="Stable" if settled else "Reconciling",
-            group_epoch=modern.epoch, assignment_epoch=modern.epoch, assignor_name="uniform",
-            members=[
-                describe.Member(
-                    member_id=m.member_id, instance_id=m.instance_id, member_epoch=m.epoch,
-                    client_id="pegel", client_host="/127.0.0.1",
-                    subscribed_topic_names=m.names, subscribed_topic_regex=m.pattern,
-                    assignment=assignment(m.assigned),
-                    target_assignment=assignment(modern.target[m.member_id]), member_type=1,
-                ) for m in modern.members.values()
-            ],
-        ))  # fmt: skip
+        groups.append(
+            describe.DescribedGroup(
+                group_id=name,
+                group_state="Stable" if settled else "Reconciling",
+                group_epoch=modern.epoch,
+                assignment_epoch=modern.epoch,
+                assignor_name="uniform",
+                members=[
+                    describe.Member(
+                        member_id=m.member_id,
+                        instance_id=m.instance_id,
+                        member_epoch=m.epoch,
+                        client_id="pegel",
+                        client_host="/127.0.0.1",
+                        subscribed_topic_names=m.names,
+                        subscribed_topic_regex=m.pattern,
+                        assignment=assignment(m.assigned),
+                        target_assignment=assignment(modern.target[m.member_id]),
+                        member_type=1,
+                    )
+                    for m in modern.members.values()
+                ],
+            )
+        )
     return describe.ConsumerGroupDescribeResponse(groups=groups)
 
 

@@ -33,8 +33,12 @@ class SigningKey:
         """Claims that are None are omitted."""
         now = time.time()
         own = {
-            "sub": user, "iat": int(now) - 5, "exp": now + lifetime, "iss": ISSUER, "aud": AUDIENCE,
-        }  # fmt: skip
+            "sub": user,
+            "iat": int(now) - 5,
+            "exp": now + lifetime,
+            "iss": ISSUER,
+            "aud": AUDIENCE,
+        }
         held = {name: value for name, value in {**own, **claims}.items() if value is not None}
         return jwt.encode(held, self._private, "ES256", headers={"kid": self.key_id})
 

@@ -246,20 +246,29 @@ def records(
     producer: tuple[int, int, int] = (-1, -1, -1),
 ) -> bytearray:
     return encode_batch(
-        values, keys=keys, timestamps=1_700_000_000_000, producer_id=producer[0],
-        producer_epoch=producer[1], base_sequence=producer[2],
-    )  # fmt: skip
+        values,
+        keys=keys,
+        timestamps=1_700_000_000_000,
+        producer_id=producer[0],
+        producer_epoch=producer[1],
+        base_sequence=producer[2],
+    )
 
 
 def produce_request(
-    topic: str, data: bytes | bytearray | None, *, acks: int = -1, partition: int = 0,
+    topic: str,
+    data: bytes | bytearray | None,
+    *,
+    acks: int = -1,
+    partition: int = 0,
     topic_id: UUID = NO_ID,
-) -> ProduceRequest:  # fmt: skip
+) -> ProduceRequest:
     part = PartitionProduceData(index=partition, records=None if data is None else memoryview(data))
     return ProduceRequest(
-        acks=acks, timeout_ms=10_000,
+        acks=acks,
+        timeout_ms=10_000,
         topic_data=[TopicProduceData(name=topic, topic_id=topic_id, partition_data=[part])],
-    )  # fmt: skip
+    )
 
 
 async def produce(
@@ -291,16 +300,23 @@ def fetch_request(
     """Fetches partition n of the topic from the n-th offset."""
     partitions = [
         FetchPartition(
-            partition=n, fetch_offset=offset, partition_max_bytes=partition_max_bytes,
+            partition=n,
+            fetch_offset=offset,
+            partition_max_bytes=partition_max_bytes,
             current_leader_epoch=current_leader_epoch,
         )
         for n, offset in enumerate(offsets)
-    ]  # fmt: skip
+    ]
     topics = [FetchTopic(topic=topic, topic_id=topic_id, partitions=partitions)]
     return FetchRequest(
-        replica_id=-1, max_wait_ms=max_wait_ms, min_bytes=min_bytes, max_bytes=max_bytes,
-        session_id=session[0], session_epoch=session[1], topics=topics if offsets else [],
-    )  # fmt: skip
+        replica_id=-1,
+        max_wait_ms=max_wait_ms,
+        min_bytes=min_bytes,
+        max_bytes=max_bytes,
+        session_id=session[0],
+        session_epoch=session[1],
+        topics=topics if offsets else [],
+    )
 
 
 async def fetch(client: RawClient, request: FetchRequest, version: int = 12) -> list[PartitionData]:

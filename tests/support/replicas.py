@@ -63,9 +63,12 @@ class LoopClock:
 def batch(*values: bytes, producer: tuple[int, int, int] = (-1, -1, -1)) -> memoryview:
     """One record batch; ``producer`` is (id, epoch, first sequence)."""
     encoded = encode_batch(
-        values, timestamps=WALL_MS, producer_id=producer[0], producer_epoch=producer[1],
+        values,
+        timestamps=WALL_MS,
+        producer_id=producer[0],
+        producer_epoch=producer[1],
         base_sequence=producer[2],
-    )  # fmt: skip
+    )
     return memoryview(encoded)
 
 
@@ -221,22 +224,37 @@ class Replicas:
         member.logs = LogManager(world, ["/data"])
         await member.logs.start("cluster-1", member.node_id)
         member.manager = ReplicaManager(
-            world, member.node_id, member.logs, self._options,
-            self._alter_partition, lambda: member.epoch,
+            world,
+            member.node_id,
+            member.logs,
+            self._options,
+            self._alter_partition,
+            lambda: member.epoch,
             lambda: None,
-        )  # fmt: skip
+        )
         member.manager.on_lease(float("inf"))
         peers = InterBrokerClient(world, member.node_id, lambda: member.image, _nobody)
         ids = ProducerIds(_no_ids)
         broker = Broker(
-            world, member.node_id, member.image, member.manager, NoController(),
-            FetchSessionCache(world.random), ids, {},
+            world,
+            member.node_id,
+            member.image,
+            member.manager,
+            NoController(),
+            FetchSessionCache(world.random),
+            ids,
+            {},
             CoordinatorManager(
-                world, member.manager, GroupOptions(), TransactionOptions(), peers, ids,
+                world,
+                member.manager,
+                GroupOptions(),
+                TransactionOptions(),
+                peers,
+                ids,
                 commit_timeout=5.0,
             ),
             peers,
-        )  # fmt: skip
+        )
         member.listener = ClientListener(world, broker, ListenerOptions(max_request_bytes=1 << 20))
         member.address = await member.listener.start("127.0.0.1", 0)
         member.listener.begin_serving()
@@ -302,13 +320,21 @@ class Replicas:
         """Commit a new leader (-1 for none) in the next leader epoch."""
         topic = self.image.topics_by_name[TOPIC]
         old = topic.partitions[0]
-        self.commit([
-            r.PartitionChangeRecord(
-                topic.topic_id, 0, old.isr if isr is None else isr, elr, last_known, leader,
-                old.leader_epoch + 1, old.partition_epoch + 1,
-                leader_recovery_state=int(recovering),
-            )
-        ])  # fmt: skip
+        self.commit(
+            [
+                r.PartitionChangeRecord(
+                    topic.topic_id,
+                    0,
+                    old.isr if isr is None else isr,
+                    elr,
+                    last_known,
+                    leader,
+                    old.leader_epoch + 1,
+                    old.partition_epoch + 1,
+                    leader_recovery_state=int(recovering),
+                )
+            ]
+        )
 
     def configure(self, *, of_the_topic: bool = True, **config: object) -> None:
         """Commit configs of the topic, or of all brokers."""
@@ -324,9 +350,15 @@ class Replicas:
         topic = self.image.topics_by_name[TOPIC]
         p = topic.partitions[0]
         return r.PartitionChangeRecord(
-            topic.topic_id, 0, p.isr, p.elr, p.last_known_elr, p.leader, p.leader_epoch,
+            topic.topic_id,
+            0,
+            p.isr,
+            p.elr,
+            p.last_known_elr,
+            p.leader,
+            p.leader_epoch,
             p.partition_epoch,
-        )  # fmt: skip
+        )
 
     def accept(self, item: m.AlterPartitionItem) -> m.AlterPartitionResult:
         """The controller's compare-and-set: committed, but reported only by the response."""
@@ -346,9 +378,14 @@ class Replicas:
         changed = replace(now, isr=isr, elr=(), partition_epoch=now.partition_epoch + 1)
         self.commit([changed])
         return m.AlterPartitionResult(
-            item.topic_id, item.partition, 0, now.leader, now.leader_epoch, isr,
+            item.topic_id,
+            item.partition,
+            0,
+            now.leader,
+            now.leader_epoch,
+            isr,
             partition_epoch=changed.partition_epoch,
-        )  # fmt: skip
+        )
 
     async def _alter_partition(self, request: m.AlterPartitionRequest) -> m.AlterPartitionResponse:
         results = []
@@ -399,11 +436,27 @@ class Replicas:
     ) -> PartitionFetchResult:
         """Fetch partition 0 from ``offset``."""
         plan = FetchPlan(
-            [FetchItem(TOPIC, UUID(int=0), 0, offset, 1 << 20, current_leader_epoch,
-                       last_fetched_epoch, 0)],
-            max_wait_ms, min_bytes, 1 << 20, replica_id, replica_epoch, rack=rack,
-            allow_follower=allow_follower, read_committed=read_committed,
-        )  # fmt: skip
+            [
+                FetchItem(
+                    TOPIC,
+                    UUID(int=0),
+                    0,
+                    offset,
+                    1 << 20,
+                    current_leader_epoch,
+                    last_fetched_epoch,
+                    0,
+                )
+            ],
+            max_wait_ms,
+            min_bytes,
+            1 << 20,
+            replica_id,
+            replica_epoch,
+            rack=rack,
+            allow_follower=allow_follower,
+            read_committed=read_committed,
+        )
         found = self.members[node_id].manager.fetch(plan)
         return (await found if isinstance(found, asyncio.Future) else found)[0]
 

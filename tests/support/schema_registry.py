@@ -77,9 +77,7 @@ class SchemaRegistry:
             if number is None:
                 return 404, {"error_code": 40403, "message": "Schema not found"}
             version = self._subjects[found[1]].index(number) + 1
-            told = {
-                "subject": found[1], "version": version, "id": number, "guid": guid(number)
-            }  # fmt: skip
+            told = {"subject": found[1], "version": version, "id": number, "guid": guid(number)}
             return 200, self._told(number, "") | told
         if found := re.fullmatch(r"/subjects/(.+)/versions/(\d+|latest)", path):
             versions = self._subjects.get(found[1], [])

@@ -40,21 +40,29 @@ def op(
 GOOD = {
     "one after the other": [op("write", 1, None, 0, 1), op("read", None, 1, 2, 3)],
     "a read beside a write sees the old value": [
-        op("write", 1, None, 0, 10), op("read", None, 0, 1, 2), op("read", None, 1, 3, 4),
+        op("write", 1, None, 0, 10),
+        op("read", None, 0, 1, 2),
+        op("read", None, 1, 3, 4),
     ],
     "an unanswered write may have happened": [
-        op("write", 1, UNKNOWN, 0), op("read", None, 1, 5, 6),
+        op("write", 1, UNKNOWN, 0),
+        op("read", None, 1, 5, 6),
     ],
     "an unanswered write may never have happened": [
-        op("write", 1, UNKNOWN, 0), op("read", None, 0, 5, 6),
+        op("write", 1, UNKNOWN, 0),
+        op("read", None, 0, 5, 6),
     ],
     "an unanswered write may happen late": [
-        op("write", 1, UNKNOWN, 0), op("read", None, 0, 5, 6), op("read", None, 1, 7, 8),
+        op("write", 1, UNKNOWN, 0),
+        op("read", None, 0, 5, 6),
+        op("read", None, 1, 7, 8),
     ],
     "one of two compare-and-sets wins": [
-        op("cas", (0, 1), True, 0, 5), op("cas", (0, 2), False, 0, 5), op("read", None, 1, 6, 7),
+        op("cas", (0, 1), True, 0, 5),
+        op("cas", (0, 2), False, 0, 5),
+        op("read", None, 1, 6, 7),
     ],
-}  # fmt: skip
+}
 BAD = {
     "a stale read": [op("write", 1, None, 0, 1), op("read", None, 0, 2, 3)],
     "a value that goes and comes back": [

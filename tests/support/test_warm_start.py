@@ -17,14 +17,21 @@ def _both(*arguments: str, **how: object) -> subprocess.CompletedProcess[str]:
     """The output of both variants, which must be identical."""
     warm, cold = (
         subprocess.run(
-            [*COMMAND, *arguments], capture_output=True, text=True, timeout=300, check=False,
-            executable=program, **how,
+            [*COMMAND, *arguments],
+            capture_output=True,
+            text=True,
+            timeout=300,
+            check=False,
+            executable=program,
+            **how,
         )
         for program in (None, sys.executable)
-    )  # fmt: skip
+    )
     assert (warm.returncode, warm.stdout, warm.stderr) == (
-        cold.returncode, cold.stdout, cold.stderr,
-    )  # fmt: skip
+        cold.returncode,
+        cold.stdout,
+        cold.stderr,
+    )
     return warm
 
 
@@ -41,8 +48,11 @@ def test_the_process_inherits_directory_umask_and_session(tmp_path: Path) -> Non
     try:
         up = subprocess.Popen(
             [*COMMAND, "up", "--brokers", "1", "--base-port", "0", "--data-dir", "here"],
-            cwd=tmp_path, stdout=subprocess.PIPE, text=True, start_new_session=True,
-        )  # fmt: skip
+            cwd=tmp_path,
+            stdout=subprocess.PIPE,
+            text=True,
+            start_new_session=True,
+        )
     finally:
         os.umask(before)
     with up:
@@ -58,7 +68,11 @@ def test_the_process_inherits_directory_umask_and_session(tmp_path: Path) -> Non
 @pytest.mark.skipif(sys.platform != "linux", reason="all start as for users")
 def test_environment_variables_of_the_interpreter_apply() -> None:
     said = subprocess.run(
-        [*COMMAND, "--version"], env=os.environ | {"PYTHONVERBOSE": "1"},
-        capture_output=True, text=True, timeout=300, check=True,
-    )  # fmt: skip
+        [*COMMAND, "--version"],
+        env=os.environ | {"PYTHONVERBOSE": "1"},
+        capture_output=True,
+        text=True,
+        timeout=300,
+        check=True,
+    )
     assert "import 'pegel'" in said.stderr

@@ -60,9 +60,12 @@ def _start(popen: Any, *given: Any) -> None:
     mask = os.umask(0)
     os.umask(mask)
     request = {
-        "arguments": asked["args"][3:], "environment": environment, "mask": mask,
-        "folder": os.path.abspath(asked["cwd"] or "."), "session": asked["start_new_session"],
-    }  # fmt: skip
+        "arguments": asked["args"][3:],
+        "environment": environment,
+        "mask": mask,
+        "folder": os.path.abspath(asked["cwd"] or "."),
+        "session": asked["start_new_session"],
+    }
     streams = [asked["p2cread"], asked["c2pwrite"], asked["errwrite"]]
     streams = [own if given == -1 else given for own, given in enumerate(streams)]
     try:
@@ -109,8 +112,10 @@ class _Nursery:
         with theirs:
             self.process = subprocess.Popen(
                 [sys.executable, "-P", __file__, str(theirs.fileno())],
-                stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, pass_fds=[theirs.fileno()],
-            )  # fmt: skip
+                stdin=subprocess.DEVNULL,
+                stdout=subprocess.DEVNULL,
+                pass_fds=[theirs.fileno()],
+            )
 
     def start(self, request: bytes, streams: list[int]) -> int:
         """Start a new process, and return its id."""
@@ -176,9 +181,13 @@ def _become(request: Mapping[str, Any]) -> None:
         size = 0 if number and unbuffered else -1
         binary: Any = open(number, "wb" if number else "rb", size, closefd=False)  # noqa: SIM115
         stream = io.TextIOWrapper(
-            binary, "utf-8", "backslashreplace" if number == 2 else "surrogateescape", "\n",
-            line_buffering=number == 2 or binary.isatty(), write_through=size == 0,
-        )  # fmt: skip
+            binary,
+            "utf-8",
+            "backslashreplace" if number == 2 else "surrogateescape",
+            "\n",
+            line_buffering=number == 2 or binary.isatty(),
+            write_through=size == 0,
+        )
         setattr(sys, name, stream)
         setattr(sys, f"__{name}__", stream)
     sys.argv = ["-m", *request["arguments"]]

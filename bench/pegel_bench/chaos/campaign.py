@@ -340,9 +340,12 @@ class Campaign:
         async with pegel.AsyncClient(bootstrap, **access()) as client:
             for name in (topic, Copying.target_of(topic)):
                 await client.create_topic(
-                    name, partitions=options.partitions, replication=options.replication,
-                    config=config, timeout=HEALTHY_WITHIN,
-                )  # fmt: skip
+                    name,
+                    partitions=options.partitions,
+                    replication=options.replication,
+                    config=config,
+                    timeout=HEALTHY_WITHIN,
+                )
 
     def _mend(self, cluster: Cluster, one: Round) -> None:
         """Undo whatever a fault has left behind."""

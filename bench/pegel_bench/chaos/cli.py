@@ -69,21 +69,32 @@ def _list(context: click.Context, _option: click.Parameter, wanted: bool) -> Non
     "--faults", callback=_names, metavar="NAME,NAME", help="Choose from these. [default: all]"
 )
 @click.option(
-    "--list-faults", is_flag=True, is_eager=True, expose_value=False, callback=_list,
+    "--list-faults",
+    is_flag=True,
+    is_eager=True,
+    expose_value=False,
+    callback=_list,
     help="List every fault and exit.",
-)  # fmt: skip
+)
 @click.option("--brokers", default=3, show_default=True, type=click.IntRange(3, 15))
 @click.option("--partitions", default=3, show_default=True, type=click.IntRange(1, 100))
 @click.option("--replication", default=3, show_default=True, type=click.IntRange(1, 15))
 @click.option("--min-insync", default=2, show_default=True, type=click.IntRange(1, 15))
 @click.option(
-    "--set", "settings", multiple=True, callback=_pairs, metavar="KEY=VALUE",
+    "--set",
+    "settings",
+    multiple=True,
+    callback=_pairs,
+    metavar="KEY=VALUE",
     help="Broker setting, by Kafka's name; may be repeated.",
-)  # fmt: skip
+)
 @click.option(
-    "--topic-config", multiple=True, callback=_pairs, metavar="KEY=VALUE",
+    "--topic-config",
+    multiple=True,
+    callback=_pairs,
+    metavar="KEY=VALUE",
     help="Setting of the topics; may be repeated.",
-)  # fmt: skip
+)
 @click.option(
     "--hosts",
     is_flag=True,
@@ -95,9 +106,12 @@ def _list(context: click.Context, _option: click.Parameter, wanted: bool) -> Non
 @click.option("--data-dir", type=Directory(), help="Keep the cluster's data here.")
 @click.option("--json", "as_json", is_flag=True, help="Print one JSON document, not a table.")
 @click.option(
-    "--html", "html_file", type=OutputFile(), metavar="FILE",
+    "--html",
+    "html_file",
+    type=OutputFile(),
+    metavar="FILE",
     help="Write a page with a timeline of faults, elections and unavailability.",
-)  # fmt: skip
+)
 def chaos(as_json: bool, html_file: str | None, **chosen: object) -> None:
     """Break a local cluster on purpose, under load, and check what its clients saw.
 

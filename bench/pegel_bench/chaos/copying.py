@@ -116,13 +116,17 @@ class Copying(Background):
                 async with (
                     client.producer(
                         transactional_id=transactional_id(self._source, member),
-                        transaction_timeout=TRANSACTION_TIMEOUT, delivery_timeout=DELIVERY_TIMEOUT,
+                        transaction_timeout=TRANSACTION_TIMEOUT,
+                        delivery_timeout=DELIVERY_TIMEOUT,
                     ) as producer,
                     client.consumer(
-                        self._source, group=self._source, offset_reset="earliest",
-                        isolation="read_committed", session_timeout=SESSION_TIMEOUT,
+                        self._source,
+                        group=self._source,
+                        offset_reset="earliest",
+                        isolation="read_committed",
+                        session_timeout=SESSION_TIMEOUT,
                     ) as consumer,
-                ):  # fmt: skip
+                ):
                     number = 0
                     # Once nobody else writes, leaving would only delay the others.
                     while not self._is_over and (time.monotonic() < until or self._ends.is_set()):

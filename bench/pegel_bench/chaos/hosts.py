@@ -64,9 +64,14 @@ class HostsCluster(LocalCluster):
         for i in self._ids:
             self.network.add(i)
             self.nodes[i] = NodeProcess(
-                i, -1, f"{host_name(i)}:{CLIENT_PORT}", f"{host_name(i)}:{CONTROLLER_PORT}",
-                f"127.0.0.1:{HTTP_PORT}", self.data_dir / f"node-{i}", alive=False,
-            )  # fmt: skip
+                i,
+                -1,
+                f"{host_name(i)}:{CLIENT_PORT}",
+                f"{host_name(i)}:{CONTROLLER_PORT}",
+                f"127.0.0.1:{HTTP_PORT}",
+                self.data_dir / f"node-{i}",
+                alive=False,
+            )
             self._write_properties(i)
         self.bootstrap = ",".join(node.client for node in self.nodes.values())
         try:
@@ -189,11 +194,14 @@ class HostsCluster(LocalCluster):
         directory.mkdir(parents=True, exist_ok=True)
         controllers = [f"{i}@{host_name(i)}:{CONTROLLER_PORT}" for i in self._ids]
         lines = {
-            "node.id": node_id, "process.roles": "broker,controller", "data.dir": directory,
+            "node.id": node_id,
+            "process.roles": "broker,controller",
+            "data.dir": directory,
             "listeners": f"0.0.0.0:{CLIENT_PORT}",
             "advertised.listeners": f"{host_name(node_id)}:{CLIENT_PORT}",
-            "controllers": ",".join(controllers), "http.listener": f"127.0.0.1:{HTTP_PORT}",
+            "controllers": ",".join(controllers),
+            "http.listener": f"127.0.0.1:{HTTP_PORT}",
             **self._settings,
-        }  # fmt: skip
+        }
         text = "".join(f"{key}={value}\n" for key, value in lines.items())
         (directory / PROPERTIES).write_text(text)

@@ -102,9 +102,20 @@ class Lan:
         # Always the same, as for a real network card: others may have cached it.
         own, cable = f"02:00:00:00:00:{host:02x}", f"cable-{host}"
         _run(
-            "ip", "link", "add", cable, "type", "veth",
-            "peer", "name", _PORT, "address", own, "netns", self._path(host),
-        )  # fmt: skip
+            "ip",
+            "link",
+            "add",
+            cable,
+            "type",
+            "veth",
+            "peer",
+            "name",
+            _PORT,
+            "address",
+            own,
+            "netns",
+            self._path(host),
+        )
         _run("ip", "link", "set", cable, "master", _SWITCH, "up")
         self._ip(host, "link", "set", "lo", "up")
         self._ip(host, "addr", "add", f"{self._addresses[host]}/24", "dev", _PORT)

@@ -19,8 +19,9 @@ def missing(commit: str) -> str:
     try:
         subprocess.run(
             ["git", "-C", str(_ROOT), "cat-file", "-e", f"{commit}^{{commit}}"],
-            check=True, capture_output=True,
-        )  # fmt: skip
+            check=True,
+            capture_output=True,
+        )
     except (OSError, subprocess.CalledProcessError):
         return f"needs a git checkout with the whole history (commit {commit})"
     return ""

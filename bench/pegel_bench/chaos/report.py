@@ -117,18 +117,29 @@ def document(outcome: Outcome) -> dict[str, Any]:
     """All results, for machines."""
     options = outcome.options
     return {
-        "seed": options.seed, "brokers": options.brokers, "partitions": options.partitions,
-        "replication": options.replication, "min_insync": options.min_insync,
-        "settings": dict(options.settings), "topic_config": dict(options.topic_config),
-        "ok": not outcome.findings, "kept": outcome.kept, "skipped": outcome.skipped,
+        "seed": options.seed,
+        "brokers": options.brokers,
+        "partitions": options.partitions,
+        "replication": options.replication,
+        "min_insync": options.min_insync,
+        "settings": dict(options.settings),
+        "topic_config": dict(options.topic_config),
+        "ok": not outcome.findings,
+        "kept": outcome.kept,
+        "skipped": outcome.skipped,
         "summary": summary(outcome),
         "unavailable_ms": {
-            line.name: {"rounds": line.rounds, "elections": line.elections,
-                        "min": round(line.low, 1), "median": round(line.middle, 1),
-                        "p90": round(line.p90, 1), "max": round(line.high, 1)}
+            line.name: {
+                "rounds": line.rounds,
+                "elections": line.elections,
+                "min": round(line.low, 1),
+                "median": round(line.middle, 1),
+                "p90": round(line.p90, 1),
+                "max": round(line.high, 1),
+            }
             for line in by_fault(outcome.rounds)
         },
         "rounds": [
             {**one.document(), "findings": told(one.findings, KEPT)} for one in outcome.rounds
         ],
-    }  # fmt: skip
+    }

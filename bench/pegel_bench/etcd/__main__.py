@@ -75,10 +75,12 @@ def all_measures(ttl: int, seconds: float, turns: int, rng: random.Random) -> li
         ),
         Measure(
             f"a lock has a new owner after the last one was killed (TTL {ttl} s), s",
-            once(partial(measures.unowned, lock="b", ttl=ttl, rng=rng)), 1, 1,
+            once(partial(measures.unowned, lock="b", ttl=ttl, rng=rng)),
+            1,
+            1,
         ),
         Measure("no writes after the leader was killed, s", once(measures.outage), 1, 2),
-    ]  # fmt: skip
+    ]
 
 
 Results = dict[str, list[list[float]]]
@@ -141,9 +143,10 @@ def _options() -> argparse.Namespace:
         "--quick", action="store_true", help="one round of a minute, to see that it works"
     )
     parser.add_argument(
-        "--elections", action="store_true",
+        "--elections",
+        action="store_true",
         help="instead, measure whether heavy use delays elections of partition leaders (no etcd)",
-    )  # fmt: skip
+    )
     given = parser.parse_args()
     if given.rounds < 1 or given.ttl < 2 or given.seconds <= 0:
         parser.error("--rounds and --seconds are positive, and etcd's shortest --ttl is 2")

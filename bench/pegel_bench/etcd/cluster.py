@@ -74,17 +74,35 @@ class EtcdCluster:
     def _start(self, node: int) -> None:
         client, peer = f"http://{self.addresses[node]}", f"http://{self._peers[node]}"
         command = [
-            self._program, "--name", f"n{node}", "--data-dir", str(self._folder / f"n{node}"),
-            "--listen-client-urls", client, "--advertise-client-urls", client,
-            "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer,
-            "--initial-cluster", ",".join(f"n{n}=http://{at}" for n, at in self._peers.items()),
-            "--logger", "zap", "--log-level", "error",
-        ]  # fmt: skip
+            self._program,
+            "--name",
+            f"n{node}",
+            "--data-dir",
+            str(self._folder / f"n{node}"),
+            "--listen-client-urls",
+            client,
+            "--advertise-client-urls",
+            client,
+            "--listen-peer-urls",
+            peer,
+            "--initial-advertise-peer-urls",
+            peer,
+            "--initial-cluster",
+            ",".join(f"n{n}=http://{at}" for n, at in self._peers.items()),
+            "--logger",
+            "zap",
+            "--log-level",
+            "error",
+        ]
         with signals_held(), (self._folder / f"n{node}.out").open("ab") as out:
             process = subprocess.Popen(
-                command, env=_ENVIRONMENT, stdin=subprocess.DEVNULL, stdout=out, stderr=out,
+                command,
+                env=_ENVIRONMENT,
+                stdin=subprocess.DEVNULL,
+                stdout=out,
+                stderr=out,
                 start_new_session=True,
-            )  # fmt: skip
+            )
             self._processes[node] = process, Tether(process.pid)
 
     async def leader(self) -> int:

@@ -90,9 +90,12 @@ async def election(cluster: LocalCluster, load: str, *, is_active: bool) -> floa
     leader = active if is_active else max(cluster.nodes.keys() - {active})
     others = [node for node in cluster.nodes if node != leader]
     asking = Cluster(
-        parse_bootstrap(cluster.bootstrap), network=RealNetwork(), clock=RealClock(),
-        rng=random.Random(), options=ClientOptions(),
-    )  # fmt: skip
+        parse_bootstrap(cluster.bootstrap),
+        network=RealNetwork(),
+        clock=RealClock(),
+        rng=random.Random(),
+        options=ClientOptions(),
+    )
     brokers = [Endpoint(node, *parse_bootstrap(cluster.nodes[node].client)[0]) for node in others]
 
     async def until_led_by(nodes: Sequence[int]) -> None:

@@ -75,9 +75,10 @@ class JsonConnection:
         reader, writer = self._streams
         data = json.dumps(body).encode()
         headers = {
-            "host": self._address, "content-type": "application/json",
+            "host": self._address,
+            "content-type": "application/json",
             "content-length": str(len(data)),
-        }  # fmt: skip
+        }
         request = h11.Request(method="POST", target=f"/v3/{path}", headers=[*headers.items()])
         events = (request, h11.Data(data), h11.EndOfMessage())
         writer.write(b"".join(self._http.send(event) or b"" for event in events))  # one packet

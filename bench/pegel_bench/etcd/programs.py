@@ -64,9 +64,7 @@ class JsonProgram:
         if self._renewing is None:
             self._lease = (await self._requests.ask("lease/grant", TTL=ttl))["ID"]
             self._renewing = asyncio.create_task(self._renew(ttl), name="renew a lease")
-        owned = await self._requests.ask(
-            "lock/lock", name=_b64(name.encode()), lease=self._lease
-        )  # fmt: skip
+        owned = await self._requests.ask("lock/lock", name=_b64(name.encode()), lease=self._lease)
         self._key = owned["key"]
 
     async def _renew(self, ttl: int) -> None:
@@ -124,8 +122,9 @@ class PegelProgram:
         await self._client.close()
 
 
-async def _values(results: AsyncGenerator[dict[str, list[dict[str, dict[str, str]]]], None]
-) -> AsyncGenerator[bytes, None]:  # fmt: skip
+async def _values(
+    results: AsyncGenerator[dict[str, list[dict[str, dict[str, str]]]], None],
+) -> AsyncGenerator[bytes, None]:
     async with aclosing(results):
         async for result in results:
             for event in result.get("events", ()):

@@ -108,8 +108,12 @@ def main() -> int:
     parser.add_argument("--rate", type=float, default=50.0, help="of single jobs, per second")
     parser.add_argument("--seconds", type=float, default=20.0, help="of single jobs")
     parser.add_argument("--rounds", type=int, default=5)
-    parser.add_argument("--celery", default=sys.executable, metavar="PYTHON",
-                        help="a Python that has the packages celery and redis")  # fmt: skip
+    parser.add_argument(
+        "--celery",
+        default=sys.executable,
+        metavar="PYTHON",
+        help="a Python that has the packages celery and redis",
+    )
     parser.add_argument("--redis", default="redis-server", metavar="PROGRAM")
     given = parser.parse_args()
     try:
@@ -118,9 +122,10 @@ def main() -> int:
             own = stack.enter_context(pegel_side(given.workers))
             folder = Path(stack.enter_context(tempfile.TemporaryDirectory()))
             results = run_rounds(
-                (own, celery), given.rounds,
+                (own, celery),
+                given.rounds,
                 lambda side: measure(side, folder, given.jobs, given.rate, given.seconds),
-            )  # fmt: skip
+            )
     except (ClusterError, PegelError) as error:
         print(error, file=sys.stderr)
         return 1

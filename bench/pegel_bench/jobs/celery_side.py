@@ -15,9 +15,11 @@ from pegel_bench.jobs.measured import PREFETCH, send_at, work
 
 app = celery.Celery("jobs", broker=os.environ.get("PEGEL_BENCH_BROKER"))
 app.conf.update(
-    task_acks_late=True, task_ignore_result=True, worker_prefetch_multiplier=PREFETCH,
+    task_acks_late=True,
+    task_ignore_result=True,
+    worker_prefetch_multiplier=PREFETCH,
     broker_connection_retry_on_startup=True,
-)  # fmt: skip
+)
 job = app.task(name="job")(work)
 
 if __name__ == "__main__":

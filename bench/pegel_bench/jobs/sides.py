@@ -58,9 +58,13 @@ def _running(command: Sequence[str], environment: Mapping[str, str]) -> Iterator
     quiet = subprocess.DEVNULL
     with signals_held():
         process = subprocess.Popen(
-            command, env=environment, stdin=quiet, stdout=quiet, stderr=quiet,
+            command,
+            env=environment,
+            stdin=quiet,
+            stdout=quiet,
+            stderr=quiet,
             start_new_session=True,
-        )  # fmt: skip
+        )
         tether = Tether(process.pid, group=True)
     try:
         yield

@@ -93,8 +93,9 @@ class Meter:
         if self._control.due(now):
             self._control.progress(
                 "measure" if self._started else "warm-up",
-                acknowledged=self.result.acknowledged, bytes=self.result.bytes,
-            )  # fmt: skip
+                acknowledged=self.result.acknowledged,
+                bytes=self.result.bytes,
+            )
         self._last = now
         if self._control.stopped:
             return True
@@ -160,9 +161,12 @@ class _RawConsume:
                 meter.restart(partition)
             offsets[partition] = meter.positions[partition]
         return fetch_frame(
-            self._spec.topic, offsets, max_wait_ms=100, partition_max_bytes=self._spec.fetch_bytes,
+            self._spec.topic,
+            offsets,
+            max_wait_ms=100,
+            partition_max_bytes=self._spec.fetch_bytes,
             committed=self._spec.committed,
-        )  # fmt: skip
+        )
 
     def _take(self, frame: memoryview) -> None:
         response = decode_response(FetchResponse, FETCH_VERSION, frame)
@@ -174,9 +178,12 @@ class _RawConsume:
                 # transferred.
                 size = header.record_count * self._spec.record_bytes
                 self._meter.take(
-                    data.partition_index, header.base_offset, header.next_offset,
-                    header.record_count, size,
-                )  # fmt: skip
+                    data.partition_index,
+                    header.base_offset,
+                    header.next_offset,
+                    header.record_count,
+                    size,
+                )
 
 
 async def _consume_pegel(spec: LoadSpec, meter: Meter) -> None:

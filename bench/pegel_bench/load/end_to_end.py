@@ -101,9 +101,11 @@ class _RawEndToEnd(RawProduce):
 
     def _ask(self, fetcher: _FetchLink) -> None:
         frame = fetch_frame(
-            self.spec.topic, fetcher.offsets, max_wait_ms=_FETCH_WAIT_MS,
+            self.spec.topic,
+            fetcher.offsets,
+            max_wait_ms=_FETCH_WAIT_MS,
             partition_max_bytes=self.spec.fetch_bytes,
-        )  # fmt: skip
+        )
         with contextlib.suppress(ConnectionError):  # the next read reports it too
             fetcher.socket.send(frame)
         fetcher.asked = True
@@ -165,8 +167,9 @@ class _RawEndToEnd(RawProduce):
 
     def _more(self) -> dict[str, object]:
         return {
-            "end_to_end_buckets": self._consumed.buckets, "end_to_end_sum": self._consumed.total,
-        }  # fmt: skip
+            "end_to_end_buckets": self._consumed.buckets,
+            "end_to_end_sum": self._consumed.total,
+        }
 
     def _drain(self) -> None:
         super()._drain()
@@ -269,10 +272,13 @@ class _OwnEndToEnd:
     def _tell(self) -> None:
         self._control.progress(
             "measure" if self._result.sent else "warm-up",
-            sent=self._result.sent, acknowledged=self._result.acknowledged,
-            buckets=self._acknowledged.buckets, latency_sum=self._acknowledged.total,
-            end_to_end_buckets=self._consumed.buckets, end_to_end_sum=self._consumed.total,
-        )  # fmt: skip
+            sent=self._result.sent,
+            acknowledged=self._result.acknowledged,
+            buckets=self._acknowledged.buckets,
+            latency_sum=self._acknowledged.total,
+            end_to_end_buckets=self._consumed.buckets,
+            end_to_end_sum=self._consumed.total,
+        )
 
     async def _send(
         self, producer: pegel.AsyncProducer, value: bytes, partition: int, due: float, number: int

@@ -42,16 +42,21 @@ from pegel_bench.processes import total_cpu_seconds
 
 # Supported by Pegel, and by Apache Kafka since 3.0.
 _VERSIONS: dict[type[Message], int] = {
-    JoinGroupRequest: 7, SyncGroupRequest: 5, HeartbeatRequest: 4,
-    OffsetCommitRequest: 8, OffsetFetchRequest: 7,
-}  # fmt: skip
+    JoinGroupRequest: 7,
+    SyncGroupRequest: 5,
+    HeartbeatRequest: 4,
+    OffsetCommitRequest: 8,
+    OffsetFetchRequest: 7,
+}
 _SESSION_MS = 45_000
 _JOINED_WITHIN = 120.0
 _IDLE_WAIT = 0.05
 # A busy coordinator may start another generation before a member has heard of the first.
 _JOIN_AGAIN = {
-    ErrorCode.MEMBER_ID_REQUIRED, ErrorCode.REBALANCE_IN_PROGRESS, ErrorCode.ILLEGAL_GENERATION,
-}  # fmt: skip
+    ErrorCode.MEMBER_ID_REQUIRED,
+    ErrorCode.REBALANCE_IN_PROGRESS,
+    ErrorCode.ILLEGAL_GENERATION,
+}
 
 # Yields a member's requests, and is sent their responses.
 Conversation = Generator[Message, Any, None]
@@ -81,19 +86,26 @@ class _Member:
         """Join the group. Raises PegelError: the coordinator rejects it permanently."""
         while True:
             answer = yield JoinGroupRequest(
-                group_id=self.group, session_timeout_ms=_SESSION_MS,
-                rebalance_timeout_ms=_SESSION_MS, member_id=self.id, protocol_type="consumer",
+                group_id=self.group,
+                session_timeout_ms=_SESSION_MS,
+                rebalance_timeout_ms=_SESSION_MS,
+                member_id=self.id,
+                protocol_type="consumer",
                 protocols=[JoinGroupRequestProtocol(name="range", metadata=b"")],
-            )  # fmt: skip
+            )
             self.id = answer.member_id
             if answer.error_code in _JOIN_AGAIN or _refused(answer):
                 continue
             self.generation = answer.generation_id
             assignment = SyncGroupRequestAssignment(member_id=self.id, assignment=b"")
             sync = SyncGroupRequest(
-                group_id=self.group, generation_id=self.generation, member_id=self.id,
-                protocol_type="consumer", protocol_name="range", assignments=[assignment],
-            )  # fmt: skip
+                group_id=self.group,
+                generation_id=self.generation,
+                member_id=self.id,
+                protocol_type="consumer",
+                protocol_name="range",
+                assignments=[assignment],
+            )
             while (answer := (yield sync)).error_code not in _JOIN_AGAIN:
                 if not _refused(answer):
                     return
@@ -110,9 +122,11 @@ class _Member:
             partition_index=0, committed_offset=self.tried, committed_metadata=None
         )
         return OffsetCommitRequest(
-            group_id=self.group, generation_id_or_member_epoch=self.generation, member_id=self.id,
+            group_id=self.group,
+            generation_id_or_member_epoch=self.generation,
+            member_id=self.id,
             topics=[OffsetCommitRequestTopic(name=topic, partitions=[partition])],
-        )  # fmt: skip
+        )
 
 
 def _refused(answer: Any) -> bool:
@@ -149,8 +163,9 @@ class _Grouping:
             self._poll(_IDLE_WAIT)
             self._tell("joining")
             if time.perf_counter() > began + _JOINED_WITHIN:
-                raise PegelError(f"{len(self._joining)} groups are not joined after "
-                                 f"{_JOINED_WITHIN:g} s")  # fmt: skip
+                raise PegelError(
+                    f"{len(self._joining)} groups are not joined after {_JOINED_WITHIN:g} s"
+                )
         result.joined_seconds = time.perf_counter() - began
         cpu = time.process_time()
         self._open_loop()
@@ -254,9 +269,12 @@ class _Grouping:
     def _tell(self, phase: str) -> None:
         if self._control.due(time.perf_counter()):
             self._control.progress(
-                phase, acknowledged=self._result.acknowledged, failed=self._result.failed,
-                buckets=self._latencies.buckets, latency_sum=self._latencies.total,
-            )  # fmt: skip
+                phase,
+                acknowledged=self._result.acknowledged,
+                failed=self._result.failed,
+                buckets=self._latencies.buckets,
+                latency_sum=self._latencies.total,
+            )
 
     def _check(self) -> None:
         """Check that each coordinator has what it acknowledged. Raises OSError, PegelError."""
@@ -268,8 +286,9 @@ class _Grouping:
             answer = self._asker.ask(
                 coordinators[member.group],
                 OffsetFetchRequest(group_id=member.group, topics=wanted),
-                _VERSIONS[OffsetFetchRequest], OffsetFetchResponse,
-            )  # fmt: skip
+                _VERSIONS[OffsetFetchRequest],
+                OffsetFetchResponse,
+            )
             if answer.error_code:
                 raise PegelError(f"looking for commits: {error_name(answer.error_code)}")
             found = answer.topics[0].partitions[0].committed_offset

@@ -83,9 +83,12 @@ def run(spec: LoadSpec, control: Control) -> LoadResult:
         if control.due(now):
             measured = queued - warm if started else 0
             control.progress(
-                "measure" if started else "warm-up", sent=measured, acknowledged=measured,
-                bytes=measured * spec.record_bytes, failed=failed,
-            )  # fmt: skip
+                "measure" if started else "warm-up",
+                sent=measured,
+                acknowledged=measured,
+                bytes=measured * spec.record_bytes,
+                failed=failed,
+            )
         if spec.max_bytes and started and (queued - warm) * spec.record_bytes >= spec.max_bytes:
             break
     if left := producer.flush(_CLOSE_WAIT):

@@ -215,9 +215,13 @@ class _OwnProduce:
         r = self._result
         self._control.progress(
             "measure" if self._measuring else "warm-up",
-            sent=r.sent, acknowledged=r.acknowledged, bytes=r.bytes, failed=r.failed,
-            buckets=self._latencies.buckets, latency_sum=self._latencies.total,
-        )  # fmt: skip
+            sent=r.sent,
+            acknowledged=r.acknowledged,
+            bytes=r.bytes,
+            failed=r.failed,
+            buckets=self._latencies.buckets,
+            latency_sum=self._latencies.total,
+        )
 
     def _await_replicas(self) -> None:
         """With acks=0 and 1, brokers still have work to do after the last response, if any."""

@@ -92,8 +92,9 @@ class _Probe:
         self.result.watched_until = time.monotonic()
         now = time.perf_counter()
         if self.control.due(now):
-            self.control.progress("measure", sent=self.result.sent,
-                                  acknowledged=self.result.acknowledged)  # fmt: skip
+            self.control.progress(
+                "measure", sent=self.result.sent, acknowledged=self.result.acknowledged
+            )
         return self.control.stopped
 
     def compare(self, asker: Asker) -> None:
@@ -231,9 +232,11 @@ class _EveryNodeProbe(_Probe):
         batch = encode_batch([self.value(number)], timestamps=int(time.time() * 1000))
         data = [PartitionProduceData(index=0, records=batch)]
         request = ProduceRequest(
-            transactional_id=None, acks=-1, timeout_ms=30_000,
+            transactional_id=None,
+            acks=-1,
+            timeout_ms=30_000,
             topic_data=[TopicProduceData(name=self.spec.topic, partition_data=data)],
-        )  # fmt: skip
+        )
         return b"".join(encode_request(request, PRODUCE_VERSION, number, CLIENT_ID))
 
 

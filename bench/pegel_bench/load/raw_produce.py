@@ -101,9 +101,14 @@ class RawProduce:
         spec = self.spec
         for partition in spec.own_partitions:
             self._prepared[partition] = prepare(
-                spec.topic, partition, acks=spec.acks, records=spec.batch_records,
-                record_bytes=spec.record_bytes, compression=spec.compression, seed=spec.seed,
-            )  # fmt: skip
+                spec.topic,
+                partition,
+                acks=spec.acks,
+                records=spec.batch_records,
+                record_bytes=spec.record_bytes,
+                compression=spec.compression,
+                seed=spec.seed,
+            )
         self._assign(self._asker.leaders(spec.topic, spec.partitions))
         highest = max(link.socket.fileno() for link in self._links)
         highest += spec.partitions if spec.reader_each else 0
@@ -224,9 +229,14 @@ class RawProduce:
         r = self.result
         self.control.progress(
             "measure" if self._measuring else "warm-up",
-            sent=r.sent, acknowledged=r.acknowledged, bytes=r.bytes, failed=r.failed,
-            buckets=self.latencies.buckets, latency_sum=self.latencies.total, **self._more(),
-        )  # fmt: skip
+            sent=r.sent,
+            acknowledged=r.acknowledged,
+            bytes=r.bytes,
+            failed=r.failed,
+            buckets=self.latencies.buckets,
+            latency_sum=self.latencies.total,
+            **self._more(),
+        )
 
     def _more(self) -> dict[str, object]:
         """Additional progress figures (for subclasses)."""

@@ -93,10 +93,14 @@ class _Rebalancing:
         protocol: GroupProtocol = "consumer" if self._spec.doing == "consumer" else "classic"
         client = await stack.enter_async_context(self._client())
         consumer = client.consumer(
-            self._spec.topic, group=self._spec.group, group_protocol=protocol,
-            offset_reset="earliest", on_assigned=self._on_change(number, number),
-            on_revoked=self._on_change(number, None), on_lost=self._on_change(number, None),
-        )  # fmt: skip
+            self._spec.topic,
+            group=self._spec.group,
+            group_protocol=protocol,
+            offset_reset="earliest",
+            on_assigned=self._on_change(number, number),
+            on_revoked=self._on_change(number, None),
+            on_lost=self._on_change(number, None),
+        )
         await stack.enter_async_context(consumer)
         self._tasks.append(asyncio.create_task(self._consume(consumer)))
 
@@ -198,7 +202,10 @@ class _Rebalancing:
         result.interrupted = self._control.stopped
         result.verified = not result.interrupted
         result.figures = {
-            "moved": len(moved), "needed": spec.partitions // (spec.connections + 1),
-            "stable_s": stable_at - joins_at, "pause_ms": stayed.histogram.largest / 1000,
-            "moved_pause_ms": others * 1000, "calm_ms": calm * 1000,
-        }  # fmt: skip
+            "moved": len(moved),
+            "needed": spec.partitions // (spec.connections + 1),
+            "stable_s": stable_at - joins_at,
+            "pause_ms": stayed.histogram.largest / 1000,
+            "moved_pause_ms": others * 1000,
+            "calm_ms": calm * 1000,
+        }

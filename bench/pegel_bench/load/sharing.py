@@ -67,9 +67,11 @@ class _Worker:
 
     def heartbeat(self, topic: str) -> Message:
         return ShareGroupHeartbeatRequest(
-            group_id=self._group, member_id=self.id, member_epoch=self._member_epoch,
+            group_id=self._group,
+            member_id=self.id,
+            member_epoch=self._member_epoch,
             subscribed_topic_names=None if self._member_epoch else [topic],
-        )  # fmt: skip
+        )
 
     def on_heartbeat(self, answer: ShareGroupHeartbeatResponse) -> float:
         """Seconds until the next one."""
@@ -81,20 +83,31 @@ class _Worker:
     def next_job(self) -> Message:
         """The current job is done."""
         assert self.topic_id is not None
-        done = [] if self.job is None else [
-            f.AcknowledgementBatch(
-                first_offset=self.job, last_offset=self.job, acknowledge_types=[_ACCEPT]
-            )
-        ]  # fmt: skip
+        done = (
+            []
+            if self.job is None
+            else [
+                f.AcknowledgementBatch(
+                    first_offset=self.job, last_offset=self.job, acknowledge_types=[_ACCEPT]
+                )
+            ]
+        )
         topics = []
         if done or not self._session_epoch:
             partition = f.FetchPartition(partition_index=0, acknowledgement_batches=done)
             topics = [f.FetchTopic(topic_id=self.topic_id, partitions=[partition])]
         request = f.ShareFetchRequest(
-            group_id=self._group, member_id=self.id, share_session_epoch=self._session_epoch,
-            max_wait_ms=_WAIT_MS, min_bytes=1, max_bytes=_MAX_BYTES, max_records=1, batch_size=1,
-            share_acquire_mode=_STRICT, topics=topics,
-        )  # fmt: skip
+            group_id=self._group,
+            member_id=self.id,
+            share_session_epoch=self._session_epoch,
+            max_wait_ms=_WAIT_MS,
+            min_bytes=1,
+            max_bytes=_MAX_BYTES,
+            max_records=1,
+            batch_size=1,
+            share_acquire_mode=_STRICT,
+            topics=topics,
+        )
         self._session_epoch += 1
         return request
 
@@ -171,9 +184,11 @@ class _Sharing:
                 (self._on_heartbeat if is_heart else self._on_job)(worker, frame, now)
         if self._control.due(now):
             self._control.progress(
-                "measure" if self._began else "warm-up", acknowledged=self._result.acknowledged,
-                buckets=self._latencies.buckets, latency_sum=self._latencies.total,
-            )  # fmt: skip
+                "measure" if self._began else "warm-up",
+                acknowledged=self._result.acknowledged,
+                buckets=self._latencies.buckets,
+                latency_sum=self._latencies.total,
+            )
 
     def _send(self, link: Link, request: Message, version: int) -> None:
         link.unsent.extend(map(memoryview, encode_request(request, version, 1, CLIENT_ID)))

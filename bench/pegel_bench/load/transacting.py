@@ -124,8 +124,11 @@ class _Transacting:
                 self._broker_cpu = total_cpu_seconds(self._spec.pids)
             self._control.progress(
                 "measure" if measuring else "warm-up",
-                sent=result.sent, acknowledged=result.acknowledged, bytes=result.bytes,
-                failed=result.failed, buckets=self._latencies.buckets,
+                sent=result.sent,
+                acknowledged=result.acknowledged,
+                bytes=result.bytes,
+                failed=result.failed,
+                buckets=self._latencies.buckets,
                 latency_sum=self._latencies.total,
-            )  # fmt: skip
+            )
             await asyncio.sleep(min(0.25, max(0.0, self._begins - now) or 0.25))

@@ -196,9 +196,7 @@ class Workers:
         waiting = [now for request in asking if isinstance(request, ShareFetchRequest)]
         events = sorted([*self._events, *said], key=lambda event: event.at)
         jobs = Jobs(events, known, starts)
-        found = [
-            *self._stale, *jobs.broken(LIMIT, standing.epochs, [*self._unheard, *waiting])
-        ]  # fmt: skip
+        found = [*self._stale, *jobs.broken(LIMIT, standing.epochs, [*self._unheard, *waiting])]
         self._stale.clear()
         self._floors = {place: (start, standing.at) for place, start in standing.starts.items()}
         self._events = [e for e in self._events if e.last >= self._floor(e.place)]

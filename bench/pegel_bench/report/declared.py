@@ -17,13 +17,15 @@ duplicated = BENCH.counter("bench_records_duplicated_total", "Offsets acknowledg
 ack_duration = BENCH.histogram(
     "bench_ack_duration_seconds",
     "Time from when a request was scheduled to its acknowledgement.",
-    BUCKETS, "acks",
-)  # fmt: skip
+    BUCKETS,
+    "acks",
+)
 end_to_end_duration = BENCH.histogram(
     "bench_end_to_end_duration_seconds",
     "Time from when a record was scheduled until a consumer has it.",
-    BUCKETS, "acks",
-)  # fmt: skip
+    BUCKETS,
+    "acks",
+)
 target_rate = BENCH.gauge(
     "bench_target_rate", "Target requests per second; 0 in a closed loop, and between loads."
 )

@@ -22,16 +22,25 @@ def document(report: Report) -> dict[str, object]:
         "ok": report.ok,
         "rows": [asdict(row) for row in report.rows],
         "ratios": [
-            dict(zip(("workload", "case", "figure", "targets", "median", "range", "rounds"),
-                     line, strict=False))
+            dict(
+                zip(
+                    ("workload", "case", "figure", "targets", "median", "range", "rounds"),
+                    line,
+                    strict=False,
+                )
+            )
             for line in ratio_rows(report)
         ],
         "goals": [
-            {**asdict(v.goal), "against": v.goal.against.value, "holds": v.holds,
-             "found": None if v.found is None else asdict(v.found)}
+            {
+                **asdict(v.goal),
+                "against": v.goal.against.value,
+                "holds": v.holds,
+                "found": None if v.found is None else asdict(v.found),
+            }
             for v in judge(report)
         ],
-    }  # fmt: skip
+    }
 
 
 def write_csv(report: Report, path: str) -> None:
@@ -47,15 +56,40 @@ def csv_into(report: Report, file: TextIO) -> None:
     setup = report.setup
     same = [setup["replication"], setup["min.insync.replicas"]]
     machine = {name: report.environment[name] for name in ("cpu", "cores", "system", "python")}
-    writer.writerow(["workload", "target", "version", "durability", "replication",
-                     "min_insync_replicas", "made_by", "round", *cases, *figures,
-                     "verified", "ok", *machine, "seed"])  # fmt: skip
+    writer.writerow(
+        [
+            "workload",
+            "target",
+            "version",
+            "durability",
+            "replication",
+            "min_insync_replicas",
+            "made_by",
+            "round",
+            *cases,
+            *figures,
+            "verified",
+            "ok",
+            *machine,
+            "seed",
+        ]
+    )
     for row in report.rows:
         target = report.targets[row.target]
-        writer.writerow([
-            row.workload, row.target, target["version"], target["durability"], *same, row.client,
-            row.round,
-            *(row.case.get(c, "") for c in cases),
-            *(f"{row.figures[f]:.6g}" if f in row.figures else "" for f in figures),
-            row.verified, row.ok, *machine.values(), setup["seed"],
-        ])  # fmt: skip
+        writer.writerow(
+            [
+                row.workload,
+                row.target,
+                target["version"],
+                target["durability"],
+                *same,
+                row.client,
+                row.round,
+                *(row.case.get(c, "") for c in cases),
+                *(f"{row.figures[f]:.6g}" if f in row.figures else "" for f in figures),
+                row.verified,
+                row.ok,
+                *machine.values(),
+                setup["seed"],
+            ]
+        )

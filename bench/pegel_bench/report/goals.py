@@ -64,8 +64,12 @@ def show(console: Console, report: Report) -> None:
     verdicts = judge(report)
     if not verdicts:
         return
-    table = Table(title="goals: median of the rounds", title_justify="left", box=box.SIMPLE_HEAD,
-                  pad_edge=False)  # fmt: skip
+    table = Table(
+        title="goals: median of the rounds",
+        title_justify="left",
+        box=box.SIMPLE_HEAD,
+        pad_edge=False,
+    )
     right = {"goal", "median", "range", "rounds"}
     for name in HEADINGS:
         table.add_column(name, justify="right" if name in right else "left")

@@ -11,10 +11,14 @@ from pegel_bench.result import Report
 from pegel_bench.verdict import judge
 
 _SETUP = {
-    "replication": "replicas", "min.insync.replicas": "min.insync.replicas", "rounds": "rounds",
-    "seconds": "seconds of each measurement", "warm_up": "of warm-up before each",
-    "first_warm_up": "of warm-up before the first", "seed": "seed",
-}  # fmt: skip
+    "replication": "replicas",
+    "min.insync.replicas": "min.insync.replicas",
+    "rounds": "rounds",
+    "seconds": "seconds of each measurement",
+    "warm_up": "of warm-up before each",
+    "first_warm_up": "of warm-up before the first",
+    "seed": "seed",
+}
 
 
 def write(report: Report, path: str) -> None:
@@ -29,9 +33,10 @@ def markdown(report: Report) -> str:
         f"`{report.command}`",
         f"{e['at']}; {e['cpu']}, {e['cores']} cores, {e['memory_gib']} GiB (copied at "
         f"{e['copy_gb_per_s']} GB/s), {e['system']}, Python {e['python']}; "
-        + "; ".join(f"{name}: {t['version']}" for name, t in report.targets.items()) + ".",
+        + "; ".join(f"{name}: {t['version']}" for name, t in report.targets.items())
+        + ".",
         _measured(report),
-    ]  # fmt: skip
+    ]
     verdicts = judge(report)
     if verdicts:
         parts += [f"{goals.tally(verdicts)}.", _table(goals.HEADINGS, goals.lines(verdicts))]
@@ -52,12 +57,14 @@ def _measured(report: Report) -> str:
     """What the figures depend on besides the machine, in one sentence."""
     setup = report.setup
     found = [f"{name} {setup[key]}" for key, name in _SETUP.items() if key in setup]
-    found += [f"{name}: {t['durability']}" for name, t in report.targets.items()
-              if t.get("durability")]  # fmt: skip
+    found += [
+        f"{name}: {t['durability']}" for name, t in report.targets.items() if t.get("durability")
+    ]
     return "; ".join(found) + "."
 
 
 def _table(headings: Sequence[str], lines: Sequence[Sequence[str]]) -> str:
     rows = [headings, ["---"] * len(headings), *lines]
-    return "\n".join("| " + " | ".join(cell.replace("|", "\\|") for cell in row) + " |"
-                     for row in rows)  # fmt: skip
+    return "\n".join(
+        "| " + " | ".join(cell.replace("|", "\\|") for cell in row) + " |" for row in rows
+    )

@@ -21,8 +21,11 @@ from pegel_bench.result import Row
 _ACKS = {0: "0", 1: "1", -1: "all"}
 # Metric, and the name of its figure in progress messages and in rows.
 _COUNTED = (
-    (d.sent, "sent"), (d.acknowledged, "acknowledged"), (d.lost, "lost"), (d.duplicated, "doubled"),
-)  # fmt: skip
+    (d.sent, "sent"),
+    (d.acknowledged, "acknowledged"),
+    (d.lost, "lost"),
+    (d.duplicated, "doubled"),
+)
 # Metric, and the fields of a worker's progress with its bucket counts and its sum.
 _TIMED = (
     (d.ack_duration, "buckets", "latency_sum"),
@@ -110,12 +113,22 @@ class Metrics(Collector):
                 names = set(self._times[metric])
                 if metric in self._now:
                     names.add(self._acks)
-                found.append((metric, [
-                    ((acks,), self._total(
-                        metric, acks, self._now.get(metric) if acks == self._acks else None
-                    ))
-                    for acks in sorted(names)
-                ]))  # fmt: skip
+                found.append(
+                    (
+                        metric,
+                        [
+                            (
+                                (acks,),
+                                self._total(
+                                    metric,
+                                    acks,
+                                    self._now.get(metric) if acks == self._acks else None,
+                                ),
+                            )
+                            for acks in sorted(names)
+                        ],
+                    )
+                )
             found.append((d.target_rate, [((), self._rate)]))
             return found
 

@@ -121,8 +121,11 @@ def _table(headings: Sequence[str], lines: Sequence[Sequence[str]], text_columns
         }:
             kinds.append("t")
         kinds += {
-            "LOST": ["bad"], "FAILED": ["bad"], "better": ["good"], "holds": ["good"],
-        }.get(text, [])  # fmt: skip
+            "LOST": ["bad"],
+            "FAILED": ["bad"],
+            "better": ["good"],
+            "holds": ["good"],
+        }.get(text, [])
         css = f' class="{" ".join(kinds)}"' if kinds else ""
         return f"<{tag}{css}>{escape(text)}</{tag}>"
 
@@ -164,8 +167,11 @@ def _plots(workload: str, rows: Sequence[Row], targets: Sequence[str]) -> str:
 
 
 def _bars(rows: Sequence[Row], targets: Sequence[str], figure: str) -> str:
-    cases = {k: v for k, v in grouped(rows).items() if any(figure in r.figures
-             for group in v.values() for r in group)}  # fmt: skip
+    cases = {
+        k: v
+        for k, v in grouped(rows).items()
+        if any(figure in r.figures for group in v.values() for r in group)
+    }
     shown = [t for t in targets if any(t in by_target for by_target in cases.values())]
     series = []
     for target in shown:
@@ -176,8 +182,14 @@ def _bars(rows: Sequence[Row], targets: Sequence[str], figure: str) -> str:
                 None if summary is None else svg.Bar(summary.median, summary.low, summary.high)
             )
         series.append((target, found))
-    unit = {"mb_per_s": "MB/s", "ready_s": "s", "resident_mb": "MB", "after_mb": "MB",
-            "idle_cpu_percent": "%", "cpu_ms_per_mb": "ms/MB"}.get(figure, "ms")  # fmt: skip
+    unit = {
+        "mb_per_s": "MB/s",
+        "ready_s": "s",
+        "resident_mb": "MB",
+        "after_mb": "MB",
+        "idle_cpu_percent": "%",
+        "cpu_ms_per_mb": "ms/MB",
+    }.get(figure, "ms")
     section = next(iter(rows)).case.get("row")
     names = [label.removeprefix(f"row {section}, ") for _, label in cases]
     return _legend(shown) + svg.bars(names, series, unit)

@@ -97,12 +97,21 @@ def percentile_curves(curves: Sequence[Curve]) -> str:
             x = x_of(percentile)
             out.append(f'<path class="grid" d="M{x:.1f} {_TOP}V{height - _BOTTOM}"/>')
             out.append(_text(x, height - _BOTTOM + 16, f"{percentile:g} %", "middle"))
-    out.append(_text((WIDTH + _LEFT) / 2, height - 6, "share of requests that took at most so long",
-                     "middle", "dim"))  # fmt: skip
+    out.append(
+        _text(
+            (WIDTH + _LEFT) / 2,
+            height - 6,
+            "share of requests that took at most so long",
+            "middle",
+            "dim",
+        )
+    )
     for curve in found:
         path = " ".join(f"{x_of(p):.1f},{y_of(v):.1f}" for p, v in curve.points)
-        out.append(f'<polyline class="l{curve.color}" points="{path}">'
-                   f"<title>{escape(curve.name)}</title></polyline>")  # fmt: skip
+        out.append(
+            f'<polyline class="l{curve.color}" points="{path}">'
+            f"<title>{escape(curve.name)}</title></polyline>"
+        )
     return "".join(out) + "</svg>"
 
 

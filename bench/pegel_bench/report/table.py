@@ -227,11 +227,18 @@ def ratio_rows(report: Report) -> list[list[str]]:
                     continue
                 less = next((c[3] for c in COLUMNS[workload] if c[0] == figure), False)
                 better = found.median < 1 if less else found.median > 1
-                lines.append([
-                    workload, label, heading(figure), f"{names[0]} / {other}",
-                    f"{found.median:.2f}", f"{found.low:.2f}-{found.high:.2f}",
-                    str(found.rounds), "better" if better else "worse",
-                ])  # fmt: skip
+                lines.append(
+                    [
+                        workload,
+                        label,
+                        heading(figure),
+                        f"{names[0]} / {other}",
+                        f"{found.median:.2f}",
+                        f"{found.low:.2f}-{found.high:.2f}",
+                        str(found.rounds),
+                        "better" if better else "worse",
+                    ]
+                )
     return lines
 
 
@@ -252,8 +259,12 @@ def show(console: Console, report: Report) -> None:
         console.print(table)
     ratios = ratio_rows(report)
     if ratios:
-        table = Table(title="ratios, round by round: median and range", title_justify="left",
-                      box=box.SIMPLE_HEAD, pad_edge=False)  # fmt: skip
+        table = Table(
+            title="ratios, round by round: median and range",
+            title_justify="left",
+            box=box.SIMPLE_HEAD,
+            pad_edge=False,
+        )
         for name in ("workload", "case", "figure", "targets", "ratio", "range", "rounds", ""):
             right = name in {"ratio", "range", "rounds"}
             table.add_column(name, justify="right" if right else "left")

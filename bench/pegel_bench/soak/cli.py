@@ -20,19 +20,45 @@ from pegel_bench.options import INTERRUPTED
 @click.option("--minutes", default=10.0, show_default=True, type=Number(min=0.1))
 @click.option("--brokers", default=3, show_default=True, type=click.IntRange(2, 15))
 @click.option("--replication", default=3, show_default=True, type=click.IntRange(1, 15))
-@click.option("--rate", default=1000, show_default=True, type=click.IntRange(10, 100_000),
-              help="Records per second, of half a kilobyte each.")  # fmt: skip
-@click.option("--keep-mib", "log_mib", default=8, show_default=True, type=click.IntRange(1, 1024),
-              help="retention.bytes of the topic, per partition. Consumers that lag by more "
-                   "lose records, which counts as a finding.")  # fmt: skip
-@click.option("--restart-every", default=60.0, show_default=True, type=Number(min=1.0),
-              metavar="SECONDS",
-              help="Restart a node this often, in turn, except the first.")  # fmt: skip
-@click.option("--warm-up", default=90.0, show_default=True, type=Number(min=0.0),
-              metavar="SECONDS",
-              help="Time after a node's start in which it may grow.")  # fmt: skip
-@click.option("--set", "settings", multiple=True, metavar="KEY=VALUE",
-              help="Broker setting, by Kafka's name; may be repeated.")  # fmt: skip
+@click.option(
+    "--rate",
+    default=1000,
+    show_default=True,
+    type=click.IntRange(10, 100_000),
+    help="Records per second, of half a kilobyte each.",
+)
+@click.option(
+    "--keep-mib",
+    "log_mib",
+    default=8,
+    show_default=True,
+    type=click.IntRange(1, 1024),
+    help="retention.bytes of the topic, per partition. Consumers that lag by more "
+    "lose records, which counts as a finding.",
+)
+@click.option(
+    "--restart-every",
+    default=60.0,
+    show_default=True,
+    type=Number(min=1.0),
+    metavar="SECONDS",
+    help="Restart a node this often, in turn, except the first.",
+)
+@click.option(
+    "--warm-up",
+    default=90.0,
+    show_default=True,
+    type=Number(min=0.0),
+    metavar="SECONDS",
+    help="Time after a node's start in which it may grow.",
+)
+@click.option(
+    "--set",
+    "settings",
+    multiple=True,
+    metavar="KEY=VALUE",
+    help="Broker setting, by Kafka's name; may be repeated.",
+)
 @click.option("--tls", is_flag=True, help="Encrypt all connections except those to HTTP pages.")
 @click.option("--sasl", is_flag=True, help="Require authentication.")
 @click.option("--data-dir", type=Directory(), help="Keep the cluster's data here.")

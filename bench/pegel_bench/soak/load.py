@@ -92,9 +92,13 @@ class Load:
             await self._make_topics(client)
             writing = [self._write(client, partition) for partition in range(PARTITIONS)]
             reading = [
-                self._follow(client), self._join(client), self._pass_by(),
-                self._copy(client), self._follow_copies(client), self._share(),
-            ]  # fmt: skip
+                self._follow(client),
+                self._join(client),
+                self._pass_by(),
+                self._copy(client),
+                self._follow_copies(client),
+                self._share(),
+            ]
             writers = [self._start(work) for work in (*writing, self._update(client))]
             readers = [self._start(work) for work in reading]
             try:
@@ -137,9 +141,10 @@ class Load:
         await _until_done(partial(make, COPIES, partitions=PARTITIONS, config=copies | short))
         await _until_done(partial(make, JOBS, partitions=PARTITIONS, config=copies | short))
         state = {
-            "cleanup.policy": "compact", "segment.bytes": MIB // 4,
+            "cleanup.policy": "compact",
+            "segment.bytes": MIB // 4,
             "min.cleanable.dirty.ratio": 0.2,
-        }  # fmt: skip
+        }
         await _until_done(partial(make, STATE, partitions=1, config=copies | state))
 
     async def _paced(self, seconds: float) -> None:

@@ -11,11 +11,14 @@ def rows(outcome: Outcome) -> list[list[str]]:
     """A row for each quantity that should not grow, and each process."""
     return [
         [
-            f"node {life.node_id}", UNITS[name], f"{found.first:,.1f}", f"{found.last:,.1f}",
+            f"node {life.node_id}",
+            UNITS[name],
+            f"{found.first:,.1f}",
+            f"{found.last:,.1f}",
             f"{found.seconds:,.0f}",
         ]
         for life, name, found in outcome.trends()
-    ]  # fmt: skip
+    ]
 
 
 COLUMNS = ("node", "what", "before", "after", "seconds between")
@@ -39,17 +42,27 @@ def document(outcome: Outcome) -> dict[str, Any]:
     """All results, for machines."""
     counts = outcome.counts
     return {
-        "ok": not outcome.findings, "kept": outcome.kept, "summary": summary(outcome),
-        "seconds": round(outcome.seconds, 1), "restarts": outcome.restarts,
-        "acknowledged": counts.acknowledged, "updated": counts.updated,
-        "topics_passed": counts.passed, "compared": counts.compared,
-        "transactions": counts.transactions, "jobs": counts.jobs,
-        "longest_wait_ms": round(counts.longest_wait * 1000, 1), "findings": outcome.findings,
+        "ok": not outcome.findings,
+        "kept": outcome.kept,
+        "summary": summary(outcome),
+        "seconds": round(outcome.seconds, 1),
+        "restarts": outcome.restarts,
+        "acknowledged": counts.acknowledged,
+        "updated": counts.updated,
+        "topics_passed": counts.passed,
+        "compared": counts.compared,
+        "transactions": counts.transactions,
+        "jobs": counts.jobs,
+        "longest_wait_ms": round(counts.longest_wait * 1000, 1),
+        "findings": outcome.findings,
         "trends": [
             {
-                "node": life.node_id, "what": name, "first": round(found.first, 1),
-                "last": round(found.last, 1), "seconds": round(found.seconds, 1),
+                "node": life.node_id,
+                "what": name,
+                "first": round(found.first, 1),
+                "last": round(found.last, 1),
+                "seconds": round(found.seconds, 1),
             }
             for life, name, found in outcome.trends()
         ],
-    }  # fmt: skip
+    }

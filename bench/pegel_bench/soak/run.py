@@ -26,10 +26,12 @@ GROWTH = {"memory_mb": (0.10, 8.0), "open_files": (0.10, 20.0), "disk_mb": (0.25
 UNITS = {"memory_mb": "MB of memory", "open_files": "open files", "disk_mb": "MB on disk"}
 # These make retention and compaction take effect within a minute.
 SETTINGS = {
-    "log.retention.check.interval.ms": "5000", "log.cleaner.backoff.ms": "2000",
-    "offsets.topic.segment.bytes": str(MIB), "transaction.state.log.segment.bytes": str(MIB),
+    "log.retention.check.interval.ms": "5000",
+    "log.cleaner.backoff.ms": "2000",
+    "offsets.topic.segment.bytes": str(MIB),
+    "transaction.state.log.segment.bytes": str(MIB),
     "share.coordinator.state.topic.segment.bytes": str(MIB),
-}  # fmt: skip
+}
 
 
 @dataclass(frozen=True, slots=True)
@@ -124,9 +126,12 @@ class Soak:
         """
         options = self._options
         cluster = LocalCluster(
-            options.brokers, options.data_dir, SETTINGS | dict(options.settings),
-            tls=options.tls, sasl=options.sasl,
-        )  # fmt: skip
+            options.brokers,
+            options.data_dir,
+            SETTINGS | dict(options.settings),
+            tls=options.tls,
+            sasl=options.sasl,
+        )
         try:
             cluster.start()
             if options.tls:

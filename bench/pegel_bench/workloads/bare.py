@@ -54,8 +54,10 @@ def _replica(
     with signals_held():
         process = subprocess.Popen(
             [sys.executable, "-m", "pegel_bench.load.bare", *arguments],
-            stdout=subprocess.PIPE, text=True, start_new_session=True,
-        )  # fmt: skip
+            stdout=subprocess.PIPE,
+            text=True,
+            start_new_session=True,
+        )
     try:
         yield process
     finally:

@@ -41,9 +41,12 @@ def clients(
     replication, min_insync = bench.replication, bench.min_insync
     bench.replication = bench.min_insync = 1
     spec = replace(
-        spec, kind="client", bootstrap=target.bootstrap, partitions=_PARTITIONS,
+        spec,
+        kind="client",
+        bootstrap=target.bootstrap,
+        partitions=_PARTITIONS,
         batch_records=records_in(stored_bytes, spec.record_bytes),
-    )  # fmt: skip
+    )
     try:
         for doing in doings:
             count = max(1, int(records * _WAITED_FOR)) if doing == "send" else records
@@ -73,10 +76,14 @@ def goals(doings: Sequence[str], compared: Sequence[str]) -> Iterator[Goal]:
     others = [client for client in compared if client not in ours]
     for doing, client, other in product(doings, ours, others):
         goal = Goal(
-            workload="clients", where={"doing": doing, "client": client}, figure="records_per_s",
-            bound=1.0 if doing in WRITING else 2.0, less=False, against=Against.CASE,
+            workload="clients",
+            where={"doing": doing, "client": client},
+            figure="records_per_s",
+            bound=1.0 if doing in WRITING else 2.0,
+            less=False,
+            against=Against.CASE,
             over={"client": other},
-        )  # fmt: skip
+        )
         yield goal
         if (client, other) == ("pegel", "aiokafka") and doing != "send":
             yield replace(goal, figure="standstill_ms", bound=1.0, less=True)

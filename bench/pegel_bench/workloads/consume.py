@@ -26,9 +26,12 @@ def consume(bench: Bench, spec: LoadSpec, drivers: Sequence[str], megabytes: flo
             case: dict[str, object] = {"client": driver, "partitions": spec.partitions}
             for number, target in bench.turns():
                 one = replace(
-                    spec, kind="consume", bootstrap=target.bootstrap, driver=driver,
+                    spec,
+                    kind="consume",
+                    bootstrap=target.bootstrap,
+                    driver=driver,
                     topic=topics[target.name],
-                )  # fmt: skip
+                )
                 bench.add(bench.measure(target, one, dict(case), "consume", number))
 
 
@@ -39,9 +42,17 @@ def fill(bench: Bench, target: Target, spec: LoadSpec, topic: str, megabytes: fl
         PegelError: some are missing, so consumers could not be checked for completeness.
     """
     one = replace(
-        spec, kind="produce", driver="raw", bootstrap=target.bootstrap, topic=topic, acks=-1,
-        warm_up=0.0, seconds=120.0, max_bytes=int(megabytes * 1e6), rate=0.0,
-    )  # fmt: skip
+        spec,
+        kind="produce",
+        driver="raw",
+        bootstrap=target.bootstrap,
+        topic=topic,
+        acks=-1,
+        warm_up=0.0,
+        seconds=120.0,
+        max_bytes=int(megabytes * 1e6),
+        rate=0.0,
+    )
     doing = f"filling the topic with {megabytes:g} MB"
     check_filled(target, bench.load(target, one, doing, measured=False))
 

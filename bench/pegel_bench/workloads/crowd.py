@@ -50,10 +50,16 @@ def clients(bench: Bench, spec: LoadSpec, counts: Sequence[int]) -> None:
         for number, target in bench.turns():
             with bench.topic(target, count) as topic:
                 one = replace(
-                    spec, kind="end-to-end", driver="raw", bootstrap=target.bootstrap, topic=topic,
-                    partitions=count, connections=-(-count // min(count, target.brokers)),
-                    reader_each=True, rate=spec.rate * count,
-                )  # fmt: skip
+                    spec,
+                    kind="end-to-end",
+                    driver="raw",
+                    bootstrap=target.bootstrap,
+                    topic=topic,
+                    partitions=count,
+                    connections=-(-count // min(count, target.brokers)),
+                    reader_each=True,
+                    rate=spec.rate * count,
+                )
                 with bench.interrupt.at_once():
                     _write_to_each(bench, target, one)
                     was_quiet = quiet[target.name].wait()
@@ -72,9 +78,13 @@ def groups(bench: Bench, spec: LoadSpec, counts: Sequence[int]) -> None:
         for number, target in bench.turns():
             with bench.topic(target, 1) as topic:
                 one = replace(
-                    spec, kind="groups", bootstrap=target.bootstrap, topic=topic,
-                    connections=count, rate=2 * spec.rate * count,
-                )  # fmt: skip
+                    spec,
+                    kind="groups",
+                    bootstrap=target.bootstrap,
+                    topic=topic,
+                    connections=count,
+                    rate=2 * spec.rate * count,
+                )
                 # The first commits of all groups create the files of the offsets topic.
                 first = replace(one, warm_up=0.0, seconds=1.0)
                 with bench.interrupt.at_once():
@@ -100,18 +110,31 @@ def _write_to_each(bench: Bench, target: Target, spec: LoadSpec) -> float:
         PegelError: some records are missing.
     """
     first = replace(
-        spec, kind="produce", driver="raw", connections=1, reader_each=False, acks=-1, warm_up=0.0,
-        rate=_FIRST_RECORDS_RATE, seconds=spec.partitions / _FIRST_RECORDS_RATE, drain=_PATIENCE,
-    )  # fmt: skip
+        spec,
+        kind="produce",
+        driver="raw",
+        connections=1,
+        reader_each=False,
+        acks=-1,
+        warm_up=0.0,
+        rate=_FIRST_RECORDS_RATE,
+        seconds=spec.partitions / _FIRST_RECORDS_RATE,
+        drain=_PATIENCE,
+    )
     result = bench.load(target, first, "a record to each partition", measured=False)
     check_filled(target, result)
     return result.seconds
 
 
 def _loaded(
-    bench: Bench, target: Target, spec: LoadSpec, case: dict[str, Any], workload: str, number: int,
+    bench: Bench,
+    target: Target,
+    spec: LoadSpec,
+    case: dict[str, Any],
+    workload: str,
+    number: int,
     was_quiet: bool,
-) -> Row:  # fmt: skip
+) -> Row:
     row = bench.measure(target, spec, case, workload, number)
     if spec.pids and "requests_per_s" in row.figures:
         row.figures["cpu_percent"] = 100 * row.figures["broker_cpu_s"] / row.figures["seconds"]
@@ -181,19 +204,27 @@ def _at_rest(bench: Bench, target: Target, topic: str) -> dict[str, float]:
     answers = [asker.metadata_seconds(topic) for _ in range(_METADATA_QUESTIONS)]
     asker.close()
     return {
-        "resident_mb": _resident(target), "idle_cpu_percent": 100 * used / len(pids),
+        "resident_mb": _resident(target),
+        "idle_cpu_percent": 100 * used / len(pids),
         "metadata_ms": statistics.median(answers) * 1000,
-    }  # fmt: skip
+    }
 
 
 def _gap(bench: Bench, target: Target, spec: LoadSpec, row: Row) -> float:
     """Longest time from when a record was due to its acknowledgement, as a broker is killed."""
     own = isinstance(target.cluster, LocalCluster)
     load = replace(
-        spec, kind="produce", driver="raw", bootstrap=target.bootstrap, acks=-1, warm_up=0.0,
-        partitions=_WATCHED_PARTITIONS, rate=_WATCHED_RATE, drain=_PATIENCE,
+        spec,
+        kind="produce",
+        driver="raw",
+        bootstrap=target.bootstrap,
+        acks=-1,
+        warm_up=0.0,
+        partitions=_WATCHED_PARTITIONS,
+        rate=_WATCHED_RATE,
+        drain=_PATIENCE,
         seconds=max(spec.seconds, 5.0) if own else _OTHERS_SECONDS,
-    )  # fmt: skip
+    )
     failure = Failure(target, max(target.pids()), "kill")
     began = 0.0
 

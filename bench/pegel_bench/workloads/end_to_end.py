@@ -22,7 +22,11 @@ def end_to_end(bench: Bench, spec: LoadSpec, acks: Sequence[str], drivers: Seque
             for number, target in bench.turns():
                 with bench.topic(target, spec.partitions) as topic:
                     one = replace(
-                        spec, kind="end-to-end", bootstrap=target.bootstrap, topic=topic,
-                        acks=ACKS[mode], driver=driver,
-                    )  # fmt: skip
+                        spec,
+                        kind="end-to-end",
+                        bootstrap=target.bootstrap,
+                        topic=topic,
+                        acks=ACKS[mode],
+                        driver=driver,
+                    )
                     bench.add(bench.measure(target, one, dict(case), "end-to-end", number))

@@ -61,10 +61,11 @@ def _once(
     # Kafka's session timeout is 9 s, so it takes longer than that to replace a killed leader.
     seconds = spec.seconds if isinstance(cluster, LocalCluster) else max(spec.seconds, 20.0)
     specs = [
-        replace(spec, bootstrap=target.bootstrap, kind="probe", driver=driver, worker=i,
-                seconds=seconds)
+        replace(
+            spec, bootstrap=target.bootstrap, kind="probe", driver=driver, worker=i, seconds=seconds
+        )
         for i, driver in enumerate(drivers)
-    ]  # fmt: skip
+    ]
     leader = _leader(target, spec.topic)
     failure = Failure(target, leader, how)
     began = 0.0
@@ -157,13 +158,16 @@ class Failure:
         if isinstance(cluster, LocalCluster):
             logs = [cluster.log_of(node_id) for node_id in cluster.nodes]
             moments = logged_moments(
-                logs, topic=topic, partition=0, broker=self.node_id, killed_ms=self.wall_ms,
+                logs,
+                topic=topic,
+                partition=0,
+                broker=self.node_id,
+                killed_ms=self.wall_ms,
                 acknowledged_ms=None,
-            )  # fmt: skip
+            )
             found += [
-                (float(m.at_ms - self.wall_ms), m.name)
-                for m in moments[1:4] if m.at_ms is not None
-            ]  # fmt: skip
+                (float(m.at_ms - self.wall_ms), m.name) for m in moments[1:4] if m.at_ms is not None
+            ]
         what = "nothing up to the end" if is_open else "longest gap ends"
         found.append((round((gap_end - self.at) * 1000, 1), what))
         return found

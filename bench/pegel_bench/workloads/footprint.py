@@ -23,9 +23,12 @@ _SETTLE = 3.0
 
 
 def footprint(
-    bench: Bench, spec: LoadSpec, partitions: Sequence[int], connections: Sequence[int],
+    bench: Bench,
+    spec: LoadSpec,
+    partitions: Sequence[int],
+    connections: Sequence[int],
     identities: Sequence[int] = (),
-) -> None:  # fmt: skip
+) -> None:
     """Rows: after startup, with many partitions, connections and transactional ids, and after load.
 
     Raises:
@@ -48,9 +51,15 @@ def footprint(
 
 
 def _idle(
-    bench: Bench, target: Target, spec: LoadSpec, kind: str, count: int,
-    case: dict[str, object], number: int, quiet: Quiet,
-) -> Row:  # fmt: skip
+    bench: Bench,
+    target: Target,
+    spec: LoadSpec,
+    kind: str,
+    count: int,
+    case: dict[str, object],
+    number: int,
+    quiet: Quiet,
+) -> Row:
     figures: dict[str, float] = {}
     with ExitStack() as stack:
         if kind == "partitions":
@@ -73,9 +82,15 @@ def _idle(
         settle(_SETTLE, bench.interrupt)
         notes = [] if quiet.wait() else [NOTE]
         figures |= _measure(bench, target, spec.seconds)
-    return Row(target=target.name, workload="footprint", case=case, round=number,
-               figures=figures, notes=notes,
-               interrupted=bench.interrupt.asked)  # fmt: skip
+    return Row(
+        target=target.name,
+        workload="footprint",
+        case=case,
+        round=number,
+        figures=figures,
+        notes=notes,
+        interrupted=bench.interrupt.asked,
+    )
 
 
 def _ready_seconds(bench: Bench, target: Target, number: int) -> float:
@@ -115,9 +130,17 @@ def _after_load(bench: Bench, target: Target, spec: LoadSpec, number: int) -> Ro
     """Run at full throughput for the length of a measurement, in batches of half a megabyte."""
     with bench.topic(target, 3) as topic:
         one = replace(
-            spec, bootstrap=target.bootstrap, topic=topic, partitions=3, acks=-1, driver="raw",
-            record_bytes=1000, batch_records=490, warm_up=0.0, seconds=max(5.0, spec.seconds),
-        )  # fmt: skip
+            spec,
+            bootstrap=target.bootstrap,
+            topic=topic,
+            partitions=3,
+            acks=-1,
+            driver="raw",
+            record_bytes=1000,
+            batch_records=490,
+            warm_up=0.0,
+            seconds=max(5.0, spec.seconds),
+        )
         row = bench.measure(target, one, {"with": "load, acks=all"}, "footprint", number)
         settle(1.0, bench.interrupt)
         pids = target.pids().values()

@@ -11,9 +11,12 @@ from pegel_bench.workloads.throughput import ACKS
 
 
 def latency(
-    bench: Bench, spec: LoadSpec, modes: Sequence[str], acks: Sequence[str],
+    bench: Bench,
+    spec: LoadSpec,
+    modes: Sequence[str],
+    acks: Sequence[str],
     drivers: Sequence[str],
-) -> None:  # fmt: skip
+) -> None:
     """A row for each driver, mode and acknowledgement mode. Raises PegelError."""
     for target in bench.targets:
         bench.warm(target, replace(spec, driver="raw", acks=-1, bootstrap=target.bootstrap))
@@ -30,11 +33,16 @@ def latency(
                 for number, target in bench.turns():
                     with bench.topic(target, partitions) as topic:
                         one = replace(
-                            spec, bootstrap=target.bootstrap, topic=topic, partitions=partitions,
-                            connections=connections, acks=ACKS[ack], driver=driver,
+                            spec,
+                            bootstrap=target.bootstrap,
+                            topic=topic,
+                            partitions=partitions,
+                            connections=connections,
+                            acks=ACKS[ack],
+                            driver=driver,
                             rate=spec.rate if mode == "open" else 0.0,
                             in_flight=spec.in_flight if mode == "pipelined" else 1,
-                        )  # fmt: skip
+                        )
                         bench.add(bench.measure(target, one, dict(case), "latency", number))
 
 

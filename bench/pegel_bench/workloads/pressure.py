@@ -65,8 +65,10 @@ def pressed(folder: str, programs: int) -> Iterator[None]:
             with signals_held():
                 process = subprocess.Popen(
                     [sys.executable, "-m", "pegel_bench.load.pressing", folder],
-                    stdin=subprocess.PIPE, stdout=subprocess.PIPE, start_new_session=True,
-                )  # fmt: skip
+                    stdin=subprocess.PIPE,
+                    stdout=subprocess.PIPE,
+                    start_new_session=True,
+                )
                 running.append(process)
         for process in running:
             assert process.stdout is not None

@@ -105,9 +105,14 @@ def profile(acks: Sequence[str], load: LoadSpec, say: Callable[[str], None]) -> 
                     )
                 leader = cluster.leader_of(topic, 0)
                 spec = replace(
-                    load, bootstrap=cluster.bootstrap, topic=topic, acks=ACKS[mode], warm_up=0.0,
-                    seconds=_WARM_UP, verify=False,
-                )  # fmt: skip
+                    load,
+                    bootstrap=cluster.bootstrap,
+                    topic=topic,
+                    acks=ACKS[mode],
+                    warm_up=0.0,
+                    seconds=_WARM_UP,
+                    verify=False,
+                )
                 run_workers(spec, 1, interrupt, lambda *_: None)
                 _take(cluster)
                 pids = {n: node.pid for n, node in cluster.nodes.items()}
@@ -132,9 +137,14 @@ def profile(acks: Sequence[str], load: LoadSpec, say: Callable[[str], None]) -> 
 
 def _least(load: LoadSpec, cluster: LocalCluster) -> tuple[float, float]:
     request = prepare(
-        "profile", 0, acks=-1, records=load.batch_records, record_bytes=load.record_bytes,
-        compression=load.compression, seed=load.seed,
-    )[0]  # fmt: skip
+        "profile",
+        0,
+        acks=-1,
+        records=load.batch_records,
+        record_bytes=load.record_bytes,
+        compression=load.compression,
+        seed=load.seed,
+    )[0]
     return bare(sum(map(len, request.frame(0))), str(cluster.data_dir))
 
 

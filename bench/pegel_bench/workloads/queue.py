@@ -47,9 +47,13 @@ def queue(bench: Bench, spec: LoadSpec, workers: Sequence[int], jobs: int) -> No
                 topic = topics[target.name]
                 with _group(target, f"{topic}-{count}-{number}") as group:
                     one = replace(
-                        spec, kind="queue", bootstrap=target.bootstrap, topic=topic, group=group,
+                        spec,
+                        kind="queue",
+                        bootstrap=target.bootstrap,
+                        topic=topic,
+                        group=group,
                         connections=count,
-                    )  # fmt: skip
+                    )
                     case: dict[str, object] = {"workers": f"{count:,}"}
                     bench.add(bench.measure(target, one, case, "queue", number))
 

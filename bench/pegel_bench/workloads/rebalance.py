@@ -25,14 +25,25 @@ def rebalance(bench: Bench, spec: LoadSpec, protocols: Sequence[str]) -> None:
         for number, target in bench.turns():
             with bench.topic(target, spec.partitions) as topic:
                 one = replace(
-                    spec, kind="rebalance", driver="pegel", bootstrap=target.bootstrap, topic=topic,
-                    group=topic, doing=protocol,
-                )  # fmt: skip
+                    spec,
+                    kind="rebalance",
+                    driver="pegel",
+                    bootstrap=target.bootstrap,
+                    topic=topic,
+                    group=topic,
+                    doing=protocol,
+                )
                 # The first record of a partition creates its files.
                 first = replace(
-                    one, kind="produce", driver="raw", connections=1, warm_up=0.0, drain=300.0,
-                    rate=1_000_000.0, seconds=spec.partitions / 1_000_000.0,
-                )  # fmt: skip
+                    one,
+                    kind="produce",
+                    driver="raw",
+                    connections=1,
+                    warm_up=0.0,
+                    drain=300.0,
+                    rate=1_000_000.0,
+                    seconds=spec.partitions / 1_000_000.0,
+                )
                 check_filled(
                     target, bench.load(target, first, "a record to each partition", measured=False)
                 )

@@ -11,9 +11,12 @@ ACKS = {"0": 0, "1": 1, "all": -1}
 
 
 def throughput(
-    bench: Bench, spec: LoadSpec, acks: Sequence[str], partitions: Sequence[int],
+    bench: Bench,
+    spec: LoadSpec,
+    acks: Sequence[str],
+    partitions: Sequence[int],
     drivers: Sequence[str],
-) -> None:  # fmt: skip
+) -> None:
     """A row for each driver, number of partitions and acks mode. Raises PegelError."""
     from dataclasses import replace
 
@@ -31,7 +34,11 @@ def throughput(
                 for number, target in bench.turns():
                     with bench.topic(target, count) as topic:
                         one = replace(
-                            spec, bootstrap=target.bootstrap, topic=topic, partitions=count,
-                            acks=ACKS[mode], driver=driver,
-                        )  # fmt: skip
+                            spec,
+                            bootstrap=target.bootstrap,
+                            topic=topic,
+                            partitions=count,
+                            acks=ACKS[mode],
+                            driver=driver,
+                        )
                         bench.add(bench.measure(target, one, dict(case), "throughput", number))

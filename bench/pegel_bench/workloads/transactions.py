@@ -26,9 +26,12 @@ def transactions(
             for number, target in bench.turns():
                 with bench.topic(target, spec.partitions) as topic:
                     one = replace(
-                        spec, bootstrap=target.bootstrap, topic=topic, batch_records=size,
+                        spec,
+                        bootstrap=target.bootstrap,
+                        topic=topic,
+                        batch_records=size,
                         connections=count,
-                    )  # fmt: skip
+                    )
                     bench.add(bench.measure(target, one, dict(case), "transactions", number))
 
 
@@ -43,16 +46,26 @@ def read_transactions(bench: Bench, spec: LoadSpec, megabytes: float) -> None:
         for target in bench.targets:
             topic = topics[target.name] = stack.enter_context(bench.topic(target, spec.partitions))
             one = replace(
-                spec, bootstrap=target.bootstrap, topic=topic, batch_records=_RECORDS_EACH,
-                connections=_FILLED_BY, warm_up=0.0, seconds=120.0, max_bytes=int(megabytes * 1e6),
-            )  # fmt: skip
+                spec,
+                bootstrap=target.bootstrap,
+                topic=topic,
+                batch_records=_RECORDS_EACH,
+                connections=_FILLED_BY,
+                warm_up=0.0,
+                seconds=120.0,
+                max_bytes=int(megabytes * 1e6),
+            )
             doing = f"filling the topic with {megabytes:g} MB in transactions"
             check_filled(target, bench.load(target, one, doing, measured=False))
         for committed in (False, True):
             case: dict[str, object] = {"isolation": f"read_{'un' * (not committed)}committed"}
             for number, target in bench.turns():
                 one = replace(
-                    spec, kind="consume", driver="raw", bootstrap=target.bootstrap,
-                    topic=topics[target.name], committed=committed,
-                )  # fmt: skip
+                    spec,
+                    kind="consume",
+                    driver="raw",
+                    bootstrap=target.bootstrap,
+                    topic=topics[target.name],
+                    committed=committed,
+                )
                 bench.add(bench.measure(target, one, dict(case), "consume", number))

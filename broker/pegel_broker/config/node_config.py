@@ -100,9 +100,12 @@ class NodeConfig:
     def __post_init__(self) -> None:
         """Raises NodeConfigError."""
         problems = [
-            *self._role_problems(), *setting_problems(self.settings),
-            *self._listener_problems(), *self._certificate_problems(), *self._rights_problems(),
-        ]  # fmt: skip
+            *self._role_problems(),
+            *setting_problems(self.settings),
+            *self._listener_problems(),
+            *self._certificate_problems(),
+            *self._rights_problems(),
+        ]
         if problems:
             raise NodeConfigError(*problems)
 
@@ -237,9 +240,10 @@ class NodeConfig:
         """
         found = [self.listener_name] if "OAUTHBEARER" in self.mechanisms else []
         found += [
-            each.name for each in self.further
+            each.name
+            for each in self.further
             if each.protocol.startswith("SASL_") and "OAUTHBEARER" in self.mechanisms_at(each.name)
-        ]  # fmt: skip
+        ]
         ways = self.value_at_start("http.authentication")
         assert isinstance(ways, list)
         if "bearer" in ways and self.value_at_start(KEYS_URL):

@@ -89,11 +89,17 @@ class _Reader:
             controller = own.address
         if not self._problems:
             return NodeConfig(
-                node_id=node_id, data_dir=os.path.abspath(data_dir), controllers=controllers,
-                roles=roles, listen=listener.address, advertise=advertised[listener.name],
-                http=http, rack=values.get("broker.rack") or None,
+                node_id=node_id,
+                data_dir=os.path.abspath(data_dir),
+                controllers=controllers,
+                roles=roles,
+                listen=listener.address,
+                advertise=advertised[listener.name],
+                http=http,
+                rack=values.get("broker.rack") or None,
                 cluster_id=values.get("cluster.id", ""),
-                controller_listen=controller, settings=settings,
+                controller_listen=controller,
+                settings=settings,
                 encrypts_clients=listener.protocol in ENCRYPTED_PROTOCOLS,
                 encrypts_controllers=self._encrypts_controllers(),
                 encrypts_pages=pages.startswith("https://"),
@@ -103,7 +109,7 @@ class _Reader:
                     for each in further
                 ),
                 logs_in=listener.protocol.startswith("SASL_") if further else None,
-            )  # fmt: skip
+            )
         raise NodeConfigError(*self._problems, *setting_problems(settings))
 
     def _note(self, problem: str | NodeConfigError) -> None:
@@ -265,8 +271,9 @@ class _Reader:
                 return {}
         servers = _items(self._values.get(BOOTSTRAP))
         if not servers:
-            self._note(f"give --controllers (or controllers, or {CONTROLLERS}, in the properties "
-                       "file)")  # fmt: skip
+            self._note(
+                f"give --controllers (or controllers, or {CONTROLLERS}, in the properties file)"
+            )
             return {}
         try:
             addresses = [parse_address(server, 9093) for server in servers]

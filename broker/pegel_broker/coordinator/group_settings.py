@@ -98,7 +98,9 @@ class GroupSettings:
             max_size=number("group.share.max.size"),
         )
         return Settings(
-            consumer, share, own,
+            consumer,
+            share,
+            own,
             offset_metadata_max_bytes=number("offset.metadata.max.bytes"),
             initial_rebalance_delay=number("group.initial.rebalance.delay.ms") / 1000,
-        )  # fmt: skip
+        )

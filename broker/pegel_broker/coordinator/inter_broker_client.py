@@ -84,9 +84,13 @@ class InterBrokerClient:
         began = clock.monotonic()
         try:
             answer = await pool.ask(
-                endpoint, message, Message,
-                purpose=purpose, timeout=min(left, limit.seconds), min_version=min_version,
-            )  # fmt: skip
+                endpoint,
+                message,
+                Message,
+                purpose=purpose,
+                timeout=min(left, limit.seconds),
+                min_version=min_version,
+            )
         except RequestTimeoutError:
             limit.on_timeout()
             raise

@@ -28,9 +28,11 @@ _NOT_APPENDED = 2**63 - 1
 # An error after which all clients, old ones too, retry without refreshing their metadata.
 _AGAIN = ErrorCode.NOT_ENOUGH_REPLICAS
 _NOT_NOW = {
-    ErrorCode.NETWORK_EXCEPTION, ErrorCode.COORDINATOR_LOAD_IN_PROGRESS,
-    ErrorCode.COORDINATOR_NOT_AVAILABLE, ErrorCode.NOT_COORDINATOR,
-}  # fmt: skip
+    ErrorCode.NETWORK_EXCEPTION,
+    ErrorCode.COORDINATOR_LOAD_IN_PROGRESS,
+    ErrorCode.COORDINATOR_NOT_AVAILABLE,
+    ErrorCode.NOT_COORDINATOR,
+}
 # The Produce version from which clients know TRANSACTION_ABORTABLE.
 _ABORTABLE_FROM = 11
 
@@ -75,9 +77,12 @@ class TransactionalProduce:
                 # No batch needs the last verification any more, and its transaction may have ended.
                 replica.log.producers.revoke_verification(producer.producer_id)
             error = self._verification.ask(
-                replica, producer, read_header(records).base_sequence, self._clock.wall_ms(),
+                replica,
+                producer,
+                read_header(records).base_sequence,
+                self._clock.wall_ms(),
                 lambda answer: self._on_answer(key, answer),
-            )  # fmt: skip
+            )
             if error is ErrorCode.NONE:
                 return self._replicas.produce(*replica.key, records, acks, timeout_ms)
             if error is not None:

@@ -60,9 +60,14 @@ async def describe_acls(request: Request) -> DescribeAclsResponse:
             error_code=_DISABLED, error_message="No Authorizer is configured on the broker"
         )
     wanted = Filter(
-        message.resource_type_filter, message.pattern_type_filter, message.resource_name_filter,
-        message.principal_filter, message.host_filter, message.operation, message.permission_type,
-    )  # fmt: skip
+        message.resource_type_filter,
+        message.pattern_type_filter,
+        message.resource_name_filter,
+        message.principal_filter,
+        message.host_filter,
+        message.operation,
+        message.permission_type,
+    )
     if problem := problem_of_filter(wanted):
         return DescribeAclsResponse(error_code=ErrorCode.INVALID_REQUEST, error_message=problem)
     found = []
@@ -97,11 +102,16 @@ async def create_acls(request: Request) -> CreateAclsResponse:
     assert isinstance(message, CreateAclsRequest)
     wanted = [
         (
-            a.resource_type, a.resource_pattern_type, a.resource_name, a.principal, a.host,
-            a.operation, a.permission_type,
+            a.resource_type,
+            a.resource_pattern_type,
+            a.resource_name,
+            a.principal,
+            a.host,
+            a.operation,
+            a.permission_type,
         )
         for a in message.creations
-    ]  # fmt: skip
+    ]
     results: Sequence[tuple[int, str]]
     if request.broker.authorizer is None:
         results = [(_DISABLED, _NO_AUTHORIZER)] * len(wanted)
@@ -126,11 +136,16 @@ async def delete_acls(request: Request) -> DeleteAclsResponse:
         return _failed(message, _DISABLED, _NO_AUTHORIZER)
     wanted = tuple(
         (
-            f.resource_type_filter, f.pattern_type_filter, f.resource_name_filter,
-            f.principal_filter, f.host_filter, f.operation, f.permission_type,
+            f.resource_type_filter,
+            f.pattern_type_filter,
+            f.resource_name_filter,
+            f.principal_filter,
+            f.host_filter,
+            f.operation,
+            f.permission_type,
         )
         for f in message.filters
-    )  # fmt: skip
+    )
     answer = await _alter(request, AlterRightsRequest(remove=wanted))
     if isinstance(answer, ErrorCode):
         return _failed(message, answer, _why(answer))

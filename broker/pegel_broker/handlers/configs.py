@@ -153,9 +153,13 @@ def _entry(
 
 
 async def _alter(
-    broker: Broker, wanted: Sequence[m.ConfigResource], response: Callable[..., T],
-    *, validate_only: bool, replace: bool,
-) -> list[T]:  # fmt: skip
+    broker: Broker,
+    wanted: Sequence[m.ConfigResource],
+    response: Callable[..., T],
+    *,
+    validate_only: bool,
+    replace: bool,
+) -> list[T]:
     """A ``response`` for each resource, in the order of the request.
 
     Log levels are changed in this process; the controller decides on everything else.
@@ -178,11 +182,13 @@ async def _alter(
         _tell_idle(wanted, results)
     return [
         response(
-            error_code=r.error, error_message=r.message or None,
-            resource_type=r.resource_type, resource_name=r.resource_name,
+            error_code=r.error,
+            error_message=r.message or None,
+            resource_type=r.resource_type,
+            resource_name=r.resource_name,
         )
         for r in results
-    ]  # fmt: skip
+    ]
 
 
 async def _ask_controller(
@@ -239,10 +245,13 @@ async def incremental_alter_configs(
     ]
     return incremental.IncrementalAlterConfigsResponse(
         responses=await _alter(
-            request.broker, resources, incremental.AlterConfigsResourceResponse,
-            validate_only=message.validate_only, replace=False,
+            request.broker,
+            resources,
+            incremental.AlterConfigsResourceResponse,
+            validate_only=message.validate_only,
+            replace=False,
         )
-    )  # fmt: skip
+    )
 
 
 @handles(ApiKey.ALTER_CONFIGS)
@@ -260,7 +269,10 @@ async def alter_configs(request: Request) -> full.AlterConfigsResponse:
     ]
     return full.AlterConfigsResponse(
         responses=await _alter(
-            request.broker, resources, full.AlterConfigsResourceResponse,
-            validate_only=message.validate_only, replace=True,
+            request.broker,
+            resources,
+            full.AlterConfigsResourceResponse,
+            validate_only=message.validate_only,
+            replace=True,
         )
-    )  # fmt: skip
+    )

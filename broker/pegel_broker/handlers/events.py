@@ -37,12 +37,23 @@ async def describe_events(request: Request) -> DescribeEventsResponse:
         last=found.last,
         events=[
             DescribedEvent(
-                sequence=e.sequence, metadata_index=e.index, at_ms=e.at_ms, kind=e.kind,
-                broker_id=e.broker, topic=e.topic, partition=e.partition, reason=e.reason,
-                detail=e.detail, leader=e.leader, old_leader=e.old_leader,
-                leader_epoch=e.leader_epoch, isr=list(e.isr), old_isr=list(e.old_isr),
-                eligible_leader_replicas=list(e.elr), replicas=list(e.replicas),
+                sequence=e.sequence,
+                metadata_index=e.index,
+                at_ms=e.at_ms,
+                kind=e.kind,
+                broker_id=e.broker,
+                topic=e.topic,
+                partition=e.partition,
+                reason=e.reason,
+                detail=e.detail,
+                leader=e.leader,
+                old_leader=e.old_leader,
+                leader_epoch=e.leader_epoch,
+                isr=list(e.isr),
+                old_isr=list(e.old_isr),
+                eligible_leader_replicas=list(e.elr),
+                replicas=list(e.replicas),
             )
             for e in found.events
         ],
-    )  # fmt: skip
+    )

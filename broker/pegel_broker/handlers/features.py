@@ -80,8 +80,9 @@ async def update_features(request: Request) -> UpdateFeaturesResponse:
     if updates:
         asked = m.UpdateFeaturesRequest(
             tuple(_update(one, request.version) for one in updates),
-            message.validate_only, message.timeout_ms,
-        )  # fmt: skip
+            message.validate_only,
+            message.timeout_ms,
+        )
         answer = await ask(
             request.broker, "update_features", asked, message.timeout_ms, m.UpdateFeaturesResponse
         )

@@ -129,9 +129,11 @@ def _readable(
 
 
 def _still_readable(
-    request: Request, authorizer: BrokerAuthorizer, items: Sequence[FetchItem],
+    request: Request,
+    authorizer: BrokerAuthorizer,
+    items: Sequence[FetchItem],
     results: Sequence[PartitionFetchResult],
-) -> Sequence[PartitionFetchResult]:  # fmt: skip
+) -> Sequence[PartitionFetchResult]:
     """Remove records of topics for which the waiting consumer has lost its authorization."""
     lost = set(_readable(request, authorizer, items)[1])
     if not lost:
@@ -166,12 +168,18 @@ def _items(message: FetchRequest) -> list[FetchItem]:
     """Topics have a name before version 13 and an id from then on; the other field is empty."""
     return [
         FetchItem(
-            topic.topic, topic.topic_id, p.partition, p.fetch_offset, p.partition_max_bytes,
-            p.current_leader_epoch, p.last_fetched_epoch, p.log_start_offset,
+            topic.topic,
+            topic.topic_id,
+            p.partition,
+            p.fetch_offset,
+            p.partition_max_bytes,
+            p.current_leader_epoch,
+            p.last_fetched_epoch,
+            p.log_start_offset,
         )
         for topic in message.topics
         for p in topic.partitions
-    ]  # fmt: skip
+    ]
 
 
 def _forgotten(message: FetchRequest) -> list[Key]:

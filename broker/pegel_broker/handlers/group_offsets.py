@@ -163,9 +163,8 @@ def _fetched(
             ]
         )
     wanted = (
-        None if message.topics is None
-        else [(t.name, t.partition_indexes) for t in message.topics]
-    )  # fmt: skip
+        None if message.topics is None else [(t.name, t.partition_indexes) for t in message.topics]
+    )
     error, shard = _shard_of(broker, unsettled, message.group_id)
     if error and request.version >= 2:
         return OffsetFetchResponse(error_code=error)

@@ -24,9 +24,10 @@ _NAMES = {number: name for name, number in _LEVELS.items() if name != "TRACE"}
 
 def _loggers() -> Iterable[str]:
     return (
-        name for name, found in logging.root.manager.loggerDict.items()
+        name
+        for name, found in logging.root.manager.loggerDict.items()
         if name.split(".")[0] == OURS and isinstance(found, logging.Logger)
-    )  # fmt: skip
+    )
 
 
 def _logger(name: str) -> logging.Logger:

@@ -34,9 +34,11 @@ async def describe_nodes(request: Request) -> DescribeNodesResponse:
     return DescribeNodesResponse(
         nodes=[
             DescribedNode(
-                node_id=node.node_id, clock_ahead_ms=node.clock_ahead_ms,
-                unreachable=list(node.unreachable), version=node.version,
+                node_id=node.node_id,
+                clock_ahead_ms=node.clock_ahead_ms,
+                unreachable=list(node.unreachable),
+                version=node.version,
             )
             for node in found.nodes
         ]
-    )  # fmt: skip
+    )

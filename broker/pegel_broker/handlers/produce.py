@@ -170,9 +170,11 @@ def _in_transaction(
         return broker.replicas.produce(topic, partition, records, acks, timeout_ms)
     header = read_header(records)
     producer = TransactionalProducer(
-        message.transactional_id, header.producer_id, header.producer_epoch,
+        message.transactional_id,
+        header.producer_id,
+        header.producer_epoch,
         joins=request.version >= JOINS_FROM,
-    )  # fmt: skip
+    )
     return broker.transactional_produce.produce(
         producer, replica, records, acks, timeout_ms, request.version
     )
@@ -240,10 +242,13 @@ def _respond(
         if not only.error:
             asked = message.topic_data[0]
             return produced(
-                "" if by_id else asked.name, asked.topic_id if by_id else NULL_UUID,
+                "" if by_id else asked.name,
+                asked.topic_id if by_id else NULL_UUID,
                 asked.partition_data[0].index,
-                only.base_offset, only.log_append_time, only.log_start_offset,
-            )  # fmt: skip
+                only.base_offset,
+                only.log_append_time,
+                only.log_start_offset,
+            )
     position = 0
     topics: list[TopicProduceResponse] = []
     leaders: set[int] = set()

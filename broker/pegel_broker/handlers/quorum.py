@@ -52,9 +52,13 @@ async def describe_quorum(request: Request) -> DescribeQuorumResponse:
     if not await request.broker.controllers.finds_leader(ELECTION_SECONDS):
         return _leaderless(request.broker)
     status = await ask(
-        request.broker, "status", m.StatusRequest(), DESCRIBE_TIMEOUT_MS, m.StatusResponse,
+        request.broker,
+        "status",
+        m.StatusRequest(),
+        DESCRIBE_TIMEOUT_MS,
+        m.StatusResponse,
         retry_sent=True,
-    )  # fmt: skip
+    )
     if isinstance(status, ErrorCode):
         if not await request.broker.controllers.finds_leader(0):  # it is gone meanwhile
             return _leaderless(request.broker)
@@ -157,9 +161,13 @@ async def add_raft_voter(request: Request) -> AddRaftVoterResponse:
         return AddRaftVoterResponse(error_code=code, error_message=why)
     listener = message.listeners[0]
     asked = AddVoterRequest(
-        message.voter_id, listener.host, listener.port, message.cluster_id, message.timeout_ms,
+        message.voter_id,
+        listener.host,
+        listener.port,
+        message.cluster_id,
+        message.timeout_ms,
         directory=_wanted(message.voter_directory_id),
-    )  # fmt: skip
+    )
     answer = await ask(request.broker, "add_voter", asked, message.timeout_ms, ChangeVoterResponse)
     if isinstance(answer, ErrorCode):
         return AddRaftVoterResponse(error_code=answer, error_message=answer.message)
@@ -171,15 +179,21 @@ async def remove_raft_voter(request: Request) -> RemoveRaftVoterResponse:
     message = request.message
     assert isinstance(message, RemoveRaftVoterRequest)
     asked = RemoveVoterRequest(
-        message.voter_id, message.cluster_id, REMOVE_TIMEOUT_MS,
+        message.voter_id,
+        message.cluster_id,
+        REMOVE_TIMEOUT_MS,
         directory=_wanted(message.voter_directory_id),
-    )  # fmt: skip
+    )
     answer = await ask(
-        request.broker, "remove_voter", asked, REMOVE_TIMEOUT_MS, ChangeVoterResponse,
+        request.broker,
+        "remove_voter",
+        asked,
+        REMOVE_TIMEOUT_MS,
+        ChangeVoterResponse,
         # If the leader itself is removed, it first hands over leadership, and its connections
         # break.
         retry_sent=True,
-    )  # fmt: skip
+    )
     if isinstance(answer, ErrorCode):
         return RemoveRaftVoterResponse(error_code=answer, error_message=answer.message)
     return RemoveRaftVoterResponse(error_code=answer.error, error_message=answer.message or None)

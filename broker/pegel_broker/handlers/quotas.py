@@ -164,9 +164,13 @@ def describe_throttled(request: Request) -> DescribeThrottledResponse:
     return DescribeThrottledResponse(
         clients=[
             ThrottledClient(
-                key=one.kind, user=one.user, client_id=one.client_id, rate=one.rate,
-                quota=one.limit, wait_ms=round(one.seconds_left * 1000),
+                key=one.kind,
+                user=one.user,
+                client_id=one.client_id,
+                rate=one.rate,
+                quota=one.limit,
+                wait_ms=round(one.seconds_left * 1000),
             )
             for one in found[: max(0, message.limit)]
         ]
-    )  # fmt: skip
+    )

@@ -107,9 +107,12 @@ async def unregister_broker(request: Request) -> UnregisterBrokerResponse:
     message = request.message
     assert isinstance(message, UnregisterBrokerRequest)
     answer = await ask(
-        request.broker, "unregister_broker", m.UnregisterBrokerRequest(message.broker_id),
-        UNREGISTER_TIMEOUT_MS, m.UnregisterBrokerResponse,
-    )  # fmt: skip
+        request.broker,
+        "unregister_broker",
+        m.UnregisterBrokerRequest(message.broker_id),
+        UNREGISTER_TIMEOUT_MS,
+        m.UnregisterBrokerResponse,
+    )
     if isinstance(answer, ErrorCode):
         return UnregisterBrokerResponse(error_code=answer, error_message=answer.message)
     return UnregisterBrokerResponse(error_code=answer.error, error_message=answer.message)

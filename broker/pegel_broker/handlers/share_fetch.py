@@ -70,13 +70,14 @@ async def share_fetch(request: Request) -> f.ShareFetchResponse:
         allowed, errors = _readable(request, groups.sessions.places(owner))
         if not message.is_renew_ack:
             waiting, failed = groups.fetch(
-                *owner, allowed,
+                *owner,
+                allowed,
                 max_records=message.max_records,
                 max_bytes=min(message.max_bytes, broker.replicas.options.answer_max_bytes),
                 max_wait=message.max_wait_ms / 1000,
                 whole=message.share_acquire_mode == _WHOLE_BATCHES,
                 waiting_from=message.waiting_from,
-            )  # fmt: skip
+            )
             errors |= failed
             deliveries = await waiting
     outcomes = await _settled(acknowledged)
@@ -157,9 +158,13 @@ def _readable(
     allowed, refused = [], {}
     for place in places:
         topic = topics.get(place[0])
-        if authorizer is None or topic is None or authorizer.allows(
-            request.principal, request.address, Operation.READ, Resource.TOPIC, topic.name
-        ):  # fmt: skip
+        if (
+            authorizer is None
+            or topic is None
+            or authorizer.allows(
+                request.principal, request.address, Operation.READ, Resource.TOPIC, topic.name
+            )
+        ):
             allowed.append(place)
         else:
             refused[place] = ErrorCode.TOPIC_AUTHORIZATION_FAILED
@@ -235,9 +240,12 @@ def _leader(request: Request, place: Place, leaders: set[int]) -> f.LeaderIdAndE
 
 
 def _fetched(
-    request: Request, owner: Owner, deliveries: Mapping[SharePartitionKey, Delivery],
-    errors: Mapping[Place, ErrorCode], outcomes: Outcomes,
-) -> f.ShareFetchResponse:  # fmt: skip
+    request: Request,
+    owner: Owner,
+    deliveries: Mapping[SharePartitionKey, Delivery],
+    errors: Mapping[Place, ErrorCode],
+    outcomes: Outcomes,
+) -> f.ShareFetchResponse:
     found = {key[1:]: delivery for key, delivery in deliveries.items()}
     found |= {place: Delivery(error) for place, error in errors.items()}
     response = f.ShareFetchResponse(acquisition_lock_timeout_ms=_lock_ms(request, owner))

@@ -107,11 +107,12 @@ def describe(request: Request) -> ShareGroupDescribeResponse:
         operations = ALL_GROUP_OPERATIONS
     return ShareGroupDescribeResponse(
         groups=[
-            _describe(broker, group_id, operations) if offered
+            _describe(broker, group_id, operations)
+            if offered
             else _failed(group_id, ErrorCode.UNSUPPORTED_VERSION, NOT_OFFERED)
             for group_id in dict.fromkeys(message.group_ids)
         ]
-    )  # fmt: skip
+    )
 
 
 def _failed(group_id: str, error: ErrorCode, message: str | None = None) -> DescribedGroup:

@@ -34,9 +34,11 @@ Operation = Callable[[ShareStateShard, Moment, SharePartitionKey, Any, object], 
 
 
 async def _each(
-    request: Request, operation: Operation, topic_result: Callable[..., Any],
+    request: Request,
+    operation: Operation,
+    topic_result: Callable[..., Any],
     partition_result: Callable[[Any, Answer], Any],
-) -> list[Any]:  # fmt: skip
+) -> list[Any]:
     """Run the operation for every partition of the request, and collect the results in order."""
     message: Any = request.message
     asked = [
@@ -90,40 +92,48 @@ async def read_state(request: Request) -> Message:
             told.start_offset = answer.stored.start
             told.state_batches = [
                 r.StateBatch(
-                    first_offset=b.first, last_offset=b.last, delivery_state=b.state,
+                    first_offset=b.first,
+                    last_offset=b.last,
+                    delivery_state=b.state,
                     delivery_count=b.deliveries,
                 )
                 for b in answer.stored.batches
-            ]  # fmt: skip
+            ]
         return told
 
     return r.ReadShareGroupStateResponse(
         results=await _each(
             request,
             lambda shard, now, key, p, handle: shard.read(now, key, p.leader_epoch, handle),
-            r.ReadStateResult, result,
+            r.ReadStateResult,
+            result,
         )
-    )  # fmt: skip
+    )
 
 
 @handles(ApiKey.WRITE_SHARE_GROUP_STATE)
 async def write_state(request: Request) -> Message:
     def write(
-        shard: ShareStateShard, now: Moment, key: SharePartitionKey, p: w.PartitionData,
+        shard: ShareStateShard,
+        now: Moment,
+        key: SharePartitionKey,
+        p: w.PartitionData,
         handle: object,
-    ) -> Effects:  # fmt: skip
+    ) -> Effects:
         value = ShareUpdateValue(
             leader_epoch=p.leader_epoch,
             start_offset=p.start_offset,
             delivery_complete_count=p.delivery_complete_count,
             state_batches=[
                 ShareStateBatch(
-                    first_offset=b.first_offset, last_offset=b.last_offset,
-                    delivery_state=b.delivery_state, delivery_count=b.delivery_count,
+                    first_offset=b.first_offset,
+                    last_offset=b.last_offset,
+                    delivery_state=b.delivery_state,
+                    delivery_count=b.delivery_count,
                 )
                 for b in p.state_batches
             ],
-        )  # fmt: skip
+        )
         return shard.write(now, key, p.state_epoch, value, handle)
 
     return w.WriteShareGroupStateResponse(
@@ -139,9 +149,10 @@ async def initialize_state(request: Request) -> Message:
             lambda shard, now, key, p, handle: shard.initialize(
                 now, key, p.state_epoch, p.start_offset, handle
             ),
-            i.InitializeStateResult, _result(i.PartitionResult),
+            i.InitializeStateResult,
+            _result(i.PartitionResult),
         )
-    )  # fmt: skip
+    )
 
 
 @handles(ApiKey.DELETE_SHARE_GROUP_STATE)
@@ -150,9 +161,10 @@ async def delete_state(request: Request) -> Message:
         results=await _each(
             request,
             lambda shard, _now, key, _p, handle: shard.delete(key, handle),
-            d.DeleteStateResult, _result(d.PartitionResult),
+            d.DeleteStateResult,
+            _result(d.PartitionResult),
         )
-    )  # fmt: skip
+    )
 
 
 @handles(ApiKey.READ_SHARE_GROUP_STATE_SUMMARY)

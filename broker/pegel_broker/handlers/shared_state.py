@@ -69,9 +69,12 @@ def _checked(request: Request, rights: StateRights) -> ChangeStateRequest:
         StateCompare(c.key, c.target, c.operator, c.number, c.value) for c in message.compares
     )
     asked = ChangeStateRequest(
-        compares, operations_of(message.success), operations_of(message.failure),
-        rights.principal, request_id=request_id_of(request, message.request_id),
-    )  # fmt: skip
+        compares,
+        operations_of(message.success),
+        operations_of(message.failure),
+        rights.principal,
+        request_id=request_id_of(request, message.request_id),
+    )
     check_offered(request.broker.image)
     check_transaction(LIMITS, compares, (*asked.success, *asked.failure))
     check_rights(rights, asked)
@@ -80,9 +83,10 @@ def _checked(request: Request, rights: StateRights) -> ChangeStateRequest:
 
 def _refusal(error: StateAccessError | StateError) -> StateTransactionResponse:
     return StateTransactionResponse(
-        error_code=error.code, error_message=error.message,
+        error_code=error.code,
+        error_message=error.message,
         throttle_time_ms=getattr(error, "throttle_ms", 0),
-    )  # fmt: skip
+    )
 
 
 async def _answer(

@@ -56,11 +56,18 @@ def request_id_of(request: Request, given: bytes, kind: int = 0) -> bytes:
 def operations_of(operations: Iterable[Operation]) -> tuple[StateOperation, ...]:
     return tuple(
         StateOperation(
-            o.kind, o.key, o.range_end, o.value, o.session_id, o.limit, o.keys_only, o.order,
+            o.kind,
+            o.key,
+            o.range_end,
+            o.value,
+            o.session_id,
+            o.limit,
+            o.keys_only,
+            o.order,
             o.created_before,
         )
         for o in operations
-    )  # fmt: skip
+    )
 
 
 def locks_of(asked: ChangeStateRequest) -> tuple[str, ...]:
@@ -83,14 +90,21 @@ def response_of(
             StateResult(count=result.count - hidden, entries=[*map(entry_data, entries)])
         )
     return StateTransactionResponse(
-        throttle_time_ms=response.throttle_ms, error_code=response.error,
-        error_message=response.message or None, succeeded=response.succeeded,
-        revision=response.revision, results=results,
-    )  # fmt: skip
+        throttle_time_ms=response.throttle_ms,
+        error_code=response.error,
+        error_message=response.message or None,
+        succeeded=response.succeeded,
+        revision=response.revision,
+        results=results,
+    )
 
 
 def entry_data(entry: StateEntry) -> StateEntryData:
     return StateEntryData(
-        key=entry.key, value=entry.value, create_revision=entry.create_revision,
-        mod_revision=entry.mod_revision, version=entry.version, session_id=entry.session_id,
-    )  # fmt: skip
+        key=entry.key,
+        value=entry.value,
+        create_revision=entry.create_revision,
+        mod_revision=entry.mod_revision,
+        version=entry.version,
+        session_id=entry.session_id,
+    )

@@ -47,9 +47,12 @@ async def session(request: Request) -> StateSessionResponse:
                 if not rights.may_open_session():
                     refuse(Right.WRITE, "")
                 opening = OpenStateSessionRequest(
-                    message.ttl_ms, message.name, request.principal, message.session_id,
+                    message.ttl_ms,
+                    message.name,
+                    request.principal,
+                    message.session_id,
                     request_id_of(request, message.request_id, message.kind),
-                )  # fmt: skip
+                )
                 opened = await state.change("open_state_session", opening, OpenStateSessionResponse)
                 return _session(opened, opened.session_id, message.ttl_ms)
             case SessionRequestKind.RENEW:
@@ -59,9 +62,10 @@ async def session(request: Request) -> StateSessionResponse:
                 return StateSessionResponse(session_id=message.session_id, ttl_ms=ttl_ms)
             case SessionRequestKind.CLOSE:
                 closing = CloseStateSessionRequest(
-                    message.session_id, rights.principal,
+                    message.session_id,
+                    rights.principal,
                     request_id_of(request, message.request_id, message.kind),
-                )  # fmt: skip
+                )
                 closed = await state.change(
                     "close_state_session", closing, CloseStateSessionResponse
                 )
@@ -78,10 +82,12 @@ def _session(
     response: OpenStateSessionResponse | CloseStateSessionResponse, session_id: int, ttl_ms: int
 ) -> StateSessionResponse:
     return StateSessionResponse(
-        throttle_time_ms=response.throttle_ms, error_code=response.error,
-        error_message=response.message or None, session_id=session_id,
+        throttle_time_ms=response.throttle_ms,
+        error_code=response.error,
+        error_message=response.message or None,
+        session_id=session_id,
         ttl_ms=0 if response.error else ttl_ms,
-    )  # fmt: skip
+    )
 
 
 async def _sessions(
@@ -96,11 +102,14 @@ async def _sessions(
     all_of_them = rights.sees_all_sessions()
     return [
         StateSessionData(
-            session_id=one.session_id, name=one.name, principal=one.principal, ttl_ms=one.ttl_ms,
-            remaining_ms=remaining.get(one.session_id, 0), opened_at_ms=one.opened_at_ms,
+            session_id=one.session_id,
+            name=one.name,
+            principal=one.principal,
+            ttl_ms=one.ttl_ms,
+            remaining_ms=remaining.get(one.session_id, 0),
+            opened_at_ms=one.opened_at_ms,
             keys=state.keys_of(one.session_id),
         )
         for one in state.sessions.values()
-        if session_id in (0, one.session_id)
-        and (all_of_them or one.principal == request.principal)
-    ]  # fmt: skip
+        if session_id in (0, one.session_id) and (all_of_them or one.principal == request.principal)
+    ]

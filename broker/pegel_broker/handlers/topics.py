@@ -94,9 +94,11 @@ async def create_topics(request: Request) -> CreateTopicsResponse:
     message, broker = request.message, request.broker
     assert isinstance(message, CreateTopicsRequest)
     asked = m.CreateTopicsRequest(
-        tuple(_creatable(t) for t in message.topics), message.validate_only, message.timeout_ms,
+        tuple(_creatable(t) for t in message.topics),
+        message.validate_only,
+        message.timeout_ms,
         quota_client=quota_client(request, strict=request.version >= 6),
-    )  # fmt: skip
+    )
     answer = await ask(broker, "create_topics", asked, message.timeout_ms, m.CreateTopicsResponse)
     if isinstance(answer, ErrorCode):
         return CreateTopicsResponse(
@@ -147,12 +149,14 @@ async def delete_topics(request: Request) -> DeleteTopicsResponse:
         return DeleteTopicsResponse(
             responses=[
                 DeletableTopicResult(
-                    name=t.name, topic_id=t.topic_id, error_code=answer,
+                    name=t.name,
+                    topic_id=t.topic_id,
+                    error_code=answer,
                     error_message=answer.message,
                 )
                 for t in wanted
             ]
-        )  # fmt: skip
+        )
     return DeleteTopicsResponse(
         throttle_time_ms=answer.throttle_ms,
         responses=[
@@ -187,9 +191,11 @@ async def create_partitions(request: Request) -> CreatePartitionsResponse:
         for t in message.topics
     )
     asked = m.CreatePartitionsRequest(
-        wanted, message.validate_only, message.timeout_ms,
+        wanted,
+        message.validate_only,
+        message.timeout_ms,
         quota_client=quota_client(request, strict=request.version >= 3),
-    )  # fmt: skip
+    )
     answer = await ask(
         request.broker, "create_partitions", asked, message.timeout_ms, m.CreatePartitionsResponse
     )
@@ -222,9 +228,13 @@ async def elect_leaders(request: Request) -> ElectLeadersResponse:
         partitions = tuple((t.topic, p) for t in message.topic_partitions for p in t.partitions)
     asked = m.ElectLeadersRequest(message.election_type, partitions, message.timeout_ms)
     answer = await ask(
-        request.broker, "elect_leaders", asked, message.timeout_ms, m.ElectLeadersResponse,
+        request.broker,
+        "elect_leaders",
+        asked,
+        message.timeout_ms,
+        m.ElectLeadersResponse,
         retry_sent=message.election_type == PREFERRED,  # leaves current leaders alone
-    )  # fmt: skip
+    )
     if isinstance(answer, ErrorCode):
         return ElectLeadersResponse(error_code=answer)
     by_topic: dict[str, list[PartitionResult]] = {}

@@ -34,8 +34,10 @@ _JOINS = 5
 # Errors of the transaction coordinator that are temporary. If clients got them unchanged, they
 # would look for a new group coordinator; they get an error that makes them retry instead.
 _ASK_AGAIN = {
-    ErrorCode.NETWORK_EXCEPTION, ErrorCode.COORDINATOR_NOT_AVAILABLE, ErrorCode.NOT_COORDINATOR,
-}  # fmt: skip
+    ErrorCode.NETWORK_EXCEPTION,
+    ErrorCode.COORDINATOR_NOT_AVAILABLE,
+    ErrorCode.NOT_COORDINATOR,
+}
 
 
 @handles(ApiKey.TXN_OFFSET_COMMIT)

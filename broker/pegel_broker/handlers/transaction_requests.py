@@ -40,9 +40,11 @@ from pegel_controller.rpc.framing import RpcError
 
 # From these versions on, clients know PRODUCER_FENCED.
 _FENCED_FROM = {
-    ApiKey.INIT_PRODUCER_ID: 4, ApiKey.ADD_PARTITIONS_TO_TXN: 2, ApiKey.ADD_OFFSETS_TO_TXN: 2,
+    ApiKey.INIT_PRODUCER_ID: 4,
+    ApiKey.ADD_PARTITIONS_TO_TXN: 2,
+    ApiKey.ADD_OFFSETS_TO_TXN: 2,
     ApiKey.END_TXN: 2,
-}  # fmt: skip
+}
 # AddPartitionsToTxn from brokers, and EndTxn with a new epoch per transaction, start at these
 # versions.
 _BROKERS_FROM = 4

@@ -144,13 +144,17 @@ def describe_credentials(request: Request) -> DescribeCredentialsResponse:
     return DescribeCredentialsResponse(
         credentials=[
             StoredCredential(
-                user=user, mechanism=mechanism, iterations=one.iterations, salt=one.salt,
-                stored_key=one.stored_key, server_key=one.server_key,
+                user=user,
+                mechanism=mechanism,
+                iterations=one.iterations,
+                salt=one.salt,
+                stored_key=one.stored_key,
+                server_key=one.server_key,
             )
             for user, own in sorted(request.broker.image.credentials.items())
             for mechanism, one in sorted(own.items())
         ]
-    )  # fmt: skip
+    )
 
 
 @handles(ApiKey.RESTORE_CREDENTIALS)
@@ -160,11 +164,15 @@ async def restore_credentials(request: Request) -> RestoreCredentialsResponse:
     assert isinstance(message, RestoreCredentialsRequest)
     changes = [
         CredentialChange(
-            one.user, one.mechanism, one.iterations or -1, bytes(one.salt[: MAX_SALT_BYTES + 1]),
-            bytes(one.stored_key), bytes(one.server_key),
+            one.user,
+            one.mechanism,
+            one.iterations or -1,
+            bytes(one.salt[: MAX_SALT_BYTES + 1]),
+            bytes(one.stored_key),
+            bytes(one.server_key),
         )
         for one in message.credentials
-    ]  # fmt: skip
+    ]
     results = await _change_all(request.broker, changes) if changes else []
     return RestoreCredentialsResponse(
         results=[

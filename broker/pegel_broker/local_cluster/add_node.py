@@ -42,15 +42,20 @@ if TYPE_CHECKING:
     help="Data directory of the cluster, as given to `pegel up`.",
 )
 @click.option(
-    "--controller", "votes", is_flag=True,
+    "--controller",
+    "votes",
+    is_flag=True,
     help="Run a controller too; `pegel cluster quorum add` gives it a vote.",
-)  # fmt: skip
+)
 @click.option("--arbiter", is_flag=True, help="Run only a controller: it votes, but has no data.")
 @click.option("--rack", help="Rack of the node; replicas are spread over racks.")
 @click.option(
-    "--set", "settings", multiple=True, metavar="KEY=VALUE",
+    "--set",
+    "settings",
+    multiple=True,
+    metavar="KEY=VALUE",
     help="Broker setting; may be repeated.",
-)  # fmt: skip
+)
 @click.option("--json", "as_json", is_flag=True, help="Print one JSON line when the node is ready.")
 def add(
     data_dir: str,

@@ -290,10 +290,14 @@ def load(directory: Path) -> Layout | None:
             for i, (a, b, c) in saved["ports"].items()
         }
         return Layout(
-            saved["cluster_id"], nodes, int(saved.get("replicas", 0)),
-            saved.get("rights", False) is True, int(saved.get("page", 0)),
-            [int(i) for i in saved.get("removed", [])], [int(i) for i in saved.get("joining", [])],
-        )  # fmt: skip
+            saved["cluster_id"],
+            nodes,
+            int(saved.get("replicas", 0)),
+            saved.get("rights", False) is True,
+            int(saved.get("page", 0)),
+            [int(i) for i in saved.get("removed", [])],
+            [int(i) for i in saved.get("joining", [])],
+        )
     except (ValueError, KeyError, TypeError, AttributeError):
         raise click.ClickException(f"{file} is damaged; the data itself is untouched") from None
 

@@ -26,9 +26,12 @@ def document(
 ) -> dict[str, object]:
     """The message as JSON; ``page`` is the address of the live page, "" if there is none."""
     return {
-        "bootstrap": layout.bootstrap, "nodes": nodes, "data_dir": str(directory),
-        "ready_seconds": round(seconds, 3), "page": page or None,
-    }  # fmt: skip
+        "bootstrap": layout.bootstrap,
+        "nodes": nodes,
+        "data_dir": str(directory),
+        "ready_seconds": round(seconds, 3),
+        "page": page or None,
+    }
 
 
 def lines(layout: Layout, directory: Path, nodes: Nodes, page: str, seconds: float) -> list[str]:
@@ -45,9 +48,10 @@ def lines(layout: Layout, directory: Path, nodes: Nodes, page: str, seconds: flo
     where = f"http://{page}/" if page else f"http{'s' * encrypts}://{nodes[0]['http']}/"
     if encrypts:  # the CA is not known to browsers
         remarks.append(
-            "not encrypted, as only this machine can reach it; https:// works as well" if page
+            "not encrypted, as only this machine can reach it; https:// works as well"
+            if page
             else f"your browser has to trust {authority}"
-        )  # fmt: skip
+        )
     found = [ready, f"see it in a browser: {where}" + (f" ({'; '.join(remarks)})" * bool(remarks))]
     if f":{FIRST_PORT}" not in bootstrap:  # the default address of commands
         found.append(f"reach it: export PEGEL_BOOTSTRAP={bootstrap}")

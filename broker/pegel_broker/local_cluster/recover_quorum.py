@@ -16,9 +16,12 @@ from pegel_broker.node.server_command import read_config
 
 @click.command(short_help="Continue with one controller if a majority is lost for good.")
 @click.option(
-    "--config", "config_file", required=True, type=click.Path(dir_okay=False),
+    "--config",
+    "config_file",
+    required=True,
+    type=click.Path(dir_okay=False),
     help="The properties file of the controller that continues.",
-)  # fmt: skip
+)
 @click.option("--apply", is_flag=True, help="Do it. Without this, only say what would happen.")
 def recover(config_file: str, apply: bool) -> None:
     """Make one stopped controller the only voter, so that the cluster has a leader again.

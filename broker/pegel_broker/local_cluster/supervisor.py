@@ -185,9 +185,14 @@ class Supervisor:
                 await meet(lambda: broker.image, together)
 
             code = run_node(
-                config, on_ready, self._lifeline[0], prepare, is_breakable=self.is_breakable,
-                is_severable=True, on_progress=on_progress,
-            )  # fmt: skip
+                config,
+                on_ready,
+                self._lifeline[0],
+                prepare,
+                is_breakable=self.is_breakable,
+                is_severable=True,
+                on_progress=on_progress,
+            )
         except BaseException:
             import traceback
 
@@ -339,9 +344,10 @@ class Supervisor:
                 error = f"there is no node {order['node']}"
             else:
                 error = self._do(order["act"], child)
-        return Reply(error=error, nodes={
-            str(c.node_id): c.state if c.runs else "dead" for c in self._children.values()
-        })  # fmt: skip
+        return Reply(
+            error=error,
+            nodes={str(c.node_id): c.state if c.runs else "dead" for c in self._children.values()},
+        )
 
     def _look_for_successors(self) -> None:
         """A node that exited may have been restarted separately, as this command suggests."""
@@ -404,8 +410,10 @@ class Supervisor:
             child.exit_status = status
             if self._stopping:
                 continue
-            self._say(f"node {child.node_id} (pid {child.pid}) {_how(status)}"
-                      f"{self._last_words(child) or self._way_back(child)}")  # fmt: skip
+            self._say(
+                f"node {child.node_id} (pid {child.pid}) {_how(status)}"
+                f"{self._last_words(child) or self._way_back(child)}"
+            )
             if child.starts_again:
                 self._fork(child.node_id)
 
@@ -464,8 +472,10 @@ class Supervisor:
         while self._alive() and time.monotonic() < deadline:
             self._wait(0.2)
         for child in self._alive():
-            self._say(f"node {child.node_id} (pid {child.pid}) hangs in the kernel; it ends when "
-                      "what it waits for responds, such as its disk")  # fmt: skip
+            self._say(
+                f"node {child.node_id} (pid {child.pid}) hangs in the kernel; it ends when "
+                "what it waits for responds, such as its disk"
+            )
 
 
 def _how(status: int) -> str:

@@ -176,9 +176,10 @@ def up(
             certify(directory, node_id)
             found = properties_file.parse(text)
             write_durably(
-                directory / f"node-{node_id}" / "server.properties", text,
+                directory / f"node-{node_id}" / "server.properties",
+                text,
                 mode=0o600 if secrets_in(found) else 0o644,
-            )  # fmt: skip
+            )
             configs[node_id] = node_config(found)
             if node_id == min(layout.nodes):
                 _tell_dropped(before, found)

@@ -279,10 +279,14 @@ class PartitionLog:
             earlier = state.producers.check(header)
             if earlier is not None:
                 return AppendResult(
-                    earlier.first_offset, earlier.last_offset,
+                    earlier.first_offset,
+                    earlier.last_offset,
                     earlier.timestamp if config.log_append_time else -1,
-                    state.log_start_offset, True, 0, 0,
-                )  # fmt: skip
+                    state.log_start_offset,
+                    True,
+                    0,
+                    0,
+                )
         if config.fencing_lock and not own:
             if tokens is None:  # the topic has named its lock since the batch was checked
                 tokens = read_tokens(batch)
@@ -337,9 +341,14 @@ class PartitionLog:
             header = header._replace(max_timestamp=now_ms)
         self._append(header, view, base_offset, leader_epoch, now_ms)
         return AppendResult(
-            base_offset, state.log_end_offset - 1, append_time, state.log_start_offset, False,
-            len(view), header.record_count,
-        )  # fmt: skip
+            base_offset,
+            state.log_end_offset - 1,
+            append_time,
+            state.log_start_offset,
+            False,
+            len(view),
+            header.record_count,
+        )
 
     def append_restored(self, records: Buffer, leader_epoch: int, now_ms: int) -> AppendResult:
         """Append batches from a backup at the log end, keeping their offsets and timestamps.
@@ -359,9 +368,14 @@ class PartitionLog:
             set_leader_epoch(batch, 0, leader_epoch)
             self._append(header, batch, header.base_offset, leader_epoch, now_ms)
         return AppendResult(
-            first_offset, state.log_end_offset - 1, -1, state.log_start_offset, False,
-            len(view), sum(header.record_count for _, header in found),
-        )  # fmt: skip
+            first_offset,
+            state.log_end_offset - 1,
+            -1,
+            state.log_start_offset,
+            False,
+            len(view),
+            sum(header.record_count for _, header in found),
+        )
 
     def write_at_once(self) -> None:
         """Write pending appends now if that takes no time, because a client is waiting."""
@@ -457,9 +471,12 @@ class PartitionLog:
         index = segment.index
         assert index is not None
         index.add(
-            last_offset - segment.base_offset, segment.size, size, timestamp,
+            last_offset - segment.base_offset,
+            segment.size,
+            size,
+            timestamp,
             state.config.index_interval_bytes,
-        )  # fmt: skip
+        )
         segment.max_timestamp = index.max_timestamp
         segment.size += size
         segment.changed_ms = now_ms

@@ -268,12 +268,17 @@ class BrokerSession:
             self._yields = True
             self._on_lost()
         request = m.HeartbeatRequest(
-            self._registration.broker_id, self.broker_epoch, self.applied_index,
-            wants_fence=wants_fence, wants_shutdown=self._wants_shutdown,
-            disk_full=self._disk_full(), features=self._registration.features,
-            clock_ahead_ms=self.clock_ahead_ms, unreachable=self._unreachable(),
+            self._registration.broker_id,
+            self.broker_epoch,
+            self.applied_index,
+            wants_fence=wants_fence,
+            wants_shutdown=self._wants_shutdown,
+            disk_full=self._disk_full(),
+            features=self._registration.features,
+            clock_ahead_ms=self.clock_ahead_ms,
+            unreachable=self._unreachable(),
             is_loading=self._is_loading(),
-        )  # fmt: skip
+        )
         self._expect_response()
         try:
             response = await self._channel.call("heartbeat", request, self._patience)
@@ -423,9 +428,12 @@ class BrokerSession:
         """Raises RpcError; TimeoutError after ``hurry``."""
         is_read = self._reads_state()
         request = m.MetadataFetchRequest(
-            self._registration.broker_id, self._fetched.index, METADATA_WAIT_MS,
-            applied_index=self.applied_index, values_wait_ms=0 if is_read else VALUES_WAIT_MS,
-        )  # fmt: skip
+            self._registration.broker_id,
+            self._fetched.index,
+            METADATA_WAIT_MS,
+            applied_index=self.applied_index,
+            values_wait_ms=0 if is_read else VALUES_WAIT_MS,
+        )
         try:
             async with nullcontext() if is_read else asyncio.timeout(None) as self._unhurried:
                 return await self._channel.call("metadata_fetch", request, METADATA_TIMEOUT)

@@ -41,8 +41,11 @@ MAX_SLOW_LINES = 10
 _LOWEST_THRESHOLD = 0.001
 # These wait for other members of a group or for a change, so their duration means nothing.
 _WAITS_FOR_OTHERS = {
-    ApiKey.JOIN_GROUP, ApiKey.SYNC_GROUP, ApiKey.CONSUMER_GROUP_HEARTBEAT, ApiKey.WATCH_STATE
-}  # fmt: skip
+    ApiKey.JOIN_GROUP,
+    ApiKey.SYNC_GROUP,
+    ApiKey.CONSUMER_GROUP_HEARTBEAT,
+    ApiKey.WATCH_STATE,
+}
 _EVER = float("inf")
 _FETCH, _SHARE_FETCH = int(ApiKey.FETCH), int(ApiKey.SHARE_FETCH)
 
@@ -174,11 +177,18 @@ class Accounting:
         milliseconds["remote_ms"] = round((slot.ready - slot.returned) * 1000)
         if slot.throttled:
             milliseconds["throttle_ms"] = round(slot.throttled * 1000)
-        _log.warning(Event(
-            "slow_request", api=slot.stats.name, took_ms=round((sent - slot.arrived) * 1000),
-            **milliseconds, **where, **more, phase=longest,
-            reason=self._why(slot, longest, topic, partition),
-        ))  # fmt: skip
+        _log.warning(
+            Event(
+                "slow_request",
+                api=slot.stats.name,
+                took_ms=round((sent - slot.arrived) * 1000),
+                **milliseconds,
+                **where,
+                **more,
+                phase=longest,
+                reason=self._why(slot, longest, topic, partition),
+            )
+        )
 
     def _why(self, slot: Slot, longest: str, topic: str, partition: int) -> str:
         if longest == "queue":

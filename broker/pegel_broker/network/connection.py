@@ -204,8 +204,11 @@ class ClientConnection(FrameProtocol):
         limit = "socket.request.max.bytes" if known else "the limit before authentication"
         _log.warning(
             "closing the connection of %s: it announced a request of %d bytes (%s is %d)",
-            self.peer, size, limit, self.max_frame_bytes,
-        )  # fmt: skip
+            self.peer,
+            size,
+            limit,
+            self.max_frame_bytes,
+        )
 
     def buffer_updated(self, nbytes: int) -> None:
         self._read_at = self._now()
@@ -258,10 +261,15 @@ class ClientConnection(FrameProtocol):
         if session is None and header.api_key == ApiKey.SASL_HANDSHAKE:
             session = self._meet_broker(message)
         request = Request(
-            self._broker, message, header.api_version, header.client_id, self.peer, session,
+            self._broker,
+            message,
+            header.api_version,
+            header.client_id,
+            self.peer,
+            session,
             self.principal if session is None else session.principal,
             self.listener,
-        )  # fmt: skip
+        )
         accounting = self._accounting
         stats, patience = accounting.of(header.api_key, message)
         if stats is accounting.follower_fetch:

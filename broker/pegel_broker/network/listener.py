@@ -110,11 +110,17 @@ class ClientListener:
         self.counters = ListenerCounters()
         self.receiving = ReceivingMemory(options.max_receiving_bytes)
         self.shared = ListenerState(
-            broker, self.accounting, self.counters, self.receiving, sasl_server,
+            broker,
+            self.accounting,
+            self.counters,
+            self.receiving,
+            sasl_server,
             world.clock.monotonic,
             Metering(broker.quotas, self.accounting, world.clock.monotonic),
-            name, called, self._sasl_server_of_brokers(),
-        )  # fmt: skip
+            name,
+            called,
+            self._sasl_server_of_brokers(),
+        )
         self._connections: dict[ClientConnection, None] = {}
         self._from: Counter[str] = Counter()  # connections per client address
         self._rates = ConnectionRates(broker.quotas.windows)
@@ -192,8 +198,11 @@ class ClientListener:
         address = _address_of(connection)
         if self._from[address] >= self._may_have(address):
             self.counters.refused += 1
-            _log.warning("refusing %s: this address has %d connections (max.connections.per.ip)",
-                         connection.peer, self._from[address])  # fmt: skip
+            _log.warning(
+                "refusing %s: this address has %d connections (max.connections.per.ip)",
+                connection.peer,
+                self._from[address],
+            )
             connection.abort()
             return
         if len(self._connections) >= self._most_connections() and not self._make_room(connection):
@@ -275,8 +284,10 @@ class ClientListener:
             return
         _log.warning(
             what + ": %d connections are open, " + why + "; turned away so far: %d",
-            connection.peer, len(self._connections), self._turned_away.pop(why),
-        )  # fmt: skip
+            connection.peer,
+            len(self._connections),
+            self._turned_away.pop(why),
+        )
         self._logged_at[why] = now
 
     def on_known(self, connection: ClientConnection) -> None:
@@ -312,8 +323,10 @@ class ClientListener:
         for connection in writers:
             connection.abort()
         if writers:
-            _log.warning("closed %s of producers: no controller answers, so other brokers lead "
-                         "by now", counted(len(writers), "connection"))  # fmt: skip
+            _log.warning(
+                "closed %s of producers: no controller answers, so other brokers lead by now",
+                counted(len(writers), "connection"),
+            )
 
     def _arm(self) -> None:
         self._timer = asyncio.get_running_loop().call_later(SWEEP_INTERVAL, self._sweep)
@@ -326,8 +339,11 @@ class ClientListener:
         for connection in list(self._connections):
             since = connection.partial_since
             if since is not None and now - since > PARTIAL_FRAME_TIMEOUT:
-                _log.warning("closing %s: a request was still incomplete after %d s",
-                             connection.peer, PARTIAL_FRAME_TIMEOUT)  # fmt: skip
+                _log.warning(
+                    "closing %s: a request was still incomplete after %d s",
+                    connection.peer,
+                    PARTIAL_FRAME_TIMEOUT,
+                )
                 connection.abort()
             elif (
                 self.serving
@@ -335,8 +351,11 @@ class ClientListener:
                 and connection.session.user is None
                 and now - connection.opened_at > LOGIN_TIMEOUT
             ):
-                _log.warning("closing %s: it did not authenticate within %d s",
-                             connection.peer, LOGIN_TIMEOUT)  # fmt: skip
+                _log.warning(
+                    "closing %s: it did not authenticate within %d s",
+                    connection.peer,
+                    LOGIN_TIMEOUT,
+                )
                 connection.abort()
             elif connection.paused and now - connection.last_used > idle_max:
                 _log.warning("closing %s: it does not read its responses", connection.peer)

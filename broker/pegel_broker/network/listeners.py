@@ -62,7 +62,9 @@ def addresses_told(listeners: Sequence[ListenerConfig], bound: Sequence[Address]
             host = platform.node() or "localhost"
             _log.info(
                 "clients of %s will connect to %s:%d; --advertise sets another address",
-                listener.name, host, bound_port,
-            )  # fmt: skip
+                listener.name,
+                host,
+                bound_port,
+            )
         told.append((host, port or bound_port))
     return told

@@ -127,12 +127,19 @@ class _Client:
         quotas = self._metering.quotas
         others, quotas.not_told = quotas.not_told, 0
         more = {"not_logged": others} if others else {}
-        _log.warning(Event(
-            "client_far_above_quota", user=repr(self.user[:_LOGGED_NAME_LENGTH]),
-            client_id=repr(self.client_id[:_LOGGED_NAME_LENGTH]), peer=self.peer,
-            quota=wait.kind, limit=round(wait.limit.rate, 3), rate=round(wait.rate, 3),
-            waits_ms=round(wait.seconds * 1000), **more,
-        ))  # fmt: skip
+        _log.warning(
+            Event(
+                "client_far_above_quota",
+                user=repr(self.user[:_LOGGED_NAME_LENGTH]),
+                client_id=repr(self.client_id[:_LOGGED_NAME_LENGTH]),
+                peer=self.peer,
+                quota=wait.kind,
+                limit=round(wait.limit.rate, 3),
+                rate=round(wait.rate, 3),
+                waits_ms=round(wait.seconds * 1000),
+                **more,
+            )
+        )
 
 
 def _size(records: Records) -> int:

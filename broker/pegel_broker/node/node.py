@@ -181,16 +181,25 @@ class Node:
     def parts(self) -> Parts:
         """A snapshot of the components for the HTTP pages."""
         return Parts(
-            self.config, self.world.clock, self.vitals, self.http_counters,
-            ready=self.ready.is_set(), stopping=self.stopping,
+            self.config,
+            self.world.clock,
+            self.vitals,
+            self.http_counters,
+            ready=self.ready.is_set(),
+            stopping=self.stopping,
             failure=str(self.failed.result()) if self.failed.done() else None,
-            controller=self.controller, channel=self.channel, logs=self.logs,
-            replicas=self.replicas, coordinators=self.coordinators,
+            controller=self.controller,
+            channel=self.channel,
+            logs=self.logs,
+            replicas=self.replicas,
+            coordinators=self.coordinators,
             share_groups=None if self.broker is None else self.broker.share_groups,
             listener=self.listener,
-            session=self.session, group_lag=self.group_lag,
-            certificate=self.encryptions.own, visitors=self.visitors,
-        )  # fmt: skip
+            session=self.session,
+            group_lag=self.group_lag,
+            certificate=self.encryptions.own,
+            visitors=self.visitors,
+        )
 
     # -- start
 
@@ -213,8 +222,10 @@ class Node:
     async def _start(self) -> None:
         config, disk = self.config, self.world.disk
         if config.idle_settings:
-            _log.info("these settings have no effect in Pegel (docs/settings.md says why): %s",
-                      ", ".join(config.idle_settings))  # fmt: skip
+            _log.info(
+                "these settings have no effect in Pegel (docs/settings.md says why): %s",
+                ", ".join(config.idle_settings),
+            )
         if config.has_certificate:
             self._look_at_certificates()
             self._tasks.append(
@@ -301,13 +312,16 @@ class Node:
             else:
                 knows, encrypted = self._knows_clients(listener), listener.encrypted
             if not knows and listener is None:
-                _log.warning("HTTP pages on %s without authentication: %s", where,
-                             open_to_all(self.config))  # fmt: skip
+                _log.warning(
+                    "HTTP pages on %s without authentication: %s", where, open_to_all(self.config)
+                )
             elif not knows:
                 _log.warning("listening on %s %s", where, _OPEN)
             elif not encrypted:
-                _log.warning("listening on %s without encryption: others may be able to read "
-                             "the traffic", where)  # fmt: skip
+                _log.warning(
+                    "listening on %s without encryption: others may be able to read the traffic",
+                    where,
+                )
         try:
             return await starting
         except OSError as error:
@@ -401,8 +415,11 @@ class Node:
             and config.value_at_start("listener.name.controller.ssl.client.auth") == "required"
         )
         if address[0] not in LOOPBACK_HOSTS and not knows:
-            _log.warning("the controller listens on %s %s; let only the other nodes reach it",
-                         write_address(*address), _OPEN)  # fmt: skip
+            _log.warning(
+                "the controller listens on %s %s; let only the other nodes reach it",
+                write_address(*address),
+                _OPEN,
+            )
         try:
             await self.controller.start()
         except OSError as error:
@@ -432,29 +449,34 @@ class Node:
             )
         _log.warning(
             "%s: the controller has no vote until it has copied the log from the others. If too "
-            "few of them are left to elect a leader, restore the log from a backup", lost,
-        )  # fmt: skip
+            "few of them are left to elect a leader, restore the log from a backup",
+            lost,
+        )
 
     async def _start_broker(self, cluster_id: str) -> None:
         config, world = self.config, self.world
         self.channel = ControllerChannel(
             self._networks.between_controllers(encrypted=config.encrypts_controllers),
-            config.node_id, merge_controllers(config.controllers, self._known),
+            config.node_id,
+            merge_controllers(config.controllers, self._known),
             lambda: cluster_id,
-            on_connected=self._on_controller, on_refused_hello=self._on_refused,
+            on_connected=self._on_controller,
+            on_refused_hello=self._on_refused,
             secrets=self._secrets,
             call_here=self.controller.call_here if self.controller else None,
             log_id=self._log_id,
-        )  # fmt: skip
+        )
         self.channel.start()
         if not cluster_id:
             await self._or_failure(self.channel.wait_connected())
             cluster_id = self.channel.cluster_id
         boot_id, page_cache_lost = self._boot_id()
         self.logs = LogManager(
-            world, [self._log_dir], files=self.files,
+            world,
+            [self._log_dir],
+            files=self.files,
             reserve=config.number_at_start("log.dir.reserved.bytes"),
-        )  # fmt: skip
+        )
         self.logs.on_directory_offline = self._on_directory_offline
         await self.logs.start(cluster_id, config.node_id, page_cache_lost=page_cache_lost)
         self.vitals.watch(self.logs)
@@ -487,18 +509,26 @@ class Node:
         assert self.replicas is not None
         assert self.offline is not None
         self.session = BrokerSession(
-            world, self.channel, registration,
+            world,
+            self.channel,
+            registration,
             config.number_at_start("broker.heartbeat.interval.ms") / 1000,
-            self._on_metadata, self.replicas.on_lease, self.replicas.resign,
-            self.replicas.hand_over, self.logs.stalled_seconds, self.offline.pending,
-            self.replicas.pending_replicas.pending, self.replicas.log_ends,
+            self._on_metadata,
+            self.replicas.on_lease,
+            self.replicas.resign,
+            self.replicas.hand_over,
+            self.logs.stalled_seconds,
+            self.offline.pending,
+            self.replicas.pending_replicas.pending,
+            self.replicas.log_ends,
             lambda: self.logs is not None and self.logs.is_full,
             partial(self.replicas.acknowledge, patience=HAND_OVER_PATIENCE),
             self.controller.image_at if self.controller else lambda _index, _term: None,
             self._unreachable,
-            config.number_at_start("broker.disk.timeout.ms") / 1000, self.broker.state.is_read,
+            config.number_at_start("broker.disk.timeout.ms") / 1000,
+            self.broker.state.is_read,
             self.broker.coordinators.is_loading,
-        )  # fmt: skip
+        )
         self.replicas.pending_replicas.on_all_here = self.session.wake
         self.replicas.pending_replicas.on_failed = self.session.on_untaken
         self.broker.state.hurry = self.session.hurry
@@ -608,15 +638,19 @@ class Node:
     def _assemble_broker(self) -> None:
         config = self.config
         world = self._broker_world = self._networks.of_broker(
-            config.listeners[0].name, self._is_encrypted, self._listener_counters,
+            config.listeners[0].name,
+            self._is_encrypted,
+            self._listener_counters,
             encrypted=config.encrypts_clients,
-        )  # fmt: skip
+        )
         assert self.logs is not None
         assert self.channel is not None
         offline = self.offline = OfflineReport(
-            config.node_id, self.channel, self._broker_epoch,
+            config.node_id,
+            self.channel,
+            self._broker_epoch,
             lambda: self.replicas.offline if self.replicas is not None else {},
-        )  # fmt: skip
+        )
         self._tasks.append(asyncio.create_task(offline.run(), name="offline-report"))
         replicas = self.replicas = ReplicaManager(
             world,
@@ -655,18 +689,27 @@ class Node:
             node_id=config.node_id,
         )
         self.broker = Broker(
-            world, config.node_id, MetadataImage(), self.replicas, self.channel,
+            world,
+            config.node_id,
+            MetadataImage(),
+            self.replicas,
+            self.channel,
             FetchSessionCache(
                 world.random, config.number_at_start("max.incremental.fetch.session.cache.slots")
             ),
             producer_ids,
-            config.settings, self.coordinators, self.peers, config.listeners[0].name,
+            config.settings,
+            self.coordinators,
+            self.peers,
+            config.listeners[0].name,
             new_authorizer(config.value_at_start, world.clock.monotonic),
-            ClientQuotas(Windows(
-                config.number_at_start("quota.window.num"),
-                config.number_at_start("quota.window.size.seconds"),
-            )),
-        )  # fmt: skip
+            ClientQuotas(
+                Windows(
+                    config.number_at_start("quota.window.num"),
+                    config.number_at_start("quota.window.size.seconds"),
+                )
+            ),
+        )
         if (
             advice := advise_on_connections(self.files, self.broker.number_now("max.connections"))
         ) is not None:

@@ -81,9 +81,12 @@ class OfflineReport:
         """Returns whether the controller has committed the report."""
         failed = sorted(self._offline().items())
         request = m.UpdateOfflineReplicasRequest(
-            self._node_id, self._broker_epoch(), (),
-            tuple(key for key, _ in failed), tuple(reason for _, reason in failed),
-        )  # fmt: skip
+            self._node_id,
+            self._broker_epoch(),
+            (),
+            tuple(key for key, _ in failed),
+            tuple(reason for _, reason in failed),
+        )
         try:
             response = await self._channel.call("update_offline_replicas", request, REPORT_TIMEOUT)
         except (RpcError, RpcRefusedError) as error:

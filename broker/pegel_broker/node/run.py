@@ -191,8 +191,10 @@ def make_private(directory: Path) -> None:
     except OSError as error:
         _log.warning(
             "other users may be able to read the secrets in %s: its permissions cannot be changed "
-            "(%s); make the user of this process its owner", directory, error.strerror,
-        )  # fmt: skip
+            "(%s); make the user of this process its owner",
+            directory,
+            error.strerror,
+        )
 
 
 def run_node(

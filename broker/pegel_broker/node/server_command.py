@@ -231,11 +231,17 @@ def read_config(
                 values = as_still_known(Path(config_file), values)
         values |= dict(map(key_and_value, settings))
         names = {
-            "node_id": "node.id", "roles": "process.roles", "data_dir": "data.dir",
-            "listen": "listeners", "advertise": "advertised.listeners",
-            "controllers": "controllers", "http": "http.listener", "rack": "broker.rack",
-            "cluster_id": "cluster.id", "controller_listen": "controller.listener",
-        }  # fmt: skip
+            "node_id": "node.id",
+            "roles": "process.roles",
+            "data_dir": "data.dir",
+            "listen": "listeners",
+            "advertise": "advertised.listeners",
+            "controllers": "controllers",
+            "http": "http.listener",
+            "rack": "broker.rack",
+            "cluster_id": "cluster.id",
+            "controller_listen": "controller.listener",
+        }
         values |= {names[k]: str(v) for k, v in options.items() if v is not None}
         return node_config(with_own_address(RealDisk(), values))
     except FileNotFoundError:

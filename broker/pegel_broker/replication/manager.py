@@ -95,10 +95,14 @@ class ReplicaManager:
         purgatory = self.purgatory = Purgatory()
         pending_replicas = self.pending_replicas = PendingReplicas()
         isr = self._isr = AlterPartitionManager(
-            clock, metadata, partitions, alter_partition, options.lag_time_max,
+            clock,
+            metadata,
+            partitions,
+            alter_partition,
+            options.lag_time_max,
             FollowerLinks(min(options.silence_max, options.lag_time_max), options.lag_time_max),
             lambda: self.follower_fetches.heard_at(),  # noqa: PLW0108 (it is made below)
-        )  # fmt: skip
+        )
         # As a leader.
         retried_batches = self.retried_batches = RetriedBatches()
         appender = self._appender = Appender(
@@ -110,9 +114,13 @@ class ReplicaManager:
         )
         self._record_deletion = RecordDeletion(clock, metadata, partitions, lease)
         self._source = Source(
-            clock, metadata, partitions, FollowerProgress(clock, isr, self._record_deletion),
-            self.leader_limit, self.sending,
-        )  # fmt: skip
+            clock,
+            metadata,
+            partitions,
+            FollowerProgress(clock, isr, self._record_deletion),
+            self.leader_limit,
+            self.sending,
+        )
         self.follower_fetches = FollowerFetches(self._source, purgatory, self.stats)
         # As a follower, and for metadata updates.
         fetchers = self._fetchers = ReplicaFetchers(
@@ -128,9 +136,16 @@ class ReplicaManager:
             directory.on_exhausted = fetchers.on_no_room
         self._configs = TopicConfigs(metadata, partitions, fetchers, self.leader_limit)
         self._metadata_applier = MetadataApplier(
-            logs, metadata, partitions, purgatory, ReplicaRoles(clock, fetchers, isr),
-            pending_replicas, self.stats, clock, on_offline or (lambda: None),
-        )  # fmt: skip
+            logs,
+            metadata,
+            partitions,
+            purgatory,
+            ReplicaRoles(clock, fetchers, isr),
+            pending_replicas,
+            self.stats,
+            clock,
+            on_offline or (lambda: None),
+        )
         self.offline = partitions.offline  # replicas whose log failed, and why
         self.topic_stats = partitions.topic_stats
 
@@ -321,9 +336,14 @@ class ReplicaManager:
     ) -> OffsetResult | asyncio.Future[OffsetResult]:
         """The offset for a timestamp in ms, or for one of Kafka's special timestamps."""
         return list_offsets.list_offset(
-            self._partitions, topic, partition, timestamp, current_leader_epoch,
-            debugging=debugging, read_committed=read_committed,
-        )  # fmt: skip
+            self._partitions,
+            topic,
+            partition,
+            timestamp,
+            current_leader_epoch,
+            debugging=debugging,
+            read_committed=read_committed,
+        )
 
     def end_offset_for_epoch(
         self, topic: str, partition: int, current_leader_epoch: int, leader_epoch: int

@@ -60,9 +60,14 @@ class BrokerAuthorizer:
         )
 
     def on_refused(
-        self, principal: str, peer: str, api: str, operation: Operation, resource: Resource,
+        self,
+        principal: str,
+        peer: str,
+        api: str,
+        operation: Operation,
+        resource: Resource,
         name: str,
-    ) -> None:  # fmt: skip
+    ) -> None:
         """Count a denial, and log it."""
         self.refused[resource] += 1
         now = self._now()
@@ -77,10 +82,18 @@ class BrokerAuthorizer:
         self._told[what] = None
         more = {"refused_before": self._untold} if self._untold else {}
         self._untold = 0
-        _log.warning(Event(
-            "authorization_failed", principal=repr(principal), peer=peer, api=api,
-            operation=words(operation), resource=words(resource), name=repr(name), **more,
-        ))  # fmt: skip
+        _log.warning(
+            Event(
+                "authorization_failed",
+                principal=repr(principal),
+                peer=peer,
+                api=api,
+                operation=words(operation),
+                resource=words(resource),
+                name=repr(name),
+                **more,
+            )
+        )
 
 
 def new_authorizer(

@@ -286,9 +286,12 @@ class HandshakeFailures:
         self._told[kind] = (now, 0)
         advice = _ADVICE.get(error.cause)
         _log.warning(
-            f"{what}: %s%s%s", peer, error, f"; {advice}" if advice else "",
+            f"{what}: %s%s%s",
+            peer,
+            error,
+            f"; {advice}" if advice else "",
             f" (and {others} like it before)" if others else "",
-        )  # fmt: skip
+        )
 
 
 class PortProtocol(Enum):
@@ -374,17 +377,20 @@ class NodeNetworks:
         encryption = self._encryptions.at(CONTROLLER_PREFIX)
         spoken = _spoken(encryption, encrypted)
         return self._replaced(
-            encryption, spoken, lambda _host, _port: spoken,
+            encryption,
+            spoken,
+            lambda _host, _port: spoken,
             accepting=lambda contexts: contexts.accepting_nodes,
-        )  # fmt: skip
+        )
 
     def of_pages(self, counters: ListenerCounters, *, encrypted: bool) -> World:
         encryption = self._encryptions.at("")
         return self._replaced(
-            encryption, _spoken(encryption, encrypted),
+            encryption,
+            _spoken(encryption, encrypted),
             accepting=lambda contexts: contexts.accepting_anybody,
             counters=lambda: counters,
-        )  # fmt: skip
+        )
 
     def of_broker(
         self,
@@ -397,10 +403,11 @@ class NodeNetworks:
         """``connects(host, port)``: whether the broker at that address uses TLS."""
         encryption = self._encryptions.at(listener)
         return self._replaced(
-            encryption, _spoken(encryption, encrypted),
+            encryption,
+            _spoken(encryption, encrypted),
             lambda host, port: PortProtocol.TLS if connects(host, port) else PortProtocol.PLAIN,
             counters=counters,
-        )  # fmt: skip
+        )
 
     def _replaced(
         self,
@@ -412,7 +419,12 @@ class NodeNetworks:
         counters: Callable[[], ListenerCounters] | None = None,
     ) -> World:
         network = NodeNetwork(
-            self._world.network, encryption, self._complaints,
-            accepts=accepts, connects=connects, accepting=accepting, counters=counters,
-        )  # fmt: skip
+            self._world.network,
+            encryption,
+            self._complaints,
+            accepts=accepts,
+            connects=connects,
+            accepting=accepting,
+            counters=counters,
+        )
         return replace(self._world, network=network)

@@ -59,7 +59,12 @@ class Issuers:
         if key not in self._made:
             refresh, retry, retry_max = times
             self._made[key] = Issuer(
-                url, load, rules, self._world.clock,
-                refresh=refresh, retry=retry, retry_max=retry_max,
-            )  # fmt: skip
+                url,
+                load,
+                rules,
+                self._world.clock,
+                refresh=refresh,
+                retry=retry,
+                retry_max=retry_max,
+            )
         return self._made[key]

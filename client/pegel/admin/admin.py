@@ -122,9 +122,16 @@ R = TypeVar("R", bound=_TopicResult)
 
 
 class Admin(
-    FeatureAdmin, GroupAdmin, QuorumAdmin, QuotaAdmin, ReassignmentAdmin, RecordAdmin, RightsAdmin,
-    TransactionAdmin, UserAdmin,
-):  # fmt: skip
+    FeatureAdmin,
+    GroupAdmin,
+    QuorumAdmin,
+    QuotaAdmin,
+    ReassignmentAdmin,
+    RecordAdmin,
+    RightsAdmin,
+    TransactionAdmin,
+    UserAdmin,
+):
     """Admin calls of one client; each takes a ``timeout`` in seconds."""
 
     async def create_topic(
@@ -170,9 +177,12 @@ class Admin(
         defaults = not assignment and -1 in {partitions, replication}
         try:
             response = await self._ask_controller(
-                request, CreateTopicsResponse, lambda r: [t.error_code for t in r.topics],
-                timeout=wait, min_version=4 if defaults else 0,
-            )  # fmt: skip
+                request,
+                CreateTopicsResponse,
+                lambda r: [t.error_code for t in r.topics],
+                timeout=wait,
+                min_version=4 if defaults else 0,
+            )
         except UnsupportedVersionError:
             if not defaults:
                 raise
@@ -195,9 +205,11 @@ class Admin(
             timeout_ms=brokers_share_ms(wait),
         )
         response = await self._ask_controller(
-            request, DeleteTopicsResponse, lambda r: [t.error_code for t in r.responses],
+            request,
+            DeleteTopicsResponse,
+            lambda r: [t.error_code for t in r.responses],
             timeout=wait,
-        )  # fmt: skip
+        )
         _of_topic(name, response.responses, needs="delete")
         self._cluster.metadata.view.forget(name)
 
@@ -214,9 +226,11 @@ class Admin(
             timeout_ms=brokers_share_ms(wait),
         )
         response = await self._ask_controller(
-            request, CreatePartitionsResponse, lambda r: [t.error_code for t in r.results],
+            request,
+            CreatePartitionsResponse,
+            lambda r: [t.error_code for t in r.results],
             timeout=wait,
-        )  # fmt: skip
+        )
         _of_topic(name, response.results, needs="alter")
         self._cluster.metadata.request_refresh()
 
@@ -259,12 +273,17 @@ class Admin(
             start, end = starts.get(tp), ends.get(tp)
             partitions.append(
                 PartitionDescription(
-                    p.partition, p.leader, p.leader_epoch, p.replicas, p.isr, p.offline_replicas,
+                    p.partition,
+                    p.leader,
+                    p.leader_epoch,
+                    p.replicas,
+                    p.isr,
+                    p.offline_replicas,
                     p.eligible_leader_replicas,
                     None if start is None else start.offset,
                     None if end is None else end.offset,
                 )
-            )  # fmt: skip
+            )
         return TopicDescription(topic.name, topic.topic_id, topic.is_internal, tuple(partitions))
 
     @soon_known
@@ -306,16 +325,23 @@ class Admin(
         for result in response.results:
             if result.error_code:
                 raise broker_error(
-                    result.error_code, _whose(kind, name), result.error_message or None,
-                    needs="describe-configs", name=name,
-                )  # fmt: skip
+                    result.error_code,
+                    _whose(kind, name),
+                    result.error_message or None,
+                    needs="describe-configs",
+                    name=name,
+                )
             entries += [
                 ConfigEntry(
-                    c.name, c.value, _source(c.config_source), c.read_only, c.is_sensitive,
+                    c.name,
+                    c.value,
+                    _source(c.config_source),
+                    c.read_only,
+                    c.is_sensitive,
                     c.documentation,
                 )
                 for c in result.configs
-            ]  # fmt: skip
+            ]
         return sorted(entries, key=lambda entry: entry.name)
 
     @soon_known
@@ -364,9 +390,12 @@ class Admin(
         for result in response.responses:
             if result.error_code:
                 raise broker_error(
-                    result.error_code, _whose(kind, name), result.error_message or None,
-                    needs="alter-configs", name=name,
-                )  # fmt: skip
+                    result.error_code,
+                    _whose(kind, name),
+                    result.error_message or None,
+                    needs="alter-configs",
+                    name=name,
+                )
 
     async def describe_cluster(self, *, timeout: float | None = None) -> ClusterDescription:
         """The cluster's id, controller and brokers, including fenced ones if reported."""
@@ -375,9 +404,11 @@ class Admin(
         for fenced in (True, False):
             with suppress(UnsupportedVersionError):
                 response = await self._cluster.ask_any(
-                    DescribeClusterRequest(include_fenced_brokers=fenced), DescribeClusterResponse,
-                    timeout=wait, patience=wait / 3,
-                )  # fmt: skip
+                    DescribeClusterRequest(include_fenced_brokers=fenced),
+                    DescribeClusterResponse,
+                    timeout=wait,
+                    patience=wait / 3,
+                )
                 break
         if response is None:  # Kafka before 2.8
             return await self._describe_by_metadata(wait)
@@ -429,9 +460,15 @@ class Admin(
                 )
                 error = error_name(result.error_code) if result.error_code else None
                 found.append(
-                    LogDir(node_id, result.log_dir, error, result.total_bytes,
-                           result.usable_bytes, replicas)
-                )  # fmt: skip
+                    LogDir(
+                        node_id,
+                        result.log_dir,
+                        error,
+                        result.total_bytes,
+                        result.usable_bytes,
+                        replicas,
+                    )
+                )
         return found
 
     async def elect_leaders(
@@ -498,9 +535,14 @@ class Admin(
             BrokerError: the active controller does not respond.
         """
         return await events.events(
-            self._cluster, after=after, topic=topic, partition=partition, limit=limit,
-            max_wait=max_wait, timeout=self._timeout(timeout),
-        )  # fmt: skip
+            self._cluster,
+            after=after,
+            topic=topic,
+            partition=partition,
+            limit=limit,
+            max_wait=max_wait,
+            timeout=self._timeout(timeout),
+        )
 
     async def levels(self, broker: int, *, timeout: float | None = None) -> list[PartitionLevel]:
         """Log end offsets and high watermarks of the partitions that a broker leads.
@@ -563,12 +605,13 @@ class Admin(
             request = DescribeConfigsRequest(
                 resources=[
                     DescribeConfigsResource(
-                        resource_type=ConfigResourceType.TOPIC, resource_name=name,
+                        resource_type=ConfigResourceType.TOPIC,
+                        resource_name=name,
                         configuration_keys=[key],
                     )
                     for name in some
                 ]
-            )  # fmt: skip
+            )
             response = await self._cluster.ask_any(
                 request, DescribeConfigsResponse, timeout=wait, patience=wait / 3
             )
@@ -578,9 +621,12 @@ class Admin(
                 if result.error_code:
                     what = f"topic {result.resource_name!r}"
                     raise broker_error(
-                        result.error_code, what, result.error_message or None,
-                        needs="describe-configs", name=result.resource_name,
-                    )  # fmt: skip
+                        result.error_code,
+                        what,
+                        result.error_message or None,
+                        needs="describe-configs",
+                        name=result.resource_name,
+                    )
                 for entry in result.configs:
                     if entry.value is not None:
                         found[result.resource_name] = entry.value

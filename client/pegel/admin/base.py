@@ -109,9 +109,12 @@ class AdminBase:
             try:
                 if not self._finds_controller:
                     response = await cluster.ask_any(
-                        request, response_type,
-                        timeout=left, patience=patience, min_version=min_version,
-                    )  # fmt: skip
+                        request,
+                        response_type,
+                        timeout=left,
+                        patience=patience,
+                        min_version=min_version,
+                    )
                 else:
                     if attempts or metadata.view.controller_id not in metadata.view.brokers:
                         await metadata.refresh(timeout=left)

@@ -44,24 +44,30 @@ async def describe_at(
         PegelError: it does not respond.
     """
     response = await cluster.pool.ask(
-        coordinator, DescribeGroupsRequest(groups=list(groups)), DescribeGroupsResponse,
+        coordinator,
+        DescribeGroupsRequest(groups=list(groups)),
+        DescribeGroupsResponse,
         timeout=timeout,
-    )  # fmt: skip
+    )
     found = {g.group_id: _classic(g, coordinator.node_id) for g in response.groups}
     # That API says of all other kinds of groups that they do not exist.
     if others := _unknown(found):
         with suppress(UnsupportedVersionError):
             answer = await cluster.pool.ask(
-                coordinator, modern.ConsumerGroupDescribeRequest(group_ids=others),
-                modern.ConsumerGroupDescribeResponse, timeout=timeout,
-            )  # fmt: skip
+                coordinator,
+                modern.ConsumerGroupDescribeRequest(group_ids=others),
+                modern.ConsumerGroupDescribeResponse,
+                timeout=timeout,
+            )
             found |= {g.group_id: _modern(g, coordinator.node_id) for g in answer.groups}
     if others := _unknown(found):
         with suppress(UnsupportedVersionError):
             told = await cluster.pool.ask(
-                coordinator, share.ShareGroupDescribeRequest(group_ids=others),
-                share.ShareGroupDescribeResponse, timeout=timeout,
-            )  # fmt: skip
+                coordinator,
+                share.ShareGroupDescribeRequest(group_ids=others),
+                share.ShareGroupDescribeResponse,
+                timeout=timeout,
+            )
             found |= {g.group_id: _share(g, coordinator.node_id) for g in told.groups}
     return list(found.values())
 
@@ -100,17 +106,27 @@ def _modern(g: modern.DescribedGroup, coordinator: int) -> Described:
         return Described(g.group_id, code, None)
     members = [
         GroupMember(
-            m.member_id, m.instance_id, m.client_id, m.client_host.lstrip("/"),
+            m.member_id,
+            m.instance_id,
+            m.client_id,
+            m.client_host.lstrip("/"),
             _partitions(m.assignment),
             type="classic" if m.member_type == _CLASSIC_MEMBER else "consumer",
-            epoch=m.member_epoch, target=_partitions(m.target_assignment),
+            epoch=m.member_epoch,
+            target=_partitions(m.target_assignment),
         )
         for m in g.members
-    ]  # fmt: skip
+    ]
     description = GroupDescription(
-        g.group_id, g.group_state, PROTOCOL_TYPE, g.assignor_name, coordinator, _sorted(members),
-        "consumer", g.group_epoch,
-    )  # fmt: skip
+        g.group_id,
+        g.group_state,
+        PROTOCOL_TYPE,
+        g.assignor_name,
+        coordinator,
+        _sorted(members),
+        "consumer",
+        g.group_epoch,
+    )
     return Described(g.group_id, 0, description)
 
 
@@ -119,15 +135,26 @@ def _share(g: share.DescribedGroup, coordinator: int) -> Described:
         return Described(g.group_id, 0 if g.error_code in _NO_SHARE_GROUP else g.error_code, None)
     members = [
         GroupMember(
-            m.member_id, None, m.client_id, m.client_host.lstrip("/"), _partitions(m.assignment),
-            type=SHARE, epoch=m.member_epoch,
+            m.member_id,
+            None,
+            m.client_id,
+            m.client_host.lstrip("/"),
+            _partitions(m.assignment),
+            type=SHARE,
+            epoch=m.member_epoch,
         )
         for m in g.members
-    ]  # fmt: skip
+    ]
     description = GroupDescription(
-        g.group_id, g.group_state, SHARE, g.assignor_name, coordinator, _sorted(members),
-        SHARE, g.group_epoch,
-    )  # fmt: skip
+        g.group_id,
+        g.group_state,
+        SHARE,
+        g.assignor_name,
+        coordinator,
+        _sorted(members),
+        SHARE,
+        g.group_epoch,
+    )
     return Described(g.group_id, 0, description)
 
 

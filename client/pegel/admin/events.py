@@ -122,7 +122,20 @@ async def eligible_leader_replicas(
 
 def _event(e: DescribedEvent) -> ClusterEvent:
     return ClusterEvent(
-        e.sequence, e.metadata_index, e.at_ms, e.kind, e.broker_id, e.topic, e.partition,
-        e.reason, e.detail, e.leader, e.old_leader, e.leader_epoch, tuple(e.isr),
-        tuple(e.old_isr), tuple(e.eligible_leader_replicas), tuple(e.replicas),
-    )  # fmt: skip
+        e.sequence,
+        e.metadata_index,
+        e.at_ms,
+        e.kind,
+        e.broker_id,
+        e.topic,
+        e.partition,
+        e.reason,
+        e.detail,
+        e.leader,
+        e.old_leader,
+        e.leader_epoch,
+        tuple(e.isr),
+        tuple(e.old_isr),
+        tuple(e.eligible_leader_replicas),
+        tuple(e.replicas),
+    )

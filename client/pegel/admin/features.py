@@ -86,10 +86,12 @@ class FeatureAdmin(AdminBase):
             feature_updates=[update], validate_only=validate_only, timeout_ms=brokers_share_ms(wait)
         )
         response = await self._ask_controller(
-            request, UpdateFeaturesResponse,
+            request,
+            UpdateFeaturesResponse,
             lambda r: [r.error_code, *(one.error_code for one in r.results)],
-            timeout=wait, min_version=_KINDS_FROM,
-        )  # fmt: skip
+            timeout=wait,
+            min_version=_KINDS_FROM,
+        )
         for code, message in [
             (response.error_code, response.error_message),
             *((one.error_code, one.error_message) for one in response.results),

@@ -53,8 +53,11 @@ from pegel.types import CommittedOffset, TopicPartition
 
 # Groups per DescribeGroups request: the response includes the assignment of every member.
 _DESCRIBED_AT_ONCE = 200
-_MOVED = {ErrorCode.NOT_COORDINATOR, ErrorCode.COORDINATOR_NOT_AVAILABLE,
-          ErrorCode.COORDINATOR_LOAD_IN_PROGRESS}  # fmt: skip
+_MOVED = {
+    ErrorCode.NOT_COORDINATOR,
+    ErrorCode.COORDINATOR_NOT_AVAILABLE,
+    ErrorCode.COORDINATOR_LOAD_IN_PROGRESS,
+}
 
 
 class GroupAdmin(AdminBase):
@@ -198,8 +201,11 @@ class GroupAdmin(AdminBase):
         return GroupActivity(
             {
                 m.member_id: MemberActivity(
-                    m.silent_ms / 1000, None if m.session_left_ms < 0 else m.session_left_ms / 1000,
-                    m.heartbeat_interval_ms / 1000, m.is_connected, m.was_heard,
+                    m.silent_ms / 1000,
+                    None if m.session_left_ms < 0 else m.session_left_ms / 1000,
+                    m.heartbeat_interval_ms / 1000,
+                    m.is_connected,
+                    m.was_heard,
                     None if m.age_ms < 0 else m.age_ms / 1000,
                 )
                 for m in response.members
@@ -209,7 +215,7 @@ class GroupAdmin(AdminBase):
                 for topic in response.topics
                 for p in topic.partitions
             },
-        )  # fmt: skip
+        )
 
     async def delete_group(self, group: str, *, timeout: float | None = None) -> None:
         """Delete a group that has no members, and its offsets.
@@ -409,14 +415,18 @@ class GroupAdmin(AdminBase):
             ages = await oldest_unread(self._cluster, unread, until, wait)
         return [
             PartitionLag(
-                tp.topic, tp.partition, committed.get(tp), starts[tp].offset, ends[tp].offset,
+                tp.topic,
+                tp.partition,
+                committed.get(tp),
+                starts[tp].offset,
+                ends[tp].offset,
                 ends[tp].offset - unread[tp] if tp in unread else 0,
                 ages.get(tp, 0.0) if seconds else None,
             )
             if tp in starts
             else PartitionLag(tp.topic, tp.partition, committed.get(tp), None, None, None, None)
             for tp in known
-        ]  # fmt: skip
+        ]
 
     async def _existing(
         self, wanted: set[TopicPartition], wait: float

@@ -37,11 +37,24 @@ def levels_of(leader: int, response: DescribeLevelsResponse) -> Iterator[Partiti
         for _ in range(count)
     )
     for name, number, epoch, start, committed, end, size, count in zip(
-        names, response.partitions, response.leader_epochs, response.log_starts,
-        response.high_watermarks, response.log_ends, response.sizes, response.follower_counts,
+        names,
+        response.partitions,
+        response.leader_epochs,
+        response.log_starts,
+        response.high_watermarks,
+        response.log_ends,
+        response.sizes,
+        response.follower_counts,
         strict=True,
-    ):  # fmt: skip
+    ):
         yield PartitionLevel(
-            name, number, leader, epoch, start, committed, end, size,
+            name,
+            number,
+            leader,
+            epoch,
+            start,
+            committed,
+            end,
+            size,
             tuple(islice(followers, count)),
-        )  # fmt: skip
+        )

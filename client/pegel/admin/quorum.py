@@ -74,9 +74,12 @@ class QuorumAdmin(AdminBase):
 
         p = found[0]
         return QuorumDescription(
-            p.leader_id, p.leader_epoch, p.high_watermark,
-            tuple(shown(v) for v in p.current_voters), tuple(shown(o) for o in p.observers),
-        )  # fmt: skip
+            p.leader_id,
+            p.leader_epoch,
+            p.high_watermark,
+            tuple(shown(v) for v in p.current_voters),
+            tuple(shown(o) for o in p.observers),
+        )
 
     async def _first_response(
         self, request: DescribeQuorumRequest, timeout: float
@@ -153,9 +156,10 @@ class QuorumAdmin(AdminBase):
             BrokerError: says what would be possible.
         """
         response = await self._cluster.ask_any(
-            RemoveRaftVoterRequest(voter_id=node_id), RemoveRaftVoterResponse,
+            RemoveRaftVoterRequest(voter_id=node_id),
+            RemoveRaftVoterResponse,
             timeout=self._timeout(timeout),
-        )  # fmt: skip
+        )
         if response.error_code:
             what = f"controller {node_id}"
             raise broker_error(response.error_code, what, response.error_message, needs="alter")

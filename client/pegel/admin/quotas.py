@@ -33,9 +33,10 @@ class QuotaAdmin(AdminBase):
     async def describe_quotas(self, *, timeout: float | None = None) -> list[ClientQuota]:
         """All quotas of the cluster."""
         response = await self._cluster.ask_any(
-            DescribeClientQuotasRequest(), DescribeClientQuotasResponse,
+            DescribeClientQuotasRequest(),
+            DescribeClientQuotasResponse,
             timeout=self._timeout(timeout),
-        )  # fmt: skip
+        )
         if response.error_code:
             raise broker_error(
                 response.error_code, "quotas", response.error_message, needs="describe-configs"
@@ -82,9 +83,10 @@ class QuotaAdmin(AdminBase):
         ]
         response = await self._ask_controller(
             AlterClientQuotasRequest(entries=[EntryData(entity=entity, ops=changes)]),
-            AlterClientQuotasResponse, lambda r: [e.error_code for e in r.entries],
+            AlterClientQuotasResponse,
+            lambda r: [e.error_code for e in r.entries],
             timeout=self._timeout(timeout),
-        )  # fmt: skip
+        )
         for result in response.entries:
             if result.error_code:
                 raise broker_error(

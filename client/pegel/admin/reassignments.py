@@ -76,9 +76,12 @@ class ReassignmentAdmin(AdminBase):
         wait = self._timeout(timeout)
         request = ListPartitionReassignmentsRequest(topics=None, timeout_ms=brokers_share_ms(wait))
         response = await self._ask_controller(
-            request, ListPartitionReassignmentsResponse, lambda r: [r.error_code],
-            timeout=wait, patience=wait / 3,
-        )  # fmt: skip
+            request,
+            ListPartitionReassignmentsResponse,
+            lambda r: [r.error_code],
+            timeout=wait,
+            patience=wait / 3,
+        )
         if response.error_code:
             raise broker_error(
                 response.error_code, "reassignments", response.error_message, needs="describe"
@@ -102,9 +105,10 @@ class ReassignmentAdmin(AdminBase):
             BrokerError: for example, it is not registered.
         """
         response = await self._cluster.ask_any(
-            UnregisterBrokerRequest(broker_id=node_id), UnregisterBrokerResponse,
+            UnregisterBrokerRequest(broker_id=node_id),
+            UnregisterBrokerResponse,
             timeout=self._timeout(timeout),
-        )  # fmt: skip
+        )
         if response.error_code:
             raise broker_error(
                 response.error_code, f"broker {node_id}", response.error_message, needs="alter"

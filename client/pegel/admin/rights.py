@@ -109,9 +109,11 @@ class RightsAdmin(AdminBase):
             for rule in rules
         ]
         response = await self._ask_controller(
-            CreateAclsRequest(creations=creations), CreateAclsResponse,
-            lambda r: [result.error_code for result in r.results], timeout=self._timeout(timeout),
-        )  # fmt: skip
+            CreateAclsRequest(creations=creations),
+            CreateAclsResponse,
+            lambda r: [result.error_code for result in r.results],
+            timeout=self._timeout(timeout),
+        )
         for rule, result in zip(rules, response.results, strict=True):
             if result.error_code:
                 raise _refused(
@@ -162,12 +164,17 @@ class RightsAdmin(AdminBase):
             raise _refused(response.error_code, "rules", response.error_message, "describe")
         return [
             Rule(
-                resource.resource_type, resource.pattern_type, resource.resource_name,
-                acl.principal, acl.host, acl.operation, acl.permission_type,
+                resource.resource_type,
+                resource.pattern_type,
+                resource.resource_name,
+                acl.principal,
+                acl.host,
+                acl.operation,
+                acl.permission_type,
             )
             for resource in response.resources
             for acl in resource.acls
-        ]  # fmt: skip
+        ]
 
     async def remove_rules(
         self,
@@ -207,21 +214,27 @@ class RightsAdmin(AdminBase):
             for wanted in ([Filter(*place) for place in on] or [Filter()])
         ]
         response = await self._ask_controller(
-            DeleteAclsRequest(filters=filters), DeleteAclsResponse,
+            DeleteAclsRequest(filters=filters),
+            DeleteAclsResponse,
             lambda r: [result.error_code for result in r.filter_results],
             timeout=self._timeout(timeout),
-        )  # fmt: skip
+        )
         gone = []
         for result in response.filter_results:
             if result.error_code:
                 raise _refused(result.error_code, "rules", result.error_message, "alter")
             gone += [
                 Rule(
-                    acl.resource_type, acl.pattern_type, acl.resource_name, acl.principal, acl.host,
-                    acl.operation, acl.permission_type,
+                    acl.resource_type,
+                    acl.pattern_type,
+                    acl.resource_name,
+                    acl.principal,
+                    acl.host,
+                    acl.operation,
+                    acl.permission_type,
                 )
                 for acl in result.matching_acls
-            ]  # fmt: skip
+            ]
         return sorted(gone)
 
     async def explain_right(
@@ -265,13 +278,16 @@ class RightsAdmin(AdminBase):
             await metadata.refresh(timeout=self._timeout(timeout))
         broker = min(metadata.view.brokers)
         resource = DescribeConfigsResource(
-            resource_type=ConfigResourceType.BROKER, resource_name=str(broker),
+            resource_type=ConfigResourceType.BROKER,
+            resource_name=str(broker),
             configuration_keys=[_SUPER_USERS, _OPEN],
-        )  # fmt: skip
+        )
         response = await self._ask_broker(
-            broker, DescribeConfigsRequest(resources=[resource]), DescribeConfigsResponse,
+            broker,
+            DescribeConfigsRequest(resources=[resource]),
+            DescribeConfigsResponse,
             self._timeout(timeout),
-        )  # fmt: skip
+        )
         found: dict[str, str] = {}
         for result in response.results:
             if result.error_code:

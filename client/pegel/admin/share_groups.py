@@ -43,12 +43,22 @@ async def share_progress(
             for one in topic.partitions:
                 found[TopicPartition(topic.topic_name, one.partition_index)] = ShareProgress(
                     {holder.member_id: holder.records for holder in one.holders},
-                    one.in_flight, one.max_in_flight, one.given_up, one.last_given_up,
-                    one.redelivered, one.rejected, one.lock_timeouts,
+                    one.in_flight,
+                    one.max_in_flight,
+                    one.given_up,
+                    one.last_given_up,
+                    one.redelivered,
+                    one.rejected,
+                    one.lock_timeouts,
                     None if one.idle_ms < 0 else one.idle_ms / 1000,
                     {h.member_id: (h.longest_offset, h.longest_ms / 1000) for h in one.holders},
-                    one.failing_offset, one.failed_deliveries, one.max_deliveries, one.held_back,
+                    one.failing_offset,
+                    one.failed_deliveries,
+                    one.max_deliveries,
+                    one.held_back,
                     None if one.skipped < 0 else one.skipped,
-                    one.dead_letter_topic, one.archiving, one.archiving_problem,
-                )  # fmt: skip
+                    one.dead_letter_topic,
+                    one.archiving,
+                    one.archiving_problem,
+                )
     return found

@@ -102,12 +102,14 @@ class TransactionAdmin(AdminBase):
             answers = await asyncio.gather(
                 *(
                     self._cluster.pool.ask(
-                        endpoint, DescribeTransactionsRequest(transactional_ids=names),
-                        DescribeTransactionsResponse, timeout=wait,
+                        endpoint,
+                        DescribeTransactionsRequest(transactional_ids=names),
+                        DescribeTransactionsResponse,
+                        timeout=wait,
                     )
                     for endpoint, names in by_node.items()
                 )
-            )  # fmt: skip
+            )
             for endpoint, answer in zip(by_node, answers, strict=True):
                 for t in answer.transaction_states:
                     if t.error_code == ErrorCode.TRANSACTIONAL_ID_NOT_FOUND:
@@ -134,9 +136,10 @@ class TransactionAdmin(AdminBase):
         )
         if known is None:
             raise broker_error(
-                ErrorCode.TRANSACTIONAL_ID_NOT_FOUND, f"transactional id {transactional_id!r}",
+                ErrorCode.TRANSACTIONAL_ID_NOT_FOUND,
+                f"transactional id {transactional_id!r}",
                 "no producer has it",
-            )  # fmt: skip
+            )
         # Does what a new producer would do: the coordinator responds when the transaction has
         # ended.
         coordinator = Coordinator(
@@ -147,8 +150,11 @@ class TransactionAdmin(AdminBase):
                 transactional_id=transactional_id,
                 transaction_timeout_ms=int(known.timeout * 1000),
             ),
-            InitProducerIdResponse, lambda answer: answer.error_code, timeout=wait, every=True,
-        )  # fmt: skip
+            InitProducerIdResponse,
+            lambda answer: answer.error_code,
+            timeout=wait,
+            every=True,
+        )
         if response.error_code:
             what = f"transactional id {transactional_id!r}"
             raise broker_error(response.error_code, what, needs="write", name=transactional_id)
@@ -187,13 +193,17 @@ class TransactionAdmin(AdminBase):
                             )
                         found[tp] = tuple(
                             ProducerDescription(
-                                s.producer_id, s.producer_epoch, s.last_sequence, s.last_timestamp,
+                                s.producer_id,
+                                s.producer_epoch,
+                                s.last_sequence,
+                                s.last_timestamp,
                                 s.coordinator_epoch,
-                                None if s.current_txn_start_offset < 0
+                                None
+                                if s.current_txn_start_offset < 0
                                 else s.current_txn_start_offset,
                             )
                             for s in p.active_producers
-                        )  # fmt: skip
+                        )
         for tp in wanted:
             if tp not in found:
                 raise left_out(str(tp))

@@ -145,9 +145,11 @@ class UserAdmin(AdminBase):
         self, request: AlterUserScramCredentialsRequest, timeout: float | None
     ) -> None:
         response = await self._ask_controller(
-            request, AlterUserScramCredentialsResponse, lambda r: [u.error_code for u in r.results],
+            request,
+            AlterUserScramCredentialsResponse,
+            lambda r: [u.error_code for u in r.results],
             timeout=self._timeout(timeout),
-        )  # fmt: skip
+        )
         for result in response.results:
             if result.error_code != ErrorCode.NONE:
                 what = f"user {result.user!r}"

@@ -47,9 +47,11 @@ _UNFINISHED = (
 
 _place = click.argument("place", metavar="BACKUP")
 _limit_option = click.option(
-    "--limit", type=RATE, metavar="RATE",
+    "--limit",
+    type=RATE,
+    metavar="RATE",
     help="Copy at most this much, such as 20MB/s. [default: as fast as possible]",
-)  # fmt: skip
+)
 
 
 @click.group(cls=Group)
@@ -70,10 +72,11 @@ def backup() -> None:
 @_place
 @cluster_options
 @click.option(
-    "--without-topics", is_flag=True,
+    "--without-topics",
+    is_flag=True,
     help="Only users, ACLs, quotas, settings of groups and shared state, to copy them to another "
     "cluster.",
-)  # fmt: skip
+)
 @_limit_option
 @json_option()
 def create(
@@ -104,9 +107,13 @@ def create(
 
         async with connect(bootstrap, timeout) as client:
             done = await create(
-                client, store, timeout=timeout, with_topics=not without_topics, limit=limit,
+                client,
+                store,
+                timeout=timeout,
+                with_topics=not without_topics,
+                limit=limit,
                 on_progress=_shown(as_json),
-            )  # fmt: skip
+            )
         _report_created(done, as_json=as_json)
 
     _with(store, lambda: run(work()))
@@ -119,14 +126,20 @@ def _report_created(done: Created, *, as_json: bool) -> None:
         echo(f"the cluster's metric does not show this backup: {done.not_noted}", err=True)
     topics = done.moment.topics
     if as_json:
-        print_json({
-            **_described(done.moment),
-            "bytes_copied": done.bytes_copied,
-            "read_again": done.again,
-            "missed": [{"topic": tp.topic, "partition": tp.partition, "offsets": lost}
-                       for tp, lost in done.missed.items()],
-            "held_back": [{"topic": tp.topic, "partition": tp.partition} for tp in done.held_back],
-        })  # fmt: skip
+        print_json(
+            {
+                **_described(done.moment),
+                "bytes_copied": done.bytes_copied,
+                "read_again": done.again,
+                "missed": [
+                    {"topic": tp.topic, "partition": tp.partition, "offsets": lost}
+                    for tp, lost in done.missed.items()
+                ],
+                "held_back": [
+                    {"topic": tp.topic, "partition": tp.partition} for tp in done.held_back
+                ],
+            }
+        )
         return
     for topic, why in sorted(done.again.items()):
         echo(f"{topic}: copied from its beginning, because {why}")
@@ -173,10 +186,13 @@ def _row(moment: Moment) -> list[object]:
 
     partitions = [extent for topic in moment.topics for extent in topic.partitions]
     return [
-        time_text(moment.taken_ms), len(moment.topics), len(partitions),
-        sum(extent.end - extent.start for extent in partitions), _groups(moment),
+        time_text(moment.taken_ms),
+        len(moment.topics),
+        len(partitions),
+        sum(extent.end - extent.start for extent in partitions),
+        _groups(moment),
         len({user.user for user in moment.users}),
-    ]  # fmt: skip
+    ]
 
 
 @backup.command(short_help="Make a backup from replicas that were set aside.")
@@ -240,8 +256,14 @@ def verify(place: str, as_json: bool) -> None:
     if sys.stderr.isatty() and not as_json:
         show_progress("")
     if as_json:
-        print_json({"moments": found.moments, "data_files": found.data_files, "bytes": found.size,
-                    "problems": found.problems})  # fmt: skip
+        print_json(
+            {
+                "moments": found.moments,
+                "data_files": found.data_files,
+                "bytes": found.size,
+                "problems": found.problems,
+            }
+        )
         sys.exit(bool(found.problems))
     for problem in found.problems:
         echo(problem)
@@ -254,14 +276,19 @@ def verify(place: str, as_json: bool) -> None:
 @_place
 @cluster_options
 @click.option(
-    "--until", type=PAST_TIME, metavar="TIME",
+    "--until",
+    type=PAST_TIME,
+    metavar="TIME",
     help="Leave out what was written later: 10m (ago), 2h, 2026-11-23T20:05. "
     "[default: the last backup]",
-)  # fmt: skip
+)
 @click.option(
-    "--topic", "topics", multiple=True, metavar="TOPIC",
+    "--topic",
+    "topics",
+    multiple=True,
+    metavar="TOPIC",
     help="Only this topic, and the groups' offsets in it; may be repeated.",
-)  # fmt: skip
+)
 @click.option(
     "--as",
     "new_name",
@@ -269,9 +296,12 @@ def verify(place: str, as_json: bool) -> None:
     help="Restore the one --topic under this name, without the groups' offsets.",
 )
 @click.option(
-    "--set", "changes", multiple=True, metavar="KEY=VALUE",
+    "--set",
+    "changes",
+    multiple=True,
+    metavar="KEY=VALUE",
     help="Give all topics this setting, such as retention.ms=-1 to keep old records.",
-)  # fmt: skip
+)
 @click.option("--unset", multiple=True, metavar="KEY", help="Leave out this setting of topics.")
 @click.option("--dry-run", is_flag=True, help="Check everything and show the plan; write nothing.")
 @_limit_option
@@ -348,9 +378,12 @@ def restore(
 @backup.command()
 @_place
 @click.option(
-    "--before", type=PAST_TIME, required=True, metavar="TIME",
+    "--before",
+    type=PAST_TIME,
+    required=True,
+    metavar="TIME",
     help="Remove backups from before this time: 30d, 2026-10-01.",
-)  # fmt: skip
+)
 @click.option(
     "--execute", is_flag=True, help="Remove them. Without this, only show what would be removed."
 )
@@ -403,9 +436,11 @@ def _with(store: Store, work: Callable[[], T]) -> T:
 
 def _described(moment: Moment) -> dict[str, object]:
     return {
-        "taken_ms": moment.taken_ms, "cluster_id": moment.cluster_id,
-        "topics": len(moment.topics), "groups": _groups(moment),
-    }  # fmt: skip
+        "taken_ms": moment.taken_ms,
+        "cluster_id": moment.cluster_id,
+        "topics": len(moment.topics),
+        "groups": _groups(moment),
+    }
 
 
 def _groups(moment: Moment) -> int:

@@ -49,9 +49,13 @@ limit_option = click.option(
 @click.option("--apply", "carry_out", is_flag=True, help="Carry out the plan.")
 @click.option("--watch", is_flag=True, help="Keep checking, and carry out each new plan.")
 @click.option(
-    "--interval", default=60.0, show_default=True, type=SECONDS,
-    metavar="SECONDS", help="Time between checks with --watch.",
-)  # fmt: skip
+    "--interval",
+    default=60.0,
+    show_default=True,
+    type=SECONDS,
+    metavar="SECONDS",
+    help="Time between checks with --watch.",
+)
 @concurrent_option
 @limit_option
 @click.option("--all", "show_all", is_flag=True, help=f"Show all moves, not just {ROWS_SHOWN}.")
@@ -173,9 +177,11 @@ async def drain(
     "--cancel", is_flag=True, help="Cancel all moves; partitions keep their old replicas."
 )
 @click.option(
-    "--limit", type=RATE, metavar="RATE",
+    "--limit",
+    type=RATE,
+    metavar="RATE",
     help="Most that each broker copies from now on, such as 20MB/s, until the moves finish.",
-)  # fmt: skip
+)
 @click.option("--no-limit", is_flag=True, help="Remove the limit now.")
 @json_option()
 async def moves(
@@ -246,24 +252,41 @@ async def _show_moves(
         copied = sum(sizes.get((*move.partition, b), 0) for b in move.adding)
         rows.append((move, copied, whole * len(move.adding)))
     if as_json:
-        print_json({
-            "moves": [
-                {"topic": m.partition.topic, "partition": m.partition.partition,
-                 "replicas": m.replicas, "adding": m.adding, "removing": m.removing,
-                 "bytes_copied": copied, "bytes_to_copy": total}
-                for m, copied, total in rows
-            ]
-        })  # fmt: skip
+        print_json(
+            {
+                "moves": [
+                    {
+                        "topic": m.partition.topic,
+                        "partition": m.partition.partition,
+                        "replicas": m.replicas,
+                        "adding": m.adding,
+                        "removing": m.removing,
+                        "bytes_copied": copied,
+                        "bytes_to_copy": total,
+                    }
+                    for m, copied, total in rows
+                ]
+            }
+        )
         return
     if not rows:
         echo("no replicas are moving")
         return
     print_table(
         ["partition", "replicas", "adding", "removing", "copied", "of"],
-        [[m.partition, numbers(m.target), numbers(m.adding), numbers(m.removing),
-          size_text(copied), size_text(total)] for m, copied, total in rows],
+        [
+            [
+                m.partition,
+                numbers(m.target),
+                numbers(m.adding),
+                numbers(m.removing),
+                size_text(copied),
+                size_text(total),
+            ]
+            for m, copied, total in rows
+        ],
         right=(4, 5),
-    )  # fmt: skip
+    )
     left = sum(max(0, total - copied) for _, copied, total in rows)
     if left:
         await asyncio.sleep(_RATE_SECONDS)
@@ -288,9 +311,10 @@ async def _show_moves(
 @click.argument("partition", type=PARTITION, required=False)
 @cluster_options
 @click.option(
-    "--unclean", is_flag=True,
+    "--unclean",
+    is_flag=True,
     help="If there is no leader, elect the best live replica. LOSES records that only others have.",
-)  # fmt: skip
+)
 @json_option()
 async def elect(
     topic: str | None,
@@ -328,11 +352,14 @@ async def elect(
     elected = [r for r in results if r.elected]
     wrong = [r for r in results if r.error]
     if as_json:
-        print_json({
-            "elected": [{"topic": r.topic, "partition": r.partition} for r in elected],
-            "failed": [{"topic": r.topic, "partition": r.partition, "error": r.error}
-                       for r in wrong],
-        })  # fmt: skip
+        print_json(
+            {
+                "elected": [{"topic": r.topic, "partition": r.partition} for r in elected],
+                "failed": [
+                    {"topic": r.topic, "partition": r.partition, "error": r.error} for r in wrong
+                ],
+            }
+        )
     else:
         echo(f"elected {counted(len(elected), 'leader')}")
     if wrong:
@@ -412,12 +439,14 @@ def show_plan(planned: Plan, found: Cluster, *, show_all: bool, as_json: bool) -
     shares = []
     for broker, after in planned.after.items():
         before = planned.before[broker]
-        shares.append([
-            broker,
-            _change(before.replicas, after.replicas),
-            _change(before.leaders, after.leaders),
-            _change(before.size_bytes, after.size_bytes, size_text),
-        ])  # fmt: skip
+        shares.append(
+            [
+                broker,
+                _change(before.replicas, after.replicas),
+                _change(before.leaders, after.leaders),
+                _change(before.size_bytes, after.size_bytes, size_text),
+            ]
+        )
     print_table(["broker", "replicas", "leads", "holds"], shares, right=(0,))
     copies = sum(bool(m.added) for m in planned.moves)
     echo(
@@ -443,8 +472,11 @@ def _document(planned: Plan) -> dict[str, object]:
     return {
         "moves": [
             {
-                "topic": m.partition.topic, "partition": m.partition.partition,
-                "before": m.before, "after": m.after, "bytes_to_copy": m.bytes_to_copy,
+                "topic": m.partition.topic,
+                "partition": m.partition.partition,
+                "before": m.before,
+                "after": m.after,
+                "bytes_to_copy": m.bytes_to_copy,
                 "reasons": m.reasons,
             }
             for m in planned.moves
@@ -459,4 +491,4 @@ def _document(planned: Plan) -> dict[str, object]:
             for broker, after in planned.after.items()
         ],
         "bytes_to_copy": planned.bytes_to_copy,
-    }  # fmt: skip
+    }

@@ -39,9 +39,14 @@ async def apply(
 
     async def go(on_progress: Callable[[Progress], None]) -> Outcome:
         return await carry_out(
-            client.admin, RealClock(), planned, timeout, on_progress,
-            concurrent=concurrent, limit=limit,
-        )  # fmt: skip
+            client.admin,
+            RealClock(),
+            planned,
+            timeout,
+            on_progress,
+            concurrent=concurrent,
+            limit=limit,
+        )
 
     try:
         if quiet:
@@ -74,10 +79,13 @@ async def _with_bar(go: Go) -> Outcome:
     from rich.progress import BarColumn, DownloadColumn, TextColumn
 
     bar = progress.Progress(
-        TextColumn("moving"), BarColumn(), DownloadColumn(),
-        TextColumn("{task.fields[moves]}"), TextColumn("{task.fields[left]}"),
+        TextColumn("moving"),
+        BarColumn(),
+        DownloadColumn(),
+        TextColumn("{task.fields[moves]}"),
+        TextColumn("{task.fields[left]}"),
         console=Console(stderr=True),
-    )  # fmt: skip
+    )
     with bar:
         task = bar.add_task("moving", total=1, moves="", left="")
 

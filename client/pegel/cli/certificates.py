@@ -49,12 +49,14 @@ async def certificates(bootstrap: str, timeout: float, as_json: bool) -> None:
     told = [(broker, write_address(host, port)) for broker, host, port in addresses]
     now = datetime.now(UTC)
     if as_json:
-        print_json({
-            "certificates": [
-                {"broker": broker, "address": address, **_document(certificate, now)}
-                for (broker, address), certificate in zip(told, shown, strict=True)
-            ]
-        })  # fmt: skip
+        print_json(
+            {
+                "certificates": [
+                    {"broker": broker, "address": address, **_document(certificate, now)}
+                    for (broker, address), certificate in zip(told, shown, strict=True)
+                ]
+            }
+        )
     else:
         print_table(
             ["broker", "address", "subject", "issuer", "names", "valid until", "left"],

@@ -46,9 +46,12 @@ class Said(NamedTuple):
 @click.argument("topic")
 @cluster_options
 @click.option(
-    "-p", "--partition", type=PARTITION, multiple=True,
+    "-p",
+    "--partition",
+    type=PARTITION,
+    multiple=True,
     help="Read only this partition; may be repeated. [default: all]",
-)  # fmt: skip
+)
 @click.option(
     "-g", "--group", help="Consume as a member of this group, from its committed offsets."
 )
@@ -59,9 +62,11 @@ class Said(NamedTuple):
 )
 @click.option("--offset", type=int, help="Start at this offset; -5 is five before the end.")
 @click.option(
-    "--since", type=TIME, metavar="TIME",
+    "--since",
+    type=TIME,
+    metavar="TIME",
     help="Start at this time: 10m (ago), 2h, 2026-11-23T20:05, seconds or milliseconds since 1970.",
-)  # fmt: skip
+)
 @click.option("-n", "--max-records", type=click.IntRange(min=1), help="Stop after this many.")
 @click.option("--exit-at-end", is_flag=True, help="Stop at what is the end of the topic now.")
 @click.option("--committed", is_flag=True, help="Read only committed records (read_committed).")

@@ -26,8 +26,13 @@ _UNKNOWN = 3
 @cluster_options
 @click.option("-f", "--follow", is_flag=True, help="Keep printing new events until Ctrl-C.")
 @click.option("--topic", default="", help="Only events of this topic, and of brokers.")
-@click.option("--last", type=click.IntRange(min=0), default=50, show_default=True,
-              help="Number of past events to show.")  # fmt: skip
+@click.option(
+    "--last",
+    type=click.IntRange(min=0),
+    default=50,
+    show_default=True,
+    help="Number of past events to show.",
+)
 @json_option("Print one JSON document per event.")
 def events(
     bootstrap: str, timeout: float, follow: bool, topic: str, last: int, as_json: bool
@@ -127,15 +132,20 @@ def health(bootstrap: str, timeout: float, as_json: bool) -> None:
     problems = found.problems
     state = worst(problems)
     if as_json:
-        print_json({
-            "health": state.name.lower(),
-            "problems": [document(problem) for problem in problems],
-            "can_lose": found.can_lose,
-            "can_lose_racks": found.can_lose_racks,
-            "writes": None if found.verdict is None else {
-                "text": found.verdict.headline.text, **asdict(found.verdict.writes),
-            },
-        })  # fmt: skip
+        print_json(
+            {
+                "health": state.name.lower(),
+                "problems": [document(problem) for problem in problems],
+                "can_lose": found.can_lose,
+                "can_lose_racks": found.can_lose_racks,
+                "writes": None
+                if found.verdict is None
+                else {
+                    "text": found.verdict.headline.text,
+                    **asdict(found.verdict.writes),
+                },
+            }
+        )
     else:
         colour = {Health.HEALTHY: "green", Health.DEGRADED: "yellow", Health.UNAVAILABLE: "red"}
         echo(highlight(state.name.lower(), colour[state]))

@@ -20,8 +20,13 @@ if TYPE_CHECKING:
 @click.argument("partition", type=PARTITION, required=False)
 @cluster_options
 @click.option("--group", metavar="GROUP", help="Explain what holds this group up instead.")
-@click.option("--last", type=click.IntRange(min=1), default=20, show_default=True,
-              help="Number of events to show in the timeline.")  # fmt: skip
+@click.option(
+    "--last",
+    type=click.IntRange(min=1),
+    default=20,
+    show_default=True,
+    help="Number of events to show in the timeline.",
+)
 @json_option()
 async def explain(
     topic: str | None,

@@ -57,11 +57,12 @@ def _guard(
     if listed is None and authority is None:
         return None, contexts
     visitors = Visitors(
-        now, secrets.token_bytes(),
+        now,
+        secrets.token_bytes(),
         passwords=None if listed is None else listed.password_test,
         tokens=None if listed is None else listed.of_token,
         certificates=None if authority is None else lambda der: read_der(der).subject,
-    )  # fmt: skip
+    )
     return visitors, contexts
 
 
@@ -136,7 +137,7 @@ def exporter(
     pegel exporter --bootstrap localhost:9092
     pegel exporter --topics 'orders.*' --groups 'billing' --interval 5
     pegel exporter --listen :9308 --web-certificate node.pem --web-users users
-    """  # fmt: skip
+    """
 
     from pegel.cluster.cluster import Cluster
     from pegel.config import ClientOptions, parse_bootstrap
@@ -160,9 +161,12 @@ def exporter(
 
         network, clock = RealNetwork(), RealClock()
         options = ClientOptions(
-            client_id="pegel-exporter", request_timeout=timeout, connect_timeout=timeout,
-            credentials=credentials, tls=tls,
-        )  # fmt: skip
+            client_id="pegel-exporter",
+            request_timeout=timeout,
+            connect_timeout=timeout,
+            credentials=credentials,
+            tls=tls,
+        )
         cluster = Cluster(
             addresses, network=network, clock=clock, rng=random.Random(), options=options
         )

@@ -39,11 +39,19 @@ def features(context: click.Context, bootstrap: str, timeout: float, as_json: bo
         async with connect(bootstrap, timeout) as client:
             found = await client.admin.describe_features(timeout=timeout)
         if as_json:
-            print_json({"features": [
-                {"feature": one.name, "level": one.level, "lowest": one.lowest,
-                 "highest": one.highest}
-                for one in found
-            ]})  # fmt: skip
+            print_json(
+                {
+                    "features": [
+                        {
+                            "feature": one.name,
+                            "level": one.level,
+                            "lowest": one.lowest,
+                            "highest": one.highest,
+                        }
+                        for one in found
+                    ]
+                }
+            )
         elif not found:
             echo("these brokers have no features that can be changed")
         else:
@@ -54,10 +62,13 @@ def features(context: click.Context, bootstrap: str, timeout: float, as_json: bo
 
 def _print(found: Sequence[Feature]) -> None:
     rows = [
-        [one.name, highlight(str(one.level), "yellow") if one.level < one.highest else one.level,
-         f"{one.lowest}-{one.highest}" if one.highest > one.lowest else one.highest]
+        [
+            one.name,
+            highlight(str(one.level), "yellow") if one.level < one.highest else one.level,
+            f"{one.lowest}-{one.highest}" if one.highest > one.lowest else one.highest,
+        ]
         for one in found
-    ]  # fmt: skip
+    ]
     print_table(["feature", "level", "supported"], rows, right=(1, 2))
 
 

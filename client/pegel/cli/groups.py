@@ -26,8 +26,15 @@ if TYPE_CHECKING:
     from pegel.types import CommittedOffset, TopicPartition
 
 # Of Kafka's groups of all kinds.
-_STATES = ("Stable", "Empty", "PreparingRebalance", "CompletingRebalance", "Dead",
-           "Assigning", "Reconciling")  # fmt: skip
+_STATES = (
+    "Stable",
+    "Empty",
+    "PreparingRebalance",
+    "CompletingRebalance",
+    "Dead",
+    "Assigning",
+    "Reconciling",
+)
 _SPELT = 10  # partitions of a topic that are listed in a sentence
 _COLORS = {"Stable": "green", "Empty": "yellow", "Dead": "red"}
 
@@ -82,21 +89,33 @@ async def list_groups(
         described = await client.admin.describe_groups(names, timeout=timeout)
     rows = [(g, described.get(g.group)) for g in listed]  # a group may have been deleted in between
     if as_json:
-        print_json({"groups": [
-            {"group": g.group, "state": g.state, "type": g.type,
-             "members": None if d is None else len(d.members),
-             "assignor": None if d is None else d.assignor,
-             "coordinator": None if d is None else d.coordinator}
-            for g, d in rows
-        ]})  # fmt: skip
+        print_json(
+            {
+                "groups": [
+                    {
+                        "group": g.group,
+                        "state": g.state,
+                        "type": g.type,
+                        "members": None if d is None else len(d.members),
+                        "assignor": None if d is None else d.assignor,
+                        "coordinator": None if d is None else d.coordinator,
+                    }
+                    for g, d in rows
+                ]
+            }
+        )
     elif not rows:
         echo(f"no groups{as_seen()}; `pegel consume TOPIC --group NAME` creates one")
     else:
         table = [
-            [g.group, _state(g.state), g.type,
-             *(("", "", "") if d is None else (len(d.members), d.assignor, d.coordinator))]
+            [
+                g.group,
+                _state(g.state),
+                g.type,
+                *(("", "", "") if d is None else (len(d.members), d.assignor, d.coordinator)),
+            ]
             for g, d in rows
-        ]  # fmt: skip
+        ]
         columns = ["group", "state", "type", "members", "assignor", "coordinator"]
         print_table(columns, table, right=(3, 5))
 
@@ -158,15 +177,20 @@ async def delete(names: tuple[str, ...], bootstrap: str, timeout: float, as_json
 @click.argument("name")
 @cluster_options
 @click.option(
-    "--topic", "topics", multiple=True, metavar="TOPIC[:P,…]",
+    "--topic",
+    "topics",
+    multiple=True,
+    metavar="TOPIC[:P,…]",
     help="All partitions of this topic, or these. [default: all that have a committed offset]",
-)  # fmt: skip
+)
 @click.option("--to-earliest", is_flag=True, help="Go to the first record that still exists.")
 @click.option("--to-latest", is_flag=True, help="Go to the end, skipping unread records.")
 @click.option(
-    "--to-time", type=PAST_TIME, metavar="TIME",
+    "--to-time",
+    type=PAST_TIME,
+    metavar="TIME",
     help="Go to this time: 10m (ago), 2h, 2026-11-23T20:05, seconds or milliseconds since 1970.",
-)  # fmt: skip
+)
 @click.option("--to-offset", type=click.IntRange(min=0), help="Go to this offset.")
 @click.option("--shift-by", type=int, help="Skip this many records; go back if negative.")
 @click.option("--execute", is_flag=True, help="Change the offsets. Without this, only show them.")
@@ -193,8 +217,13 @@ async def reset_offsets(
     """
     from pegel.operations.reset_offsets import at_end, plan_reset
 
-    wanted = [to_earliest, to_latest, to_time is not None, to_offset is not None,
-              shift_by is not None]  # fmt: skip
+    wanted = [
+        to_earliest,
+        to_latest,
+        to_time is not None,
+        to_offset is not None,
+        shift_by is not None,
+    ]
     if sum(wanted) != 1:
         raise click.UsageError(
             "give exactly one of --to-earliest, --to-latest, --to-time, --to-offset and --shift-by"
@@ -203,9 +232,14 @@ async def reset_offsets(
         before = await client.admin.group_offsets(name, timeout=timeout)
         partitions = await _chosen(client, topics, before, name, timeout)
         after = await plan_reset(
-            client, partitions, before,
-            earliest=to_earliest, time=to_time, offset=to_offset, shift=shift_by,
-        )  # fmt: skip
+            client,
+            partitions,
+            before,
+            earliest=to_earliest,
+            time=to_time,
+            offset=to_offset,
+            shift=shift_by,
+        )
         too_old = [] if to_time is None or as_json else await at_end(client, after)
         if execute:
             await client.admin.alter_group_offsets(name, after, timeout=timeout)
@@ -213,10 +247,11 @@ async def reset_offsets(
         left_out = [] if topics or as_json else await _left_out(client, before, timeout)
     _report(name, before, after, execute, members, as_json)
     unreached = [
-        tp for tp, new in after.items()
+        tp
+        for tp, new in after.items()
         if (to_offset is not None and new != to_offset)
         or (shift_by is not None and tp in before and new != before[tp].offset + shift_by)
-    ]  # fmt: skip
+    ]
     if unreached and not as_json:
         echo(f"{_spelt(unreached)}: offset out of range, using the nearest one")
     if too_old:
@@ -317,10 +352,22 @@ def _report(
 ) -> None:
     old = {tp: before[tp].offset if tp in before else None for tp in after}
     if as_json:
-        print_json({"group": name, "executed": executed, "members": members, "offsets": [
-            {"topic": tp.topic, "partition": tp.partition, "before": old[tp], "after": offset}
-            for tp, offset in sorted(after.items())
-        ]})  # fmt: skip
+        print_json(
+            {
+                "group": name,
+                "executed": executed,
+                "members": members,
+                "offsets": [
+                    {
+                        "topic": tp.topic,
+                        "partition": tp.partition,
+                        "before": old[tp],
+                        "after": offset,
+                    }
+                    for tp, offset in sorted(after.items())
+                ],
+            }
+        )
         return
     rows: list[list[object]] = []
     for tp, offset in sorted(after.items()):
@@ -331,8 +378,10 @@ def _report(
     if executed:
         echo(f"done: group {name} will continue there, in {counted(len(after), 'partition')}")
     elif members:
-        echo(f"nothing was changed; group {name} has {counted(members, 'member')}: stop them "
-                   "before you add --execute")  # fmt: skip
+        echo(
+            f"nothing was changed; group {name} has {counted(members, 'member')}: stop them "
+            "before you add --execute"
+        )
     else:
         echo("nothing was changed; add --execute to do it")
 

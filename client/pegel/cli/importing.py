@@ -308,8 +308,11 @@ async def _watch(job: Import, writing: asyncio.Future[None], timeout: float) -> 
             waited = 0.0
             if not told_quota:
                 job.hide_progress()
-                echo("pegel: throttled, as this client is above its quota; it will continue by "
-                     "itself (see `pegel quotas list`)", err=True)  # fmt: skip
+                echo(
+                    "pegel: throttled, as this client is above its quota; it will continue by "
+                    "itself (see `pegel quotas list`)",
+                    err=True,
+                )
                 told_quota = True
             continue
         waited, why = waited + min(looked - before, _LOOK_MAX), job.obstacle()

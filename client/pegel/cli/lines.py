@@ -217,8 +217,10 @@ def _written(value: object) -> bytes | None:
 
 
 def _headers(headers: object) -> list[tuple[str, bytes | None]]:
-    return [(name, value if isinstance(value, bytes) else _written(value))
-            for name, value in _header_pairs(headers)]  # fmt: skip
+    return [
+        (name, value if isinstance(value, bytes) else _written(value))
+        for name, value in _header_pairs(headers)
+    ]
 
 
 def _header_pairs(headers: object) -> list[tuple[str, object]]:

@@ -137,22 +137,33 @@ async def end(session: int, execute: bool, bootstrap: str, timeout: float) -> No
 @click.argument("name")
 @click.argument("command", metavar="-- COMMAND…", nargs=-1, required=True)
 @click.option(
-    "--wait", type=WAIT, metavar="SECONDS",
+    "--wait",
+    type=WAIT,
+    metavar="SECONDS",
     help="How long to wait while others have the lock; 0: not at all. [default: until it is free]",
-)  # fmt: skip
+)
 @click.option(
-    "--once", metavar="LABEL",
+    "--once",
+    metavar="LABEL",
     help="Do nothing if the last run that succeeded had this LABEL, such as today's date. "
     "`pegel state` shows it as NAME/done.",
-)  # fmt: skip
+)
 @click.option(
-    "--busy-code", type=click.IntRange(0, 255), default=1, show_default=True, metavar="N",
+    "--busy-code",
+    type=click.IntRange(0, 255),
+    default=1,
+    show_default=True,
+    metavar="N",
     help="Exit code if others have the lock for too long.",
-)  # fmt: skip
+)
 @click.option(
-    "--ttl", type=SECONDS, default=30.0, show_default=True, metavar="SECONDS",
+    "--ttl",
+    type=SECONDS,
+    default=30.0,
+    show_default=True,
+    metavar="SECONDS",
     help="How long others wait for the lock after this host has crashed.",
-)  # fmt: skip
+)
 @cluster_options
 async def run_command(
     name: str,
@@ -237,10 +248,14 @@ def _row(queue: LockQueue, number: int, place: Place) -> list[object]:
     position = highlight("owner", "green") if not number else f"waits, {number}."
     seconds = max(0.0, time.time() - place.since_ms / 1000)
     return [
-        queue.name, _kind(queue), position, place.who,
+        queue.name,
+        _kind(queue),
+        position,
+        place.who,
         show_seconds(seconds) if place.since_ms else "?",
-        None if number else place.token, f"{place.session_id:x}",
-    ]  # fmt: skip
+        None if number else place.token,
+        f"{place.session_id:x}",
+    ]
 
 
 def _document(queue: LockQueue) -> dict[str, object]:
@@ -249,9 +264,12 @@ def _document(queue: LockQueue) -> dict[str, object]:
         "kind": _kind(queue),
         "queue": [
             {
-                "who": place.who, "token": place.token, "since_ms": place.since_ms or None,
-                "session": f"{place.session_id:x}", "user": place.principal or None,
+                "who": place.who,
+                "token": place.token,
+                "since_ms": place.since_ms or None,
+                "session": f"{place.session_id:x}",
+                "user": place.principal or None,
             }
             for place in queue.places
         ],
-    }  # fmt: skip
+    }

@@ -42,8 +42,11 @@ def kept_option(
     return click.option(
         *names,
         envvar=variable or "PEGEL_" + names[0][2:].replace("-", "_").upper(),
-        expose_value=False, callback=keep_in(place, key), help=text, **more,
-    )  # fmt: skip
+        expose_value=False,
+        callback=keep_in(place, key),
+        help=text,
+        **more,
+    )
 
 
 def with_options(function: F, *options: Callable[[F], F]) -> F:
@@ -59,33 +62,48 @@ def login_options(function: F, login: str = "--user") -> F:
     return with_options(
         function,
         kept_option(
-            _LOGIN, login, "login_user", variable=_USER, key="user", metavar="NAME",
+            _LOGIN,
+            login,
+            "login_user",
+            variable=_USER,
+            key="user",
+            metavar="NAME",
             text="User to authenticate as, if brokers require it. Also from PEGEL_USER.",
         ),
         kept_option(
-            _LOGIN, "--password-file", type=file,
+            _LOGIN,
+            "--password-file",
+            type=file,
             text="File whose first line is the password. Also from PEGEL_PASSWORD_FILE. Takes "
             f"precedence over {_PASSWORD_VARIABLE}; without either, you are asked.",
         ),
         kept_option(
-            _LOGIN, "--mechanism", type=click.Choice(_MECHANISMS, case_sensitive=False),
+            _LOGIN,
+            "--mechanism",
+            type=click.Choice(_MECHANISMS, case_sensitive=False),
             text=f"SASL mechanism. [default: {_MECHANISMS[0]}]",
         ),
         kept_option(
-            _LOGIN, "--token-file", type=file,
+            _LOGIN,
+            "--token-file",
+            type=file,
             text="Authenticate with the bearer token in this file's first line (OAUTHBEARER). The "
             "file is read again each time. Also from PEGEL_TOKEN_FILE.",
         ),
         kept_option(
-            _LOGIN, "--token-endpoint", metavar="URL",
+            _LOGIN,
+            "--token-endpoint",
+            metavar="URL",
             text="Authenticate with a token that this OAuth endpoint issues to the client "
             f"{login} for the password. Also from PEGEL_TOKEN_ENDPOINT.",
         ),
         kept_option(
-            _LOGIN, "--token-scope", metavar="TEXT",
+            _LOGIN,
+            "--token-scope",
+            metavar="TEXT",
             text="Scope of the token, if the endpoint requires one.",
         ),
-    )  # fmt: skip
+    )
 
 
 def login_credentials() -> Credentials | None:
@@ -123,8 +141,9 @@ def chosen_login() -> dict[str, str]:
     elif not password and sys.stdin.isatty():
         password = click.prompt(f"Password for {user}", hide_input=True, err=True)
     if not password:
-        raise click.UsageError(f"no password for {user}: give --password-file, or set "
-                               f"{_PASSWORD_VARIABLE}")  # fmt: skip
+        raise click.UsageError(
+            f"no password for {user}: give --password-file, or set {_PASSWORD_VARIABLE}"
+        )
     return {**given, "password": password}
 
 
@@ -142,9 +161,11 @@ def credentials_of(chosen: Mapping[str, str]) -> Credentials | None:
         from pegel.security.oauth import ClientCredentials
 
         try:
-            return OAuthBearer(ClientCredentials(
-                chosen["token_endpoint"], user, password, chosen.get("token_scope", "")
-            ))  # fmt: skip
+            return OAuthBearer(
+                ClientCredentials(
+                    chosen["token_endpoint"], user, password, chosen.get("token_scope", "")
+                )
+            )
         except ValueError as error:
             raise click.UsageError(str(error)) from None
     if name == OAuthBearer.mechanism:

@@ -32,9 +32,13 @@ F = TypeVar("F", bound=Callable[..., object])
 
 # Error codes that say what is currently impossible, but not why.
 _HEALTH_TELLS = {
-    "LEADER_NOT_AVAILABLE", "KAFKA_STORAGE_ERROR", "NOT_ENOUGH_REPLICAS",
-    "NOT_ENOUGH_REPLICAS_AFTER_APPEND", "COORDINATOR_NOT_AVAILABLE", "NOT_CONTROLLER",
-}  # fmt: skip
+    "LEADER_NOT_AVAILABLE",
+    "KAFKA_STORAGE_ERROR",
+    "NOT_ENOUGH_REPLICAS",
+    "NOT_ENOUGH_REPLICAS_AFTER_APPEND",
+    "COORDINATOR_NOT_AVAILABLE",
+    "NOT_CONTROLLER",
+}
 _FIND_TOPIC = "`pegel topics list` shows the existing topics, `pegel topics create` creates one"
 # The brokers of `pegel up`; several, because any one may have been killed.
 DEFAULT_BOOTSTRAP = "localhost:9092,localhost:9093,localhost:9094"
@@ -84,25 +88,33 @@ def _tls_options(function: F) -> F:
     return with_options(
         function,
         kept_option(
-            _TLS, "--tls", is_flag=True,
+            _TLS,
+            "--tls",
+            is_flag=True,
             text="Encrypt connections and verify the brokers' certificates. Implied by the next "
             "three options. Also from PEGEL_TLS=1.",
         ),
         kept_option(
-            _TLS, "--tls-ca", type=file,
+            _TLS,
+            "--tls-ca",
+            type=file,
             text="CA certificates to trust (PEM). [default: the system's] Also from PEGEL_TLS_CA.",
         ),
         kept_option(
-            _TLS, "--tls-certificate", type=file,
+            _TLS,
+            "--tls-certificate",
+            type=file,
             text="Client certificate (PEM), if brokers require one. Also from "
             "PEGEL_TLS_CERTIFICATE.",
         ),
         kept_option(
-            _TLS, "--tls-key", type=file,
+            _TLS,
+            "--tls-key",
+            type=file,
             text="Private key, if it is in a file of its own. If it is encrypted, "
             f"{_KEY_PASSWORD_VARIABLE} is its password. Also from PEGEL_TLS_KEY.",
         ),
-    )  # fmt: skip
+    )
 
 
 def chosen_tls() -> Tls | None:

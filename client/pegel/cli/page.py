@@ -21,19 +21,25 @@ from pegel.runtime.parsing.addresses import address_here, write_address
 @click.command(short_help="Serve a live page of any Kafka cluster.")
 @cluster_options
 @click.option(
-    "--listen", default="127.0.0.1:9099", show_default=True, metavar="HOST:PORT",
+    "--listen",
+    default="127.0.0.1:9099",
+    show_default=True,
+    metavar="HOST:PORT",
     type=LISTENING,
     help="Address on which to serve the page. Port 0 picks a free port, and so does the default if "
     "9099 is taken.",
-)  # fmt: skip
+)
 @click.option(
     "--only-look", is_flag=True, help="Show brokers, leaders and offsets, but no records or groups."
 )
 @schema_registry_option
 def page(
-    bootstrap: str, timeout: float, listen: tuple[str, int], only_look: bool,
+    bootstrap: str,
+    timeout: float,
+    listen: tuple[str, int],
+    only_look: bool,
     schema_registry: str | None,
-) -> None:  # fmt: skip
+) -> None:
     """Show a cluster live in a browser until Ctrl-C. The page cannot change anything.
 
     It also works with Apache Kafka, but without the progress of each follower and without history,
@@ -56,9 +62,13 @@ def page(
         async with connect(bootstrap, timeout) as client:  # report errors immediately
             await client.admin.describe_cluster(timeout=timeout)
         server, site = new_page_server(
-            lambda: connect(bootstrap, timeout), Access.LOOK if only_look else Access.READ,
-            RealClock(), RealNetwork(), ThreadDiskQueue, schemas,
-        )  # fmt: skip
+            lambda: connect(bootstrap, timeout),
+            Access.LOOK if only_look else Access.READ,
+            RealClock(),
+            RealNetwork(),
+            ThreadDiskQueue,
+            schemas,
+        )
         try:
             try:
                 host, port = await server.start(*listen)

@@ -52,9 +52,13 @@ def _known_encoding(
     "-k", "--key-separator", metavar="S", help=r"Separates the key from the value (\t is a tab)."
 )
 @click.option(
-    "-H", "--header", "header", multiple=True, metavar="NAME=VALUE",
+    "-H",
+    "--header",
+    "header",
+    multiple=True,
+    metavar="NAME=VALUE",
     help="Add this header to every record; may be repeated.",
-)  # fmt: skip
+)
 @click.option(
     "--json-lines",
     is_flag=True,
@@ -70,9 +74,11 @@ def _known_encoding(
     "mark says; without one, unchanged]",
 )
 @click.option(
-    "-p", "--partition", type=PARTITION,
+    "-p",
+    "--partition",
+    type=PARTITION,
     help="Write to this partition. [default: chosen by key; without a key, spread evenly]",
-)  # fmt: skip
+)
 @click.option(
     "--acks",
     type=click.Choice(["0", "1", "all"], case_sensitive=False),
@@ -88,9 +94,12 @@ def _known_encoding(
     show_default=True,
 )
 @click.option(
-    "--from-line", type=click.IntRange(min=1), default=1, metavar="N",
+    "--from-line",
+    type=click.IntRange(min=1),
+    default=1,
+    metavar="N",
     help="Start at line N, to continue an import that stopped there.",
-)  # fmt: skip
+)
 @json_option("Print what was written as one JSON document.")
 def produce(
     topic: str,

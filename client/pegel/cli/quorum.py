@@ -100,12 +100,16 @@ def _document(found: QuorumDescription) -> dict[str, object]:
     def shown(replicas: object) -> list[dict[str, object]]:
         assert isinstance(replicas, tuple)
         return [
-            {"id": r.node_id, "address": r.address, "log_end_offset": r.log_end_offset,
-             "lag": found.high_watermark - r.log_end_offset if r.log_end_offset >= 0 else None,
-             "silent_ms": found.silence_ms(r) if r.last_fetch_ms >= 0 else None,
-             "directory_id": str(r.directory_id) if r.directory_id else None}
+            {
+                "id": r.node_id,
+                "address": r.address,
+                "log_end_offset": r.log_end_offset,
+                "lag": found.high_watermark - r.log_end_offset if r.log_end_offset >= 0 else None,
+                "silent_ms": found.silence_ms(r) if r.last_fetch_ms >= 0 else None,
+                "directory_id": str(r.directory_id) if r.directory_id else None,
+            }
             for r in replicas
-        ]  # fmt: skip
+        ]
 
     return {
         "leader_id": found.leader_id,

@@ -163,9 +163,12 @@ async def _has_no_users(client: AsyncClient, timeout: float) -> bool:
 @quotas.command()
 @_whose
 @click.option(
-    "--only", "kinds", type=click.Choice(list(KEYS)), multiple=True,
+    "--only",
+    "kinds",
+    type=click.Choice(list(KEYS)),
+    multiple=True,
     help="Remove only this limit; may be repeated. [default: all limits]",
-)  # fmt: skip
+)
 @_asked_by
 async def remove(bootstrap: str, timeout: float, kinds: tuple[str, ...], **given: object) -> None:
     """Remove limits."""
@@ -179,9 +182,10 @@ async def remove(bootstrap: str, timeout: float, kinds: tuple[str, ...], **given
     async with connect(bootstrap, timeout) as client:
         known = await client.admin.describe_quotas(timeout=timeout)
         own = [
-            quota for quota in known
+            quota
+            for quota in known
             if whose(quota.user, quota.client_id, quota.address) == whose(**names)
-        ]  # fmt: skip
+        ]
         wanted = {KEYS[kind] for kind in kinds or KEYS}
         gone = sorted(wanted.intersection(*[quota.limits for quota in own])) if own else []
         if gone:
@@ -264,18 +268,25 @@ def _document(found: list[ClientQuota], waiting: list[ThrottledClient] | None) -
     document: dict[str, object] = {
         "quotas": [
             {
-                "user": q.user, "client_id": q.client_id, "address": q.address, "limits": q.limits,
+                "user": q.user,
+                "client_id": q.client_id,
+                "address": q.address,
+                "limits": q.limits,
             }
             for q in found
         ]
-    }  # fmt: skip
+    }
     if waiting is not None:
         document["waiting"] = [
             {
-                "broker": one.node_id, "user": one.user, "client_id": one.client_id,
-                "limit": one.key, "rate": round(one.rate, 3), "quota": one.quota,
+                "broker": one.node_id,
+                "user": one.user,
+                "client_id": one.client_id,
+                "limit": one.key,
+                "rate": round(one.rate, 3),
+                "quota": one.quota,
                 "wait_seconds": one.wait,
             }
             for one in waiting
-        ]  # fmt: skip
+        ]
     return document

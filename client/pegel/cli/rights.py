@@ -54,13 +54,19 @@ def _change(function: F) -> F:
     for part in (
         json_option(),
         cluster_options,
-        click.option("--from", "host", default="*", show_default=True, metavar="ADDRESS",
-                     help="Address from which the user connects, or a range such as 10.0.0.0/8."),
+        click.option(
+            "--from",
+            "host",
+            default="*",
+            show_default=True,
+            metavar="ADDRESS",
+            help="Address from which the user connects, or a range such as 10.0.0.0/8.",
+        ),
         _resources,
         click.argument("topic", required=False),
         click.argument("operation"),
         click.argument("who", metavar="USER"),
-    ):  # fmt: skip
+    ):
         function = part(function)
     return function
 
@@ -160,9 +166,13 @@ async def list_rules(
 @click.argument("topic", required=False)
 @_resources
 @click.option(
-    "--from", "host", default="127.0.0.1", show_default=True, metavar="ADDRESS",
+    "--from",
+    "host",
+    default="127.0.0.1",
+    show_default=True,
+    metavar="ADDRESS",
     help="Address from which the user connects.",
-)  # fmt: skip
+)
 @cluster_options
 @json_option()
 async def explain(who: str, bootstrap: str, timeout: float, as_json: bool, **what: Any) -> None:
@@ -198,8 +208,11 @@ def _decided(told: Explanation) -> dict[str, object]:
     decision = told.decision
     rule = None if decision.rule is None else _document(decision.rule)
     return {
-        "about": told.about, "allowed": decision.allowed, "reason": decision.reason, "rule": rule,
-    }  # fmt: skip
+        "about": told.about,
+        "allowed": decision.allowed,
+        "reason": decision.reason,
+        "rule": rule,
+    }
 
 
 def _tell(rules: Sequence[Rule], as_json: bool, nothing: str = "") -> None:

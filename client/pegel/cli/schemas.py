@@ -19,10 +19,12 @@ _URL, _USER_INFO = "PEGEL_SCHEMA_REGISTRY", "PEGEL_SCHEMA_REGISTRY_USER_INFO"
 def schema_registry_option(function: F) -> F:
     """Add an option named ``schema_registry``; see ``chosen_registry``."""
     return click.option(
-        "--schema-registry", envvar=_URL, metavar="URL",
+        "--schema-registry",
+        envvar=_URL,
+        metavar="URL",
         help="Decode Avro, Protobuf and JSON Schema records with this schema registry. Also "
         f"from {_URL}. If it requires authentication, set {_USER_INFO} to user:password.",
-    )(function)  # fmt: skip
+    )(function)
 
 
 def chosen_registry(url: str) -> tuple[str, str]:

@@ -34,10 +34,15 @@ def print_share_group(group: GroupDescription, lags: Sequence[PartitionLag]) -> 
             held.update({} if lag.progress is None else lag.progress.held)
         known = any(lag.progress is not None for lag in lags)
         rows = [
-            [names[m.member_id], m.host, m.epoch, len(m.partitions),
-             held[m.member_id] if known else None]
+            [
+                names[m.member_id],
+                m.host,
+                m.epoch,
+                len(m.partitions),
+                held[m.member_id] if known else None,
+            ]
             for m in group.members
-        ]  # fmt: skip
+        ]
         columns = ["member", "host", "epoch", "partitions", "in progress"]
         print_table(columns, rows, right=(2, 3, 4))
 

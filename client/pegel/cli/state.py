@@ -124,9 +124,11 @@ async def delete(keys: tuple[str, ...], bootstrap: str, timeout: float) -> None:
 @state.command()
 @click.argument("prefix", default="")
 @click.option(
-    "--from-revision", type=REVISION, metavar="N",
+    "--from-revision",
+    type=REVISION,
+    metavar="N",
     help="Start with the changes of this revision. [default: the next change]",
-)  # fmt: skip
+)
 @cluster_options
 @json_option("Print one JSON document per change.")
 def watch(

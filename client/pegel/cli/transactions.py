@@ -57,8 +57,15 @@ async def list_transactions(bootstrap: str, timeout: float, only_open: bool, as_
         none = "no transaction is open" if only_open else "no producer has a transactional id"
         echo(f"{none}{as_seen()}")
     else:
-        columns = ["transactional id", "state", "open for", "partitions", "producer", "epoch",
-                   "coordinator"]  # fmt: skip
+        columns = [
+            "transactional id",
+            "state",
+            "open for",
+            "partitions",
+            "producer",
+            "epoch",
+            "coordinator",
+        ]
         print_table(columns, [_row(t) for t in found], right=(3, 4, 5, 6))
 
 
@@ -140,10 +147,16 @@ async def hanging(
         echo("there are no hanging transactions")
     else:
         rows = [
-            [held.partition.topic, held.partition.partition, held.producer.open_since_offset,
-             _ago(held.producer.last_written_ms), held.records, held.producer.producer_id]
+            [
+                held.partition.topic,
+                held.partition.partition,
+                held.producer.open_since_offset,
+                _ago(held.producer.last_written_ms),
+                held.records,
+                held.producer.producer_id,
+            ]
             for held in found
-        ]  # fmt: skip
+        ]
         columns = ["topic", "partition", "offset", "last record", "holds back", "producer"]
         print_table(columns, rows, right=(1, 2, 4, 5))
         if aborts:
@@ -174,9 +187,14 @@ async def find_hanging(
 
 def _row(t: TransactionDescription) -> list[object]:
     return [
-        t.transactional_id, _state(t), _open_for(t), len(t.partitions), t.producer_id,
-        t.producer_epoch, t.coordinator,
-    ]  # fmt: skip
+        t.transactional_id,
+        _state(t),
+        _open_for(t),
+        len(t.partitions),
+        t.producer_id,
+        t.producer_epoch,
+        t.coordinator,
+    ]
 
 
 def _state(t: TransactionDescription) -> str:

@@ -94,9 +94,13 @@ class Cluster:
                 try:
                     async with asyncio.timeout(turn):
                         response = await self.pool.ask(
-                            endpoint, request, response_type,
-                            purpose=purpose, timeout=turn, min_version=min_version,
-                        )  # fmt: skip
+                            endpoint,
+                            request,
+                            response_type,
+                            purpose=purpose,
+                            timeout=turn,
+                            min_version=min_version,
+                        )
                 except TimeoutError:
                     shut = False
                     if request.api_key in NEVER_LATE:

@@ -140,9 +140,14 @@ async def ask_while_leading(
     known = ((tp, cluster.metadata.view.partition(*tp)) for tp in times)
     epochs = {tp: partition.leader_epoch for tp, partition in known if partition is not None}
     answer = ask_leader(
-        cluster.pool, leader, times, epochs,
-        timeout=timeout, patience=patience, isolation_level=isolation_level,
-    )  # fmt: skip
+        cluster.pool,
+        leader,
+        times,
+        epochs,
+        timeout=timeout,
+        patience=patience,
+        isolation_level=isolation_level,
+    )
     try:
         return await cluster.while_leading(leader, times, answer)
     except RequestTimeoutError as error:

@@ -161,18 +161,26 @@ async def _fetch(
         topic = topics.setdefault(tp.topic, FetchTopic(topic=tp.topic, topic_id=topic_id))
         topic.partitions.append(
             FetchPartition(
-                partition=tp.partition, fetch_offset=left[tp][0],
+                partition=tp.partition,
+                fetch_offset=left[tp][0],
                 partition_max_bytes=_PARTITION_BYTES,
             )
-        )  # fmt: skip
+        )
     request = FetchRequest(
-        max_wait_ms=500, min_bytes=1, max_bytes=_RESPONSE_BYTES, topics=list(topics.values()),
+        max_wait_ms=500,
+        min_bytes=1,
+        max_bytes=_RESPONSE_BYTES,
+        topics=list(topics.values()),
         isolation_level=_READ_COMMITTED if committed else _READ_UNCOMMITTED,
-    )  # fmt: skip
+    )
     asking = cluster.pool.ask(
-        leader, request, FetchResponse, purpose=FETCH, timeout=timeout,
+        leader,
+        request,
+        FetchResponse,
+        purpose=FETCH,
+        timeout=timeout,
         max_version=_NAMES_ONLY if NULL_UUID in names else None,
-    )  # fmt: skip
+    )
     try:
         response = await cluster.while_leading(leader, partitions, asking)
     except PegelError as error:

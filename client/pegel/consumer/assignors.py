@@ -47,8 +47,9 @@ def _order(members: Members) -> list[str]:
 
     A static member gets a new member id when it restarts, and must keep its place.
     """
-    return sorted(members, key=lambda m: (members[m].instance_id is None,
-                                          members[m].instance_id or "", m))  # fmt: skip
+    return sorted(
+        members, key=lambda m: (members[m].instance_id is None, members[m].instance_id or "", m)
+    )
 
 
 def assign_range(counts: Mapping[str, int], members: Members) -> Assignment:

@@ -146,19 +146,31 @@ class Consumer(Generic[K, V]):
             set_positions(self._subscription, options, assigned, found, fetcher.stop)
         self._fetcher, self._watch = fetcher, watch
         self._arrived = Arrived(
-            fetcher, self._stats, self._cluster.clock,
-            max_records=options.max_records, most_paused_bytes=options.prefetch_bytes // 2,
-        )  # fmt: skip
+            fetcher,
+            self._stats,
+            self._cluster.clock,
+            max_records=options.max_records,
+            most_paused_bytes=options.prefetch_bytes // 2,
+        )
         metadata.listen(self._on_metadata)
         if options.group is None:
             self._subscription.add(assigned, self._reset_time)
         elif self._topics:
             assert self._hearts is not None
             self._group = GroupSession(
-                self._cluster, self._subscription, options, self._topics, self._hooks,
-                self._hearts, self._progress, self._arrived.drop_stale, fetcher.fail, fetcher.stop,
-                self._stats, self._keep,
-            )  # fmt: skip
+                self._cluster,
+                self._subscription,
+                options,
+                self._topics,
+                self._hooks,
+                self._hearts,
+                self._progress,
+                self._arrived.drop_stale,
+                fetcher.fail,
+                fetcher.stop,
+                self._stats,
+                self._keep,
+            )
             self._group.start()
 
     def stop(self) -> None:

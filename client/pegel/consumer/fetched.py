@@ -122,9 +122,13 @@ class Fetched:
         state, room, epoch = self.state, JOINED_BYTES, self.state.position_epoch
         while self._open is None and len(columns) < wanted and room > 0:
             self._at, state.position = read_series(
-                self._buffer, self._at, state.position, wanted - len(columns), columns,
+                self._buffer,
+                self._at,
+                state.position,
+                wanted - len(columns),
+                columns,
                 aborts=bool(self._aborted),
-            )  # fmt: skip
+            )
             if len(columns) == wanted or (reader := self._find_batch(epoch)) is None:
                 return
             room -= reader.size + OPENING

@@ -54,9 +54,13 @@ _SESSION_ERRORS = {
 }
 # Errors handled by a retry, after a metadata refresh if the error indicates stale metadata.
 _RETRIED = {
-    ErrorCode.UNKNOWN_LEADER_EPOCH, ErrorCode.OFFSET_NOT_AVAILABLE, ErrorCode.REPLICA_NOT_AVAILABLE,
-    ErrorCode.KAFKA_STORAGE_ERROR, ErrorCode.UNKNOWN_SERVER_ERROR, ErrorCode.CORRUPT_MESSAGE,
-}  # fmt: skip
+    ErrorCode.UNKNOWN_LEADER_EPOCH,
+    ErrorCode.OFFSET_NOT_AVAILABLE,
+    ErrorCode.REPLICA_NOT_AVAILABLE,
+    ErrorCode.KAFKA_STORAGE_ERROR,
+    ErrorCode.UNKNOWN_SERVER_ERROR,
+    ErrorCode.CORRUPT_MESSAGE,
+}
 
 
 class _Node:
@@ -179,9 +183,10 @@ class Fetcher:
         if self._stopped:
             states = self._subscription.states
             self._stopped = {
-                tp: s for tp, s in self._stopped.items()
+                tp: s
+                for tp, s in self._stopped.items()
                 if s.stopped is not None and states.get(tp) is s
-            }  # fmt: skip
+            }
             if error is None:
                 error = next((s.stopped for s in self._stopped.values() if not s.paused), None)
         return error

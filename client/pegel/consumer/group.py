@@ -456,9 +456,12 @@ def set_positions(
         if committed is not None:
             state.seek(committed.offset, committed.leader_epoch)
         elif options.offset_reset == "none":
-            stop(state, NoOffsetError(
-                f"group {options.group!r} has no offset for {tp}: seek it, or set offset_reset "
-                "to earliest or latest"
-            ))  # fmt: skip
+            stop(
+                state,
+                NoOffsetError(
+                    f"group {options.group!r} has no offset for {tp}: seek it, or set offset_reset "
+                    "to earliest or latest"
+                ),
+            )
         else:
             state.request_reset(EARLIEST if options.offset_reset == "earliest" else LATEST)

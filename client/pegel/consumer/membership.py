@@ -255,8 +255,12 @@ class Membership:
                 for m in response.members
             }
         except GroupProtocolError as error:
-            self._fail(GroupError(f"group {self.options.group!r}: a member's subscription: {error}",
-                                  ErrorCode.INCONSISTENT_GROUP_PROTOCOL))  # fmt: skip
+            self._fail(
+                GroupError(
+                    f"group {self.options.group!r}: a member's subscription: {error}",
+                    ErrorCode.INCONSISTENT_GROUP_PROTOCOL,
+                )
+            )
             return
         self._go(Phase.BALANCE)
 
@@ -266,8 +270,12 @@ class Membership:
             return
         assignor = ASSIGNORS.get(self.protocol or "")
         if assignor is None:
-            self._fail(GroupError(f"group {self.options.group!r} uses the assignor "
-                                  f"{self.protocol!r}, which is not known here"))  # fmt: skip
+            self._fail(
+                GroupError(
+                    f"group {self.options.group!r} uses the assignor "
+                    f"{self.protocol!r}, which is not known here"
+                )
+            )
             return
         known = {topic: count for topic, count in counts.items() if count > 0}
         self._shares = assignor.assign(known, self._members)
@@ -287,8 +295,12 @@ class Membership:
         try:
             self._target = tuple(sorted(decode_assignment(bytes(response.assignment))))
         except GroupProtocolError as error:
-            self._fail(GroupError(f"group {self.options.group!r}: the assignment: {error}",
-                                  ErrorCode.INCONSISTENT_GROUP_PROTOCOL))  # fmt: skip
+            self._fail(
+                GroupError(
+                    f"group {self.options.group!r}: the assignment: {error}",
+                    ErrorCode.INCONSISTENT_GROUP_PROTOCOL,
+                )
+            )
             return
         self._go(Phase.REVOKE if without(self.owned, self._target) else Phase.TAKE)
 
@@ -363,16 +375,22 @@ class Membership:
             self._reason = f"the coordinator answered {code.name}"
             self._go_lost()
         elif code is ErrorCode.FENCED_INSTANCE_ID:
-            self._fail(GroupError(
-                f"group {group!r}: another consumer with instance_id "
-                f"{self.options.instance_id!r} took the place of this one; give each its own", code
-            ))  # fmt: skip
+            self._fail(
+                GroupError(
+                    f"group {group!r}: another consumer with instance_id "
+                    f"{self.options.instance_id!r} took the place of this one; give each its own",
+                    code,
+                )
+            )
         elif code is ErrorCode.INCONSISTENT_GROUP_PROTOCOL:
-            self._fail(GroupError(
-                f"group {group!r}: its members share none of the assignors "
-                f"{', '.join(self.options.assignors)}; give assignors=(…) one that they use, or "
-                "choose another group", code
-            ))  # fmt: skip
+            self._fail(
+                GroupError(
+                    f"group {group!r}: its members share none of the assignors "
+                    f"{', '.join(self.options.assignors)}; give assignors=(…) one that they use, "
+                    "or choose another group",
+                    code,
+                )
+            )
         else:
             self._fail(broker_error(code, f"group {group!r}", needs="read", name=group or ""))
 

@@ -215,9 +215,13 @@ class Heartbeats:
         request, again = self._talk.heartbeat(standing)
         try:
             answer = await coordinator.ask(
-                request, ConsumerGroupHeartbeatResponse, lambda a: a.error_code,
-                timeout=self._timeout, every=True, again=again,
-            )  # fmt: skip
+                request,
+                ConsumerGroupHeartbeatResponse,
+                lambda a: a.error_code,
+                timeout=self._timeout,
+                every=True,
+                again=again,
+            )
         except PegelError as error:
             self._talk.on_answer(standing, None)
             self._tell(standing.attempt, error)
@@ -247,9 +251,11 @@ class Heartbeats:
         self.epoch = None
         try:
             await coordinator.ask(
-                self._talk.leave(), ConsumerGroupHeartbeatResponse, lambda a: a.error_code,
+                self._talk.leave(),
+                ConsumerGroupHeartbeatResponse,
+                lambda a: a.error_code,
                 timeout=_LEAVE_TIMEOUT,
-            )  # fmt: skip
+            )
         except PegelError:
             return False
         return True

@@ -187,8 +187,9 @@ class ModernMember:
             _log.warning(
                 "group %r: the last consumer with instance_id %r did not leave; this one gets its "
                 "place when that one's session ends",
-                self._around.group, self._options.instance_id,
-            )  # fmt: skip
+                self._around.group,
+                self._options.instance_id,
+            )
         elif now - self._refused_since > _PATIENCE * self._around.options.session_timeout:
             self.core.on_refused(attempt, ErrorCode.UNRELEASED_INSTANCE_ID, None)
 

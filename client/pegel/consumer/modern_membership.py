@@ -31,9 +31,10 @@ from pegel.types import TopicPartition
 _FENCED = {ErrorCode.FENCED_MEMBER_EPOCH, ErrorCode.UNKNOWN_MEMBER_ID}
 # Answers to a member that joins which the classic protocol may get around.
 _NOT_HERE = {
-    ErrorCode.UNSUPPORTED_VERSION, ErrorCode.GROUP_ID_NOT_FOUND,
+    ErrorCode.UNSUPPORTED_VERSION,
+    ErrorCode.GROUP_ID_NOT_FOUND,
     ErrorCode.INVALID_REGULAR_EXPRESSION,
-}  # fmt: skip
+}
 # An empty assignment counts once it has been confirmed this often, which takes 1.6 s: other members
 # may still have to give back partitions, or the coordinator has not assigned them yet.
 _CONFIRMATIONS = 9

@@ -33,9 +33,12 @@ from pegel.types import CommittedOffset, TopicPartition, as_partition
 _log = logging.getLogger("pegel.consumer")
 
 _FENCED = {
-    ErrorCode.ILLEGAL_GENERATION, ErrorCode.UNKNOWN_MEMBER_ID, ErrorCode.FENCED_INSTANCE_ID,
-    ErrorCode.REBALANCE_IN_PROGRESS, ErrorCode.STALE_MEMBER_EPOCH,
-}  # fmt: skip
+    ErrorCode.ILLEGAL_GENERATION,
+    ErrorCode.UNKNOWN_MEMBER_ID,
+    ErrorCode.FENCED_INSTANCE_ID,
+    ErrorCode.REBALANCE_IN_PROGRESS,
+    ErrorCode.STALE_MEMBER_EPOCH,
+}
 _RETRY_PAUSE = 0.1
 # Seconds between automatic commits: one takes as long as reading a thousand records.
 _COMMIT_GAP = 0.02
@@ -88,9 +91,11 @@ async def _fetch(
     code = _fetch_error(response)
     if code:
         raise broker_error(
-            code, f"offsets of group {coordinator.name!r}",
-            needs=coordinator.needs, name=coordinator.name,
-        )  # fmt: skip
+            code,
+            f"offsets of group {coordinator.name!r}",
+            needs=coordinator.needs,
+            name=coordinator.name,
+        )
     found: dict[TopicPartition, CommittedOffset] = {}
     for answer in response.groups[0].topics if response.groups else response.topics:
         for p in answer.partitions:

@@ -140,8 +140,11 @@ class Progress:
         if self._repeats == _TOO_MANY_LOOPS:
             _log.warning(
                 "%s: %d loops in a row began with offset %d, because none of them asked for more: "
-                "keep one iterator, or use next_batch(timeout)", tp, self._repeats, offset,
-            )  # fmt: skip
+                "keep one iterator, or use next_batch(timeout)",
+                tp,
+                self._repeats,
+                offset,
+            )
 
     def finished(self) -> tuple[TopicPartition, CommittedOffset] | None:
         """How far the batch is known to be processed; ``None`` if nothing is, or after a seek."""

@@ -93,8 +93,9 @@ def not_for_consumers(group: str, code: ErrorCode) -> GroupError:
     """The error if a group is of another kind."""
     return GroupError(
         f"group {group!r} does not belong to consumers, but to the workers of a queue: choose "
-        "another group", code
-    )  # fmt: skip
+        "another group",
+        code,
+    )
 
 
 def without(

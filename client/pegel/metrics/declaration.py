@@ -123,8 +123,13 @@ class Catalogue:
         for metric in self:
             if metric.group != group:
                 group = metric.group
-                lines += ["", f"### {group}", "", "| metric | type | labels | meaning |",
-                          "|---|---|---|---|"]  # fmt: skip
+                lines += [
+                    "",
+                    f"### {group}",
+                    "",
+                    "| metric | type | labels | meaning |",
+                    "|---|---|---|---|",
+                ]
             labels = ", ".join(f"`{label}`" for label in metric.labels)
             text = metric.help.replace("|", "\\|")
             lines.append(f"| `{metric.name}` | {metric.kind} | {labels} | {text} |")

@@ -566,9 +566,10 @@ class _Connection(asyncio.Protocol):
     def _send(self, page: Page, *, compressed: bool, with_body: bool) -> None:
         assert self._transport is not None
         headers = [
-            ("content-type", page.content_type), ("content-length", str(len(page.body))),
+            ("content-type", page.content_type),
+            ("content-length", str(len(page.body))),
             *page.headers,
-        ]  # fmt: skip
+        ]
         if compressed:
             headers.append(("content-encoding", "gzip"))
         data = self._h11.send(h11.Response(status_code=page.status, headers=headers)) or b""

@@ -203,10 +203,16 @@ class Visitors:
         self.failed += 1
         others = self._log_limit.due((way if way in _WAYS else "", status))
         if others is not None:
-            _log.warning(Event(
-                "visitor_refused", peer=shown.peer, user=repr(user[:_LOGGED_NAME_LENGTH]),
-                way=repr(way[:_LOGGED_NAME_LENGTH]), reason=reason, others_before=others,
-            ))  # fmt: skip
+            _log.warning(
+                Event(
+                    "visitor_refused",
+                    peer=shown.peer,
+                    user=repr(user[:_LOGGED_NAME_LENGTH]),
+                    way=repr(way[:_LOGGED_NAME_LENGTH]),
+                    reason=reason,
+                    others_before=others,
+                )
+            )
         if status == 403:
             return TurnedAwayError(
                 status,

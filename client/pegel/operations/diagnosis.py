@@ -89,11 +89,17 @@ async def explain_partitions(
     full = await _full_disks(client, sorted(behind), timeout / 3) if behind else set()
     return [
         explain_partition(
-            topic, p, int(minimum or 1), live, eligible.get(p.partition, ()), history,
-            full=full, undecided="" if undecided is None else undecided.text,
+            topic,
+            p,
+            int(minimum or 1),
+            live,
+            eligible.get(p.partition, ()),
+            history,
+            full=full,
+            undecided="" if undecided is None else undecided.text,
         )
         for p in chosen
-    ]  # fmt: skip
+    ]
 
 
 async def _nothing() -> None:
@@ -354,11 +360,15 @@ async def examine(client: AsyncClient, timeout: float) -> Examination:
     damage, fenced_for = await _read_past(client, cluster, topics, timeout / 3)
     quorum, nodes = await read_controllers(client, timeout / 3)
     facts = replace(
-        facts, damage=damage, fenced_for=fenced_for, quorum=quorum, nodes=nodes,
+        facts,
+        damage=damage,
+        fenced_for=fenced_for,
+        quorum=quorum,
+        nodes=nodes,
         held=await held_back(client, topics, timeout / 3),
         groups=await read_groups(client, timeout / 3),
         restoring=await read_restoring(client, topics, timeout / 3),
-    )  # fmt: skip
+    )
     facts = await _ask_brokers(client, facts, timeout / 3)
     if minimum is None:
         return _examined(judge(facts))

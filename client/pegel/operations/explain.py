@@ -58,9 +58,13 @@ LAST_REPLICA_DAMAGED = (
 # Causes with the same keyword for a broker and for the resulting partition changes.
 _OF_A_BROKER = {"killed", "hung", "restarted", "shutdown", "unregistered", "page cache lost"}
 _PAST = {
-    "killed": "was killed", "hung": "hung", "restarted": "restarted", "shutdown": "was shut down",
-    "unregistered": "was removed", "page cache lost": "lost its page cache",
-}  # fmt: skip
+    "killed": "was killed",
+    "hung": "hung",
+    "restarted": "restarted",
+    "shutdown": "was shut down",
+    "unregistered": "was removed",
+    "page cache lost": "lost its page cache",
+}
 
 
 @dataclass(frozen=True, slots=True)
@@ -185,13 +189,24 @@ def explain_partition(
     )
     failed = failed_replicas(events).get((topic, partition.partition), {})
     return Explanation(
-        topic, partition.partition,
-        _undecided(topic, partition) if undecided
+        topic,
+        partition.partition,
+        _undecided(topic, partition)
+        if undecided
         else _why(topic, partition, elected, None if history is None else own, failed),
         -1 if elected is None else elected.at_ms,
-        outlook(partition, min_insync_replicas, live, eligible, events, failed, full=full,
-                undecided=undecided), timeline,
-    )  # fmt: skip
+        outlook(
+            partition,
+            min_insync_replicas,
+            live,
+            eligible,
+            events,
+            failed,
+            full=full,
+            undecided=undecided,
+        ),
+        timeline,
+    )
 
 
 def _undecided(topic: str, p: PartitionDescription) -> str:
@@ -285,9 +300,7 @@ def outlook(
         )
     else:
         sentences.append(_next_failure(spare, to_offline, needed, next_leader))
-    return Outlook(
-        p.leader, next_leader, needed, missing, spare, to_offline, tuple(sentences)
-    )  # fmt: skip
+    return Outlook(p.leader, next_leader, needed, missing, spare, to_offline, tuple(sentences))
 
 
 def _missing(
@@ -353,9 +366,11 @@ def describe_event(e: ClusterEvent) -> str:
     if e.broker >= 0:
         what = e.kind.removeprefix("broker ")
         verb = "was " if what in {"fenced", "unfenced", "registered", "unregistered"} else "is "
-        told = f"broker {e.broker} {verb}{what}" if e.kind.startswith("broker ") else (
-            f"broker {e.broker}: {e.kind}"
-        )  # fmt: skip
+        told = (
+            f"broker {e.broker} {verb}{what}"
+            if e.kind.startswith("broker ")
+            else (f"broker {e.broker}: {e.kind}")
+        )
         more = e.detail or cause
         return f"{told} ({more})" if more else told
     return f"{e.topic or 'cluster'}: {e.kind}" + (f" ({e.detail})" if e.detail else "")

@@ -75,9 +75,11 @@ def _is_untouched(lag: PartitionLag) -> bool:
     """Whether there are records, and no worker has got any of them."""
     progress = lag.progress
     return (
-        progress is not None and progress.max_deliveries > 0 and progress.idle is None
+        progress is not None
+        and progress.max_deliveries > 0
+        and progress.idle is None
         and lag.start_offset != lag.end_offset
-    )  # fmt: skip
+    )
 
 
 class _Causes:
@@ -184,10 +186,12 @@ class _Causes:
         if progress is not None and progress.in_flight >= progress.max_in_flight:
             yield self._full(tp, progress)
         elif (
-            lag.records and (lag.seconds or 0.0) > FRESH
+            lag.records
+            and (lag.seconds or 0.0) > FRESH
             and lag.records > (0 if progress is None else progress.archiving)
-            and tp not in self._orphans() and not self._owners(tp, self._members.unheard)
-        ):  # fmt: skip
+            and tp not in self._orphans()
+            and not self._owners(tp, self._members.unheard)
+        ):
             age = span(lag.seconds or 0.0)
             what = f"{counted(lag.records, 'job')} left in {tp}, the oldest {age} old"
             yield f"{what}: {self._why_late(tp, lag.records, progress)}"
@@ -218,9 +222,10 @@ class _Causes:
                 "they do, or start more"
             )
         if (
-            tp in self._held_back and progress.held_back
+            tp in self._held_back
+            and progress.held_back
             and left <= progress.in_progress + progress.held_back
-        ):  # fmt: skip
+        ):
             obstacle = explain_held_back(self._held_back[tp])
             return (
                 "the group gets only committed records (share.isolation.level), and "

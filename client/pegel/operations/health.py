@@ -219,9 +219,11 @@ def group_problems(groups: Iterable[GroupState]) -> list[Problem]:
             f"is {oldest / 60:,.0f} min old ({why})"
         )
         about = {
-            "group": state.group, "topics": topics, "minutes": round(oldest / 60),
+            "group": state.group,
+            "topics": topics,
+            "minutes": round(oldest / 60),
             "members": state.members,
-        }  # fmt: skip
+        }
         found.append((oldest, Problem(Health.HEALTHY, text, command, "group behind", about)))
     return [problem for _, problem in sorted(found, key=lambda one: -one[0])]
 
@@ -446,8 +448,11 @@ def _short_of_room(
         left = f"{d.usable_bytes >> 20} MiB of {d.total_bytes >> 20} are free"
         advice = _how_to_make_room(d)
         about: dict[str, object] = {
-            "broker": d.node_id, "path": d.path, "free": d.usable_bytes, "total": d.total_bytes
-        }  # fmt: skip
+            "broker": d.node_id,
+            "path": d.path,
+            "free": d.usable_bytes,
+            "total": d.total_bytes,
+        }
         if is_full(d, reserved):
             # If other brokers can lead in its place, nothing is rejected.
             led = sum(1 for _ in led_from(d, topics))

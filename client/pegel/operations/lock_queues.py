@@ -86,10 +86,13 @@ def _place(entry: StateEntryData, sessions: Mapping[int, StateSessionData]) -> P
     session = sessions.get(entry.session_id) or StateSessionData()
     is_candidate = entry.key.startswith(ELECTIONS)
     return Place(
-        entry.session_id, entry.create_revision, session.name, session.principal,
+        entry.session_id,
+        entry.create_revision,
+        session.name,
+        session.principal,
         since_ms(entry.key, entry.value) or session.opened_at_ms,
         entry.value.decode(errors="replace") if is_candidate else "",
-    )  # fmt: skip
+    )
 
 
 async def end_session(client: AsyncClient, session_id: int, timeout: float) -> None:

@@ -104,9 +104,14 @@ class OpenTelemetry(ProducerInterceptor[Any, Any], ConsumerInterceptor[Any, Any]
                 *((name, text.encode()) for name, text in added.items()),
             ]
         return _Traced(
-            record.topic, record.value, record.key, record.partition, headers, record.timestamp,
+            record.topic,
+            record.value,
+            record.key,
+            record.partition,
+            headers,
+            record.timestamp,
             span=span,
-        )  # fmt: skip
+        )
 
     def on_acknowledgement(
         self,
@@ -177,9 +182,13 @@ class OpenTelemetry(ProducerInterceptor[Any, Any], ConsumerInterceptor[Any, Any]
         token = attach(surroundings)  # with the record's baggage
         try:
             with self._tracer.start_as_current_span(
-                f"process {what.topic}", None, SpanKind.CONSUMER, attributes, links,
+                f"process {what.topic}",
+                None,
+                SpanKind.CONSUMER,
+                attributes,
+                links,
                 set_status_on_exception=False,
-            ) as span:  # fmt: skip
+            ) as span:
                 try:
                     yield span
                 except Exception as error:

@@ -135,9 +135,15 @@ def judge(facts: Facts) -> Verdict:
     found = [] if undecided is None else [undecided]
     # Without a controller, no partition can be written: naming some would hide the cause.
     found += find_problems(
-        cluster, topics if undecided is None else [], facts.min_insync_replicas, facts.log_dirs,
-        facts.damage, facts.reserved, fenced_for=facts.fenced_for, brokers=brokers,
-    )  # fmt: skip
+        cluster,
+        topics if undecided is None else [],
+        facts.min_insync_replicas,
+        facts.log_dirs,
+        facts.damage,
+        facts.reserved,
+        fenced_for=facts.fenced_for,
+        brokers=brokers,
+    )
     if undecided is None:
         if facts.quorum is not None:
             found += quorum_problems(facts.quorum, facts.here)
@@ -196,9 +202,11 @@ def _headline_without_controller(brokers: Brokers) -> Problem:
 
 def _headline(writes: Writes) -> Problem:
     about = {
-        "partitions": writes.partitions, "nothing": writes.nothing,
-        "without_all": writes.without_all, "internal": writes.internal,
-    }  # fmt: skip
+        "partitions": writes.partitions,
+        "nothing": writes.nothing,
+        "without_all": writes.without_all,
+        "internal": writes.internal,
+    }
     told = []
     if writes.nothing:
         told.append(f"{_of(writes.nothing, writes.partitions)} cannot be written at all")

@@ -49,9 +49,14 @@ class InterceptedProducer(Producer[K, V]):
         record = sent.record
         try:
             metadata = await super().send(
-                topic, record.value, key=record.key, partition=record.partition,
-                headers=record.headers, timestamp=record.timestamp, timeout=timeout,
-            )  # fmt: skip
+                topic,
+                record.value,
+                key=record.key,
+                partition=record.partition,
+                headers=record.headers,
+                timestamp=record.timestamp,
+                timeout=timeout,
+            )
         except BaseException as error:
             sent.refused(error)
             raise
@@ -75,9 +80,14 @@ class InterceptedProducer(Producer[K, V]):
         record = sent.record
         try:
             return await super().send_soon(
-                topic, record.value, key=record.key, partition=record.partition,
-                headers=record.headers, timestamp=record.timestamp, on_delivery=sent,
-            )  # fmt: skip
+                topic,
+                record.value,
+                key=record.key,
+                partition=record.partition,
+                headers=record.headers,
+                timestamp=record.timestamp,
+                on_delivery=sent,
+            )
         except BaseException as error:
             sent.refused(error)
             raise

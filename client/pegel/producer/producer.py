@@ -178,9 +178,15 @@ class Producer(Generic[K, V]):
         queue, batch, index = self._put_now(
             topic, value, key, partition, headers, timestamp, size
         ) or await self._put_later(
-            topic, value, key, partition, headers, timestamp, size,
+            topic,
+            value,
+            key,
+            partition,
+            headers,
+            timestamp,
+            size,
             None if ends is None else ends - self._loop.time(),
-        )  # fmt: skip
+        )
         batch.alone += 1
         self._sender.send_now(queue)
         if ends is None:

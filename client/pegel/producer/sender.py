@@ -24,7 +24,7 @@ from pegel.errors import (
     RequestTimeoutError,
     broker_error,
     to_error_code,
-)  # fmt: skip
+)
 from pegel.metrics import clients
 from pegel.producer.accumulator import Memory, PartitionQueue
 from pegel.producer.batch import BatchResult, ProducerBatch
@@ -41,7 +41,7 @@ from pegel.producer.requests import (
     encode_all,
     expired,
     verdict,
-)  # fmt: skip
+)
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.produce import (
     NodeEndpoint,

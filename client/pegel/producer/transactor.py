@@ -151,10 +151,13 @@ class Transactor:
             try:
                 self._core.on_identity(
                     await self._coordinator.ask(
-                        step.request, InitProducerIdResponse, lambda r: r.error_code,
-                        timeout=self._cluster.options.request_timeout, every=True,
+                        step.request,
+                        InitProducerIdResponse,
+                        lambda r: r.error_code,
+                        timeout=self._cluster.options.request_timeout,
+                        every=True,
                     )
-                )  # fmt: skip
+                )
             except UnsupportedVersionError as error:
                 raise UnsupportedVersionError(
                     f"transactional_id={self.transactional_id!r} cannot be used here: {error}"
@@ -287,9 +290,13 @@ class Transactor:
         match step:
             case Join(request=request):
                 joined = await ask(
-                    request, AddPartitionsToTxnResponse, _first_error,
-                    timeout=wait, newest=_CLIENTS_JOIN, every=True,
-                )  # fmt: skip
+                    request,
+                    AddPartitionsToTxnResponse,
+                    _first_error,
+                    timeout=wait,
+                    newest=_CLIENTS_JOIN,
+                    every=True,
+                )
                 core.on_joined(step, joined)
             case JoinGroup(request=request):
                 group_joined = await ask(
@@ -368,9 +375,13 @@ class _Keeper:
             )
             try:
                 response = await coordinator.ask(
-                    request, TxnOffsetCommitResponse, commit_error, newest=self._step.newest,
-                    timeout=ends - asyncio.get_running_loop().time(), every=True,
-                )  # fmt: skip
+                    request,
+                    TxnOffsetCommitResponse,
+                    commit_error,
+                    newest=self._step.newest,
+                    timeout=ends - asyncio.get_running_loop().time(),
+                    every=True,
+                )
             except UnsupportedVersionError as error:
                 if who is None:
                     raise

@@ -116,9 +116,10 @@ async def flush_open() -> None:
     """Before the running event loop ends: give producers that nobody closed time to finish."""
     loop = asyncio.get_running_loop()
     left = [
-        sender for sender, (its, _) in list(_open.items())
+        sender
+        for sender, (its, _) in list(_open.items())
         if its is loop and sender not in _told and _left(sender)
-    ]  # fmt: skip
+    ]
     with suppress(TimeoutError, PegelError):
         async with asyncio.timeout(EXIT_TIMEOUT):
             await asyncio.gather(*map(_flush, left))

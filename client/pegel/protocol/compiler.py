@@ -18,8 +18,15 @@ from pegel.protocol.schema import Field, StructType
 from pegel.protocol.wire import HELPERS, Budget, TagWriter, Writer, cheap_elements
 
 MAX_TAGGED_FIELDS = 64
-_FORMATS = {"bool": "?", "int8": "b", "int16": "h", "uint16": "H", "int32": "i", "int64": "q",
-            "float64": "d"}  # fmt: skip
+_FORMATS = {
+    "bool": "?",
+    "int8": "b",
+    "int16": "h",
+    "uint16": "H",
+    "int32": "i",
+    "int64": "q",
+    "float64": "d",
+}
 _SIZES = {"bool": 1, "int8": 1, "int16": 2, "uint16": 2, "int32": 4, "int64": 8, "float64": 8}
 
 Encode = Callable[[Any, "Writer"], None]

@@ -174,9 +174,16 @@ def encode_produce_response(
     if name is None:
         return None
     body = _ANSWER.pack(
-        2, answer.index, answer.error_code, answer.base_offset, answer.log_append_time_ms,
-        answer.log_start_offset, _ANSWER_MIDDLE, message.throttle_time_ms, 0,
-    )  # fmt: skip
+        2,
+        answer.index,
+        answer.error_code,
+        answer.base_offset,
+        answer.log_append_time_ms,
+        answer.log_start_offset,
+        _ANSWER_MIDDLE,
+        message.throttle_time_ms,
+        0,
+    )
     head = _RESPONSE.pack(6 + len(name) + len(body), correlation_id, 0, 2)
     return [b"".join((head, name, body))]
 

@@ -67,11 +67,23 @@ def encode_fetch(
     if asked.high_watermark != _NO_HIGH_WATERMARK or asked.replica_directory_id != NULL_UUID:
         return None
     body = _REQUEST.pack(
-        message.max_wait_ms, message.min_bytes, message.max_bytes, message.isolation_level,
-        message.session_id, message.session_epoch, 2, topics[0].topic_id.bytes, 2,
-        asked.partition, asked.current_leader_epoch, asked.fetch_offset, asked.last_fetched_epoch,
-        asked.log_start_offset, asked.partition_max_bytes, _REQUEST_END,
-    )  # fmt: skip
+        message.max_wait_ms,
+        message.min_bytes,
+        message.max_bytes,
+        message.isolation_level,
+        message.session_id,
+        message.session_epoch,
+        2,
+        topics[0].topic_id.bytes,
+        2,
+        asked.partition,
+        asked.current_leader_epoch,
+        asked.fetch_offset,
+        asked.last_fetched_epoch,
+        asked.log_start_offset,
+        asked.partition_max_bytes,
+        _REQUEST_END,
+    )
     if replica.replica_id == -1 and replica.replica_epoch == -1:
         end = b"\0"
     else:
@@ -97,11 +109,23 @@ def decode_fetch(b: memoryview, p: int) -> FetchRequest | None:
         return None
     request, topic, asked = _new(FetchRequest), _new(FetchTopic), _new(FetchPartition)
     (
-        request.max_wait_ms, request.min_bytes, request.max_bytes, request.isolation_level,
-        request.session_id, request.session_epoch, topics, topic_id, partitions,
-        asked.partition, asked.current_leader_epoch, asked.fetch_offset, asked.last_fetched_epoch,
-        asked.log_start_offset, asked.partition_max_bytes, request_end,
-    ) = _REQUEST.unpack_from(b, p)  # fmt: skip
+        request.max_wait_ms,
+        request.min_bytes,
+        request.max_bytes,
+        request.isolation_level,
+        request.session_id,
+        request.session_epoch,
+        topics,
+        topic_id,
+        partitions,
+        asked.partition,
+        asked.current_leader_epoch,
+        asked.fetch_offset,
+        asked.last_fetched_epoch,
+        asked.log_start_offset,
+        asked.partition_max_bytes,
+        request_end,
+    ) = _REQUEST.unpack_from(b, p)
     if topics != 2 or partitions != 2 or request_end != _REQUEST_END:
         return None
     asked.replica_directory_id = NULL_UUID
@@ -138,11 +162,20 @@ def encode_fetch_response(message: FetchResponse, correlation_id: int) -> list[B
         return None
     frame = bytearray(9)
     frame += _ANSWER.pack(
-        message.throttle_time_ms, message.error_code, message.session_id, 2,
-        topics[0].topic_id.bytes, 2, data.partition_index, data.error_code, data.high_watermark,
-        data.last_stable_offset, data.log_start_offset, data.aborted_transactions is not None,
+        message.throttle_time_ms,
+        message.error_code,
+        message.session_id,
+        2,
+        topics[0].topic_id.bytes,
+        2,
+        data.partition_index,
+        data.error_code,
+        data.high_watermark,
+        data.last_stable_offset,
+        data.log_start_offset,
+        data.aborted_transactions is not None,
         data.preferred_read_replica,
-    )  # fmt: skip
+    )
     size = len(records)
     append_unsigned_varint(frame, size + 1)
     _ANSWER_HEAD.pack_into(frame, 0, len(frame) + size - 1, correlation_id)
@@ -160,10 +193,20 @@ def decode_fetch_response(b: memoryview) -> FetchResponse | None:
         return None
     response, topic, data = _new(FetchResponse), _new(FetchableTopicResponse), _new(PartitionData)
     (
-        response.throttle_time_ms, response.error_code, response.session_id, topics, topic_id,
-        partitions, data.partition_index, data.error_code, data.high_watermark,
-        data.last_stable_offset, data.log_start_offset, aborted, data.preferred_read_replica,
-    ) = _ANSWER.unpack_from(b, 5)  # fmt: skip
+        response.throttle_time_ms,
+        response.error_code,
+        response.session_id,
+        topics,
+        topic_id,
+        partitions,
+        data.partition_index,
+        data.error_code,
+        data.high_watermark,
+        data.last_stable_offset,
+        data.log_start_offset,
+        aborted,
+        data.preferred_read_replica,
+    ) = _ANSWER.unpack_from(b, 5)
     if topics != 2 or partitions != 2 or aborted > 1:
         return None
     try:

@@ -175,13 +175,25 @@ def array(
     """A list of structs, or of a primitive type, named like the functions here (``"int32"``)."""
     if isinstance(element, str):
         return Field(
-            element, versions, default=default, nullable=nullable, tag=tag, is_array=True,
-            names=names, cheap=cheap,
-        )  # fmt: skip
+            element,
+            versions,
+            default=default,
+            nullable=nullable,
+            tag=tag,
+            is_array=True,
+            names=names,
+            cheap=cheap,
+        )
     return Field(
-        "struct", versions, default=default, nullable=nullable, tag=tag,
-        element=element, is_array=True, kept=kept,
-    )  # fmt: skip
+        "struct",
+        versions,
+        default=default,
+        nullable=nullable,
+        tag=tag,
+        element=element,
+        is_array=True,
+        kept=kept,
+    )
 
 
 def nested(

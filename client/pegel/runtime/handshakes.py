@@ -39,8 +39,11 @@ class HandshakeError(ConnectionError):
 # X509_V_ERR_*: an unknown issuer, or a signer that is not trusted.
 _UNKNOWN_AUTHORITY = {2, 18, 19, 20, 21, 24, 27, 28}
 _OF_VERIFICATION = {
-    9: Cause.NOT_YET_VALID, 10: Cause.EXPIRED, 62: Cause.WRONG_NAME, 64: Cause.WRONG_NAME,
-}  # fmt: skip
+    9: Cause.NOT_YET_VALID,
+    10: Cause.EXPIRED,
+    62: Cause.WRONG_NAME,
+    64: Cause.WRONG_NAME,
+}
 # OpenSSL's reasons, or parts of them; the first match applies. Alerts are sent by the peer.
 _OF_REASON = (
     ("ALERT_CERTIFICATE_REQUIRED", Cause.CERTIFICATE_WANTED),

@@ -20,9 +20,12 @@ class Tether:
         folder = f"/proc/{pid}"
         self._shell = subprocess.Popen(
             ["/bin/sh", "-c", _WAIT, str(-pid if group else pid)],
-            stdin=subprocess.PIPE, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL,
-            cwd=folder if os.path.isdir(folder) else "/", start_new_session=True,
-        )  # fmt: skip
+            stdin=subprocess.PIPE,
+            stdout=subprocess.DEVNULL,
+            stderr=subprocess.DEVNULL,
+            cwd=folder if os.path.isdir(folder) else "/",
+            start_new_session=True,
+        )
 
     def cut(self) -> None:
         """Release the process: it will not be killed. Safe to call twice."""

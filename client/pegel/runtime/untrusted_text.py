@@ -58,8 +58,10 @@ def unmarked_utf16(data: bytes) -> str | None:
     first = data[: 2 * _ALIKE]
     if len(first) < 2 * _ALIKE:
         return None
-    for encoding, high, low in (("utf-16-le", first[1::2], first[::2]),
-                                ("utf-16-be", first[::2], first[1::2])):  # fmt: skip
+    for encoding, high, low in (
+        ("utf-16-le", first[1::2], first[::2]),
+        ("utf-16-be", first[::2], first[1::2]),
+    ):
         if not any(high) and all(low):
             return encoding
     return None

@@ -195,10 +195,15 @@ class Handover(Caller):
         if lender is None:
             return self._portal.call(
                 self._producer.send(
-                    topic, value, key=key, partition=partition, headers=headers,
-                    timestamp=timestamp, timeout=left,
+                    topic,
+                    value,
+                    key=key,
+                    partition=partition,
+                    headers=headers,
+                    timestamp=timestamp,
+                    timeout=left,
                 )
-            )  # fmt: skip
+            )
         self._portal.check()
         called = self._now()
         size = record_size(value, key, headers, timestamp)
@@ -381,9 +386,14 @@ class InterceptedHandover(Handover):
         record = sent.record
         try:
             return super().send_soon(
-                topic, record.value, record.key, record.partition, record.headers,
-                record.timestamp, sent,
-            )  # fmt: skip
+                topic,
+                record.value,
+                record.key,
+                record.partition,
+                record.headers,
+                record.timestamp,
+                sent,
+            )
         except BaseException as error:
             sent.refused(error)
             raise

@@ -52,9 +52,15 @@ class OpenRows:
             release()
 
     def _add(
-        self, topic: Any, value: Any, key: Any, partition: Any, headers: Any, on_delivery: Any,
+        self,
+        topic: Any,
+        value: Any,
+        key: Any,
+        partition: Any,
+        headers: Any,
+        on_delivery: Any,
         size: int,
-    ) -> Any:  # fmt: skip
+    ) -> Any:
         row = self.find(topic)
         if row is None or size >= self.room:
             return None

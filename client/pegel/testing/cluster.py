@@ -109,10 +109,19 @@ class LocalCluster:
         self._own_directory = data_dir is None
         self.data_dir = Path(tempfile.mkdtemp(prefix="pegel-") if data_dir is None else data_dir)
         self._arguments = [
-            "up", "--json", "--until-eof", "--brokers", str(brokers),
-            "--data-dir", str(self.data_dir), "--log-level", log_level, "--log-format", log_format,
+            "up",
+            "--json",
+            "--until-eof",
+            "--brokers",
+            str(brokers),
+            "--data-dir",
+            str(self.data_dir),
+            "--log-level",
+            log_level,
+            "--log-format",
+            log_format,
             *self._node_options,
-        ]  # fmt: skip
+        ]
         self._log_format = log_format
         if arbiters:
             self._arguments += ["--arbiters", str(arbiters)]
@@ -158,9 +167,13 @@ class LocalCluster:
         self.page = f"http://{ready['page']}/" if ready["page"] else ""
         for node in ready["nodes"]:
             self.nodes[node["id"]] = NodeProcess(
-                node["id"], node["pid"], node["client"] or "", node["controller"] or "",
-                node["http"], self.data_dir / f"node-{node['id']}",
-            )  # fmt: skip
+                node["id"],
+                node["pid"],
+                node["client"] or "",
+                node["controller"] or "",
+                node["http"],
+                self.data_dir / f"node-{node['id']}",
+            )
 
     @property
     def credentials(self) -> Scram512:
@@ -273,12 +286,21 @@ class LocalCluster:
                     if stream is not None:
                         stream.close()
         for node in nodes:
-            node.process = self._spawn_node(node.node_id, [
-                "server", "--json", "--until-eof",
-                "--config", str(node.data_dir / "server.properties"),
-                "--log-file", str(node.data_dir / "node.log"), "--log-format", self._log_format,
-                *self._node_options,
-            ])  # fmt: skip
+            node.process = self._spawn_node(
+                node.node_id,
+                [
+                    "server",
+                    "--json",
+                    "--until-eof",
+                    "--config",
+                    str(node.data_dir / "server.properties"),
+                    "--log-file",
+                    str(node.data_dir / "node.log"),
+                    "--log-format",
+                    self._log_format,
+                    *self._node_options,
+                ],
+            )
             # From here on there is a process to stop, whether or not it becomes ready.
             node.pid, node.alive, node.paused = node.process.pid, True, False
 

@@ -86,22 +86,30 @@ class ProxiedCluster(LocalCluster):
             directory.mkdir(parents=True, exist_ok=True)
             protocol = ("SASL_" if self._users else "") + ("SSL" if self._tls else "PLAINTEXT")
             lines = {
-                "node.id": i, "process.roles": "broker,controller", "data.dir": directory,
+                "node.id": i,
+                "process.roles": "broker,controller",
+                "data.dir": directory,
                 "listeners": f"{protocol}://{HOST}:{real[i][0]}",
                 "advertised.listeners": f"{protocol}://{HOST}:{advertised[i]}",
                 "controllers": ",".join(f"{n}@{HOST}:{p}" for n, p in sorted(controllers.items())),
-                "http.listener": f"{HOST}:{real[i][2]}", "cluster.id": cluster_id,
+                "http.listener": f"{HOST}:{real[i][2]}",
+                "cluster.id": cluster_id,
                 **({"broker.rack": self._racks[i - 1]} if self._racks else {}),
                 **(self._encryption(directory) if self._tls else {}),
                 **({"sasl.bootstrap.users.file": self._users} if self._users else {}),
                 **self._settings,
-            }  # fmt: skip
+            }
             text = "".join(f"{key}={value}\n" for key, value in lines.items())
             (directory / "server.properties").write_text(text)
             self.nodes[i] = NodeProcess(
-                i, -1, f"{HOST}:{advertised[i]}", f"{HOST}:{real[i][1]}", f"{HOST}:{real[i][2]}",
-                directory, alive=False,
-            )  # fmt: skip
+                i,
+                -1,
+                f"{HOST}:{advertised[i]}",
+                f"{HOST}:{real[i][1]}",
+                f"{HOST}:{real[i][2]}",
+                directory,
+                alive=False,
+            )
         self.bootstrap = ",".join(node.client for node in self.nodes.values())
         try:
             super().restart(*ids)

@@ -29,12 +29,16 @@ def _topic_defaults() -> list[ConfigKey]:
     """Each topic config's default is a dynamic broker config, named as its synonym."""
     return [
         replace(
-            key, name=key.broker_synonym, scope="broker", broker_synonym="",
+            key,
+            name=key.broker_synonym,
+            scope="broker",
+            broker_synonym="",
             default=None if key.broker_synonym in _COARSER else key.default,
             coarser=_COARSER.get(key.broker_synonym, ()),
         )
-        for key in TOPIC_CONFIGS.values() if key.broker_synonym
-    ]  # fmt: skip
+        for key in TOPIC_CONFIGS.values()
+        if key.broker_synonym
+    ]
 
 
 BROKER_CONFIGS = table([

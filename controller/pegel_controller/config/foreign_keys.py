@@ -30,12 +30,19 @@ class _Row:
 def _keys(effect: Effect, why: str, *rows: _Row) -> list[ConfigKey]:
     return [
         ConfigKey(
-            row.name, row.type, row.default, f"{effect.value.capitalize()} here: {why}.",
-            dynamic=row.dynamic, minimum=row.low, maximum=row.high, choices=row.choices,
-            effect=effect, why=why,
+            row.name,
+            row.type,
+            row.default,
+            f"{effect.value.capitalize()} here: {why}.",
+            dynamic=row.dynamic,
+            minimum=row.low,
+            maximum=row.high,
+            choices=row.choices,
+            effect=effect,
+            why=why,
         )
         for row in rows
-    ]  # fmt: skip
+    ]
 
 
 FOREIGN_BROKER_CONFIGS = [

@@ -280,9 +280,7 @@ def describe_broker_config(
             layers = _hide(layers)
         elif layers:
             text = write(_broker_value(places, key))
-        entries[name] = ConfigEntry(
-            key, text, source, tuple(layers), not key.dynamic, _secret(key)
-        )  # fmt: skip
+        entries[name] = ConfigEntry(key, text, source, tuple(layers), not key.dynamic, _secret(key))
     return entries
 
 

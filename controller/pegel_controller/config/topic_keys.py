@@ -31,9 +31,21 @@ def _topic(
     why: str = "",
 ) -> ConfigKey:
     return ConfigKey(
-        name, kind, str(default), doc, "topic", synonym, True, low, high, choices, also,
-        check=check, effect=effect, why=why,
-    )  # fmt: skip
+        name,
+        kind,
+        str(default),
+        doc,
+        "topic",
+        synonym,
+        True,
+        low,
+        high,
+        choices,
+        also,
+        check=check,
+        effect=effect,
+        why=why,
+    )
 
 
 TOPIC_CONFIGS = table([

@@ -369,9 +369,15 @@ class Controller:
     def delete_topics(self, now: float, request: m.DeleteTopicsRequest) -> ControllerResult:
         if not deletion_enabled(self.proposed):
             code = ErrorCode.TOPIC_DELETION_DISABLED
-            return ControllerResult((), m.DeleteTopicsResponse(tuple(
-                m.DeleteTopicResult(t.name, t.topic_id, code, code.message) for t in request.topics
-            )))  # fmt: skip
+            return ControllerResult(
+                (),
+                m.DeleteTopicsResponse(
+                    tuple(
+                        m.DeleteTopicResult(t.name, t.topic_id, code, code.message)
+                        for t in request.topics
+                    )
+                ),
+            )
         allowance = self.mutations.allowance(now, self.proposed.image, request.quota_client)
         records, results = plan_deletions(self.proposed.image, request.topics, allowance.take)
         response = m.DeleteTopicsResponse(tuple(results), throttle_ms=allowance.wait_ms)

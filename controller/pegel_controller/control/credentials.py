@@ -84,9 +84,13 @@ def _record(proposed: ProposedState, change: CredentialChange) -> Record:
     if why:
         raise TopicError(ErrorCode.UNACCEPTABLE_CREDENTIAL, why)
     return ScramCredentialRecord(
-        user, change.mechanism, change.iterations, change.salt,
-        change.stored_key, change.server_key,
-    )  # fmt: skip
+        user,
+        change.mechanism,
+        change.iterations,
+        change.salt,
+        change.stored_key,
+        change.server_key,
+    )
 
 
 def _unacceptable(change: CredentialChange) -> str:

@@ -63,10 +63,15 @@ def alter_partitions(
         isr = tuple(x for x in old.replicas if x in wanted)
         min_isr, unclean = proposed.policy(item.topic_id)
         change = next_partition(
-            *key, old, isr, proposed.eligible_for(key), min_isr=min_isr, unclean=unclean,
+            *key,
+            old,
+            isr,
+            proposed.eligible_for(key),
+            min_isr=min_isr,
+            unclean=unclean,
             reason="too slow" if len(isr) < len(old.isr) else "caught up",
             recovery_state=item.leader_recovery_state,
-        )  # fmt: skip
+        )
         if change is not None:
             if item.detail:
                 change = replace(change, detail=item.detail[:DETAIL_LENGTH_MAX])
@@ -76,10 +81,16 @@ def alter_partitions(
         error = 0 if new.leader == request.broker_id else ErrorCode.NEW_LEADER_ELECTED
         results.append(
             m.AlterPartitionResult(
-                item.topic_id, item.partition, error, new.leader, new.leader_epoch,
-                new.isr, new.leader_recovery_state, new.partition_epoch,
+                item.topic_id,
+                item.partition,
+                error,
+                new.leader,
+                new.leader_epoch,
+                new.isr,
+                new.leader_recovery_state,
+                new.partition_epoch,
             )
-        )  # fmt: skip
+        )
     return records, results
 
 
@@ -179,11 +190,16 @@ def _elect_one(
         return None, code, "The preferred leader was not available."
     min_isr, unclean = proposed.policy(key[0])
     change = next_partition(
-        *key, old, old.isr, eligible, min_isr=min_isr,
-        unclean=unclean or election_type == 1, ranking=recoveries.ranking(proposed, key),
+        *key,
+        old,
+        old.isr,
+        eligible,
+        min_isr=min_isr,
+        unclean=unclean or election_type == 1,
+        ranking=recoveries.ranking(proposed, key),
         prefer=preferred if election_type == 0 else -1,
         reason="preferred" if election_type == 0 else "ordered unclean",
-    )  # fmt: skip
+    )
     if change is None or change.leader == -1:
         code = ErrorCode.ELIGIBLE_LEADERS_NOT_AVAILABLE
         return None, code, "Eligible topic partition leaders are not available."
@@ -242,10 +258,16 @@ def elect_where_allowed(
         for number, old in enumerate(topics[name].partitions if unclean else ()):
             if old.leader == NO_LEADER:
                 change = next_partition(
-                    topic_id, number, old, old.isr, proposed.eligible,
-                    min_isr=min_isr, unclean=True, reason="unclean allowed",
+                    topic_id,
+                    number,
+                    old,
+                    old.isr,
+                    proposed.eligible,
+                    min_isr=min_isr,
+                    unclean=True,
+                    reason="unclean allowed",
                     ranking=recoveries.ranking(proposed, (topic_id, number)),
-                )  # fmt: skip
+                )
                 if change is not None:
                     changes.append(change)
     proposed.apply(changes)
@@ -342,10 +364,15 @@ def offline_replicas(
         min_isr, unclean = proposed.policy(key[0])
         isr = tuple(x for x in old.isr if x != broker_id)
         change = next_partition(
-            *key, old, isr, proposed.eligible_for(key),
-            min_isr=min_isr, unclean=unclean, lost=broker_id,
+            *key,
+            old,
+            isr,
+            proposed.eligible_for(key),
+            min_isr=min_isr,
+            unclean=unclean,
+            lost=broker_id,
             reason="replica failed" if reasons[key] else "log directory failed",
-        )  # fmt: skip
+        )
         if change is not None:
             changes.append(replace(change, detail=reasons[key]))
     proposed.apply(changes)

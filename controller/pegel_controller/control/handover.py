@@ -71,10 +71,14 @@ class Handovers:
                 continue
             min_isr, _ = proposed.policy(key[0])
             change = next_partition(
-                *key, old, old.isr, proposed.eligible_for(key),
-                min_isr=min_isr, prefer=_successor(proposed, key, old, full),
+                *key,
+                old,
+                old.isr,
+                proposed.eligible_for(key),
+                min_isr=min_isr,
+                prefer=_successor(proposed, key, old, full),
                 reason=_why(old, full),
-            )  # fmt: skip
+            )
             if change is None or change.leader == broker:
                 again = replace(old, reason="preferred is gone again")
                 change = change_to(*key, old, again, resigned=True)

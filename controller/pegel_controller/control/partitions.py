@@ -45,12 +45,23 @@ def change_to(
     # change. In a new epoch the leader forgets that replica's old fetch position (as in Kafka).
     goes = not set(old.replicas) <= set(new.replicas)
     return PartitionChangeRecord(
-        topic_id, number, new.isr, new.elr, new.last_known_elr, new.leader,
-        next_epoch(old, new.leader, resigned=resigned or goes), old.partition_epoch + 1,
-        new.leader_recovery_state, new.reason,
-        replicas=replicas, adding=adding, removing=removing, original=original, stand_ins=stand_ins,
+        topic_id,
+        number,
+        new.isr,
+        new.elr,
+        new.last_known_elr,
+        new.leader,
+        next_epoch(old, new.leader, resigned=resigned or goes),
+        old.partition_epoch + 1,
+        new.leader_recovery_state,
+        new.reason,
+        replicas=replicas,
+        adding=adding,
+        removing=removing,
+        original=original,
+        stand_ins=stand_ins,
         is_last_known_empty=new.is_last_known_empty and bool(new.last_known_elr),
-    )  # fmt: skip
+    )
 
 
 def next_epoch(old: PartitionState, leader: int, *, resigned: bool = False) -> int:
@@ -64,9 +75,16 @@ def next_epoch(old: PartitionState, leader: int, *, resigned: bool = False) -> i
 def election_inputs(state: PartitionState) -> tuple[object, ...]:
     """Everything `next_partition` depends on: if this is equal, so is the resulting change."""
     return (
-        state.replicas, state.isr, state.leader, state.elr, state.last_known_elr,
-        state.leader_recovery_state, state.adding, state.original, state.is_last_known_empty,
-    )  # fmt: skip
+        state.replicas,
+        state.isr,
+        state.leader,
+        state.elr,
+        state.last_known_elr,
+        state.leader_recovery_state,
+        state.adding,
+        state.original,
+        state.is_last_known_empty,
+    )
 
 
 def change_like(
@@ -75,10 +93,18 @@ def change_like(
     """Another partition's change for one with equal `election_inputs`; no start of a move."""
     assert not other.replicas
     return PartitionChangeRecord(
-        topic_id, number, other.isr, other.elr, other.last_known_elr, other.leader,
-        next_epoch(old, other.leader), old.partition_epoch + 1,
-        other.leader_recovery_state, other.reason, is_last_known_empty=other.is_last_known_empty,
-    )  # fmt: skip
+        topic_id,
+        number,
+        other.isr,
+        other.elr,
+        other.last_known_elr,
+        other.leader,
+        next_epoch(old, other.leader),
+        old.partition_epoch + 1,
+        other.leader_recovery_state,
+        other.reason,
+        is_last_known_empty=other.is_last_known_empty,
+    )
 
 
 def last_holders(state: PartitionState) -> tuple[int, ...]:
@@ -140,9 +166,21 @@ def next_partition(
     if (isr, leader, elr, known, recovery) == before and is_empty == was_empty:
         return None
     new = PartitionState(
-        old.replicas, isr, leader, old.leader_epoch, old.partition_epoch, elr, known, recovery,
-        old.adding, old.removing, reason, old.original, old.stand_ins, is_empty,
-    )  # fmt: skip
+        old.replicas,
+        isr,
+        leader,
+        old.leader_epoch,
+        old.partition_epoch,
+        elr,
+        known,
+        recovery,
+        old.adding,
+        old.removing,
+        reason,
+        old.original,
+        old.stand_ins,
+        is_empty,
+    )
     return change_to(topic_id, number, old, new)
 
 

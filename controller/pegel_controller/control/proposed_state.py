@@ -288,9 +288,16 @@ class _Cause:
     ) -> PartitionChangeRecord | None:
         min_isr, unclean = policy
         return next_partition(
-            *key, old, isr, self._proposed.eligible_for(key), min_isr=min_isr, unclean=unclean,
-            lost=self._lost, emptied=self._emptied, reason=self._reason,
-        )  # fmt: skip
+            *key,
+            old,
+            isr,
+            self._proposed.eligible_for(key),
+            min_isr=min_isr,
+            unclean=unclean,
+            lost=self._lost,
+            emptied=self._emptied,
+            reason=self._reason,
+        )
 
 
 def _with_who_is_needed(change: PartitionChangeRecord) -> PartitionChangeRecord:

@@ -96,9 +96,12 @@ def alter_all(
                 code, message = ErrorCode.INVALID_REQUEST, "The partition is named more than once."
             else:
                 records += alter(
-                    proposed, handovers, (topic.topic_id, p.partition), p.replicas,
+                    proposed,
+                    handovers,
+                    (topic.topic_id, p.partition),
+                    p.replicas,
                     allow_replication_factor_change=request.allow_replication_factor_change,
-                )  # fmt: skip
+                )
         except TopicError as error:
             code, message = error.code, error.message
         results.append(ReassignmentResult(p.topic, p.partition, code, message))
@@ -121,9 +124,11 @@ def check_target(proposed: ProposedState, old: PartitionState, target: Sequence[
         )
     elif dead := [r for r in target if r not in old.replicas and not brokers[r].eligible]:
         live = [i for i, b in brokers.items() if b.eligible and i not in old.replicas]
-        able = f"live brokers without a replica are {_names(live)}" if live else (
-            "no live broker is without a replica"
-        )  # fmt: skip
+        able = (
+            f"live brokers without a replica are {_names(live)}"
+            if live
+            else ("no live broker is without a replica")
+        )
         state = "fenced" if brokers[dead[0]].fenced else "shutting down"
         message = f"Broker {dead[0]} is {state} and cannot take a new replica; {able}."
     if message:
@@ -147,9 +152,14 @@ def _start(
     if not leaving and not adding:
         original = ()  # only the order changes
     new = replace(
-        old, replicas=target + leaving, adding=adding, removing=leaving, original=original,
-        reason=reason, stand_ins=stand_ins,
-    )  # fmt: skip
+        old,
+        replicas=target + leaving,
+        adding=adding,
+        removing=leaving,
+        original=original,
+        reason=reason,
+        stand_ins=stand_ins,
+    )
     return change_to(*key, old, new)
 
 
@@ -226,9 +236,15 @@ def _settle(
     min_isr, _ = proposed.policy(key[0])
     enough = len(isr) >= needed_in_sync(min_isr, len(replicas))
     new = replace(
-        old, replicas=replicas, adding=(), removing=(), original=(), isr=isr,
+        old,
+        replicas=replicas,
+        adding=(),
+        removing=(),
+        original=(),
+        isr=isr,
         elr=() if enough else tuple(r for r in old.elr if r in replicas),
-        last_known_elr=tuple(r for r in old.last_known_elr if r in replicas), reason=reason,
+        last_known_elr=tuple(r for r in old.last_known_elr if r in replicas),
+        reason=reason,
         stand_ins=old.stand_ins if reason == COMPLETED else (),
-    )  # fmt: skip
+    )
     return change_to(*key, old, new)

@@ -196,9 +196,15 @@ class Recoveries:
             ranking = (first, *ranking)
         min_isr, _ = proposed.policy(key[0])
         change = next_partition(
-            *key, state, state.isr, eligible, min_isr=min_isr, unclean=True, ranking=ranking,
+            *key,
+            state,
+            state.isr,
+            eligible,
+            min_isr=min_isr,
+            unclean=True,
+            ranking=ranking,
             reason="log ends compared",
-        )  # fmt: skip
+        )
         assert change is not None
         return replace(change, detail=_told(state, ends))
 

@@ -223,10 +223,7 @@ def check_replicas(proposed: ProposedState, replicas: tuple[int, ...], factor: i
 def _manual(proposed: ProposedState, topic: CreatableTopic) -> list[tuple[int, ...]]:
     if topic.num_partitions != -1 or topic.replication_factor != -1:
         which = "numPartitions" if topic.num_partitions != -1 else "replicationFactor"
-        message = (
-            "A manual partition assignment was specified, but "
-            f"{which} was not set to -1."
-        )  # fmt: skip
+        message = f"A manual partition assignment was specified, but {which} was not set to -1."
         raise TopicError(ErrorCode.INVALID_REQUEST, message)
     assignments = dict(topic.assignments)
     if sorted(assignments) != list(range(len(topic.assignments))):

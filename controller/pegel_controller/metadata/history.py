@@ -215,12 +215,21 @@ class History:
             return
         name = _topic_name(before, names, record.topic_id)
         self._add(
-            index, at_ms, PARTITION_CHANGED, topic=name, partition=record.partition,
-            reason=record.reason, detail=record.detail, leader=record.leader,
-            old_leader=-1 if old is None else old.leader, leader_epoch=record.leader_epoch,
-            isr=record.isr, old_isr=() if old is None else old.isr, elr=record.elr,
+            index,
+            at_ms,
+            PARTITION_CHANGED,
+            topic=name,
+            partition=record.partition,
+            reason=record.reason,
+            detail=record.detail,
+            leader=record.leader,
+            old_leader=-1 if old is None else old.leader,
+            leader_epoch=record.leader_epoch,
+            isr=record.isr,
+            old_isr=() if old is None else old.isr,
+            elr=record.elr,
             replicas=record.replicas or (() if old is None else old.replicas),
-        )  # fmt: skip
+        )
 
     def _configure(
         self, record: r.ConfigRecord, index: int, at_ms: int, is_secret: Callable[[str], bool]
@@ -272,9 +281,14 @@ class History:
             if reason:
                 name = _topic_name(before, {}, topic_id)
                 self._add(
-                    index, at_ms, REPLICA_FAILED, broker=node, topic=name, partition=partition,
+                    index,
+                    at_ms,
+                    REPLICA_FAILED,
+                    broker=node,
+                    topic=name,
+                    partition=partition,
                     detail=reason,
-                )  # fmt: skip
+                )
         if not all(new.values()):
             self._add(index, at_ms, LOG_DIRECTORY_FAILED, broker=node)
 

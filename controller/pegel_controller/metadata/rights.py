@@ -34,9 +34,14 @@ def record_of(key: str, *, removed: bool = False) -> ConfigRecord:
 def key_of(rule: Rule) -> str:
     """Readable, since events show it: ``allow User:alice read topic literal orders *``."""
     words = (
-        Permission(rule.permission).name, rule.principal, Operation(rule.operation).name,
-        Resource(rule.resource).name, Pattern(rule.pattern).name, rule.name, rule.host,
-    )  # fmt: skip
+        Permission(rule.permission).name,
+        rule.principal,
+        Operation(rule.operation).name,
+        Resource(rule.resource).name,
+        Pattern(rule.pattern).name,
+        rule.name,
+        rule.host,
+    )
     kinds = (0, 2, 3, 4)
     return " ".join(w.lower() if n in kinds else quote(w, _PLAIN) for n, w in enumerate(words))
 
@@ -46,9 +51,14 @@ def rule_of(key: str) -> Rule:
     """Inverse of ``key_of``."""
     permission, principal, operation, resource, pattern, name, host = key.split(" ")
     return Rule(
-        Resource[resource.upper()], Pattern[pattern.upper()], unquote(name), unquote(principal),
-        unquote(host), Operation[operation.upper()], Permission[permission.upper()],
-    )  # fmt: skip
+        Resource[resource.upper()],
+        Pattern[pattern.upper()],
+        unquote(name),
+        unquote(principal),
+        unquote(host),
+        Operation[operation.upper()],
+        Permission[permission.upper()],
+    )
 
 
 def kept(image: MetadataImage) -> Mapping[str, str]:

@@ -173,9 +173,16 @@ class Draft:
             history_size -= size_of_events(events)
             history_from, complete = dropped + 1, False
         return SharedState(
-            self.revision, self.entries, base.sessions, self._owned, self.size, history,
-            history_size, history_from, complete,
-        )  # fmt: skip
+            self.revision,
+            self.entries,
+            base.sessions,
+            self._owned,
+            self.size,
+            history,
+            history_size,
+            history_from,
+            complete,
+        )
 
 
 def _size(entry: StateEntry | None) -> int:

@@ -30,11 +30,17 @@ def log_events(before: MetadataImage, records: Sequence[r.Record], at_ms: int) -
                 continue
             elected += 1
             if elected <= MAX_LOGGED_ELECTIONS:
-                _log.info(Event(
-                    "elected", partition=f"{topic.name}-{record.partition}",
-                    epoch=record.leader_epoch, leader=record.leader, isr=list(record.isr),
-                    kind=election_type(topic.partitions[record.partition], record),
-                    reason=record.reason, at_ms=at_ms,
-                ))  # fmt: skip
+                _log.info(
+                    Event(
+                        "elected",
+                        partition=f"{topic.name}-{record.partition}",
+                        epoch=record.leader_epoch,
+                        leader=record.leader,
+                        isr=list(record.isr),
+                        kind=election_type(topic.partitions[record.partition], record),
+                        reason=record.reason,
+                        at_ms=at_ms,
+                    )
+                )
     if elected > MAX_LOGGED_ELECTIONS:
         _log.info(Event("elected_many", partitions=elected, at_ms=at_ms))

@@ -129,14 +129,28 @@ class ControllerNode:
         self._expect_controllers()
         self._server = RpcServer(world, self, strangers_max, secrets)
         self.links = RaftLinks(
-            world, node_id, self._addresses.known, self.cluster_id, self._on_link,
-            self._on_peer_refused, self._server.controller, self.on_raft_message, secrets,
+            world,
+            node_id,
+            self._addresses.known,
+            self.cluster_id,
+            self._on_link,
+            self._on_peer_refused,
+            self._server.controller,
+            self.on_raft_message,
+            secrets,
             self.log_id,
-        )  # fmt: skip
+        )
         self.raft = RaftRunner(
-            world, node_id, directory, voters, self.links, raft_options or RaftOptions(), self,
-            on_fatal, may_form=may_form,
-        )  # fmt: skip
+            world,
+            node_id,
+            directory,
+            voters,
+            self.links,
+            raft_options or RaftOptions(),
+            self,
+            on_fatal,
+            may_form=may_form,
+        )
         spreading = MetadataPropagation(self.controller.brokers_behind)
         self._leadership = Leadership(
             self.controller, self.raft, self._server, spreading, world.clock
@@ -148,13 +162,24 @@ class ControllerNode:
         self.surroundings = NodeLinks(self.controller, self.raft, world.clock)
         self._pacing = StatePacing(self.controller.state.changes_allowed, world.clock)
         state = StateRequests(
-            self.controller, self._leadership, spreading, self.feed, self._pacing, world.clock,
+            self.controller,
+            self._leadership,
+            spreading,
+            self.feed,
+            self._pacing,
+            world.clock,
             self._demanded,
-        )  # fmt: skip
+        )
         self.requests = ControllerRequests(
-            self.controller, self._leadership, self._membership, self.feed, spreading, world.clock,
-            self.surroundings, state,
-        )  # fmt: skip
+            self.controller,
+            self._leadership,
+            self._membership,
+            self.feed,
+            spreading,
+            world.clock,
+            self.surroundings,
+            state,
+        )
 
     # -- life
 

@@ -271,9 +271,15 @@ class VoterChanges:
                 directory = b"" if has_vote == NO_DIRECTORY else has_vote
                 return m.VoterStatus(node_id, host, port, is_voter=is_voter, directory=directory)
             return m.VoterStatus(
-                node_id, host, port, view.match_index, _ago(now, view.heard_at), is_voter,
-                _ago(now, view.caught_up_at), view.directory,
-            )  # fmt: skip
+                node_id,
+                host,
+                port,
+                view.match_index,
+                _ago(now, view.heard_at),
+                is_voter,
+                _ago(now, view.caught_up_at),
+                view.directory,
+            )
 
         without_vote = [
             voter

@@ -63,9 +63,14 @@ class Election:
         }
         for peer, directory in directories.items():
             request = VoteRequest(
-                server.term + pre_vote, log.last_index, log.last_term, pre_vote, transfer,
-                directory, log.commit_index > 0,
-            )  # fmt: skip
+                server.term + pre_vote,
+                log.last_index,
+                log.last_term,
+                pre_vote,
+                transfer,
+                directory,
+                log.commit_index > 0,
+            )
             send(peer, request)
         self._count(state, now)
 
@@ -94,9 +99,14 @@ class Election:
             committed = server.log.commit_index
             is_formed = committed > 0 or not server.may_form
             return VoteResponse(
-                term, granted, request.pre_vote, server.directory, is_formed,
-                committed, server.log.term_at(committed) or 0,
-            )  # fmt: skip
+                term,
+                granted,
+                request.pre_vote,
+                server.directory,
+                is_formed,
+                committed,
+                server.log.term_at(committed) or 0,
+            )
 
         if not request.transfer and role.hears_leader(now) and request.term > server.term:
             # A candidate must not raise terms while there is a leader (Ongaro, 2014, section

@@ -40,17 +40,26 @@ class Outbox:
         self._applied_to = snapshot.index
 
     def take(
-        self, term: int, vote: int | None, directory: bytes, log: LogView, *, is_new: bool,
+        self,
+        term: int,
+        vote: int | None,
+        directory: bytes,
+        log: LogView,
+        *,
+        is_new: bool,
         knows_cluster: bool,
-    ) -> Ready | None:  # fmt: skip
+    ) -> Ready | None:
         """All effects since the last call; None if there are none."""
         handed, last, commit = self._hard, log.last_index, log.commit_index
         entries = _between(log, self._entries_to, last) if last > self._entries_to else ()
         unapplied = _between(log, self._applied_to, commit) if commit > self._applied_to else ()
         committed = unapplied[:COMMITTED_MAX]
         voted = (term, vote, directory, knows_cluster) != (
-            handed.term, handed.vote, handed.directory, handed.knows_cluster
-        )  # fmt: skip
+            handed.term,
+            handed.vote,
+            handed.directory,
+            handed.knows_cluster,
+        )
         changed = voted or (commit, is_new) != (handed.commit_index, handed.is_new)
         out = self.now or self.after_sync or self.reads
         work = entries or committed or self._snapshot or self._truncate_from is not None

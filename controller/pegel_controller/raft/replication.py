@@ -137,10 +137,16 @@ class Replication:
         server.send_now(
             peer,
             AppendRequest(
-                server.term, previous, previous_term, commit, leader.sequence, tuple(entries),
-                progress.directory or b"", progress.match_index,
+                server.term,
+                previous,
+                previous_term,
+                commit,
+                leader.sequence,
+                tuple(entries),
+                progress.directory or b"",
+                progress.match_index,
             ),
-        )  # fmt: skip
+        )
         progress.commit_sent = commit
         if entries and progress.state is ProgressState.REPLICATE:
             progress.sent(entries[-1].index, sum(len(entry.data) for entry in entries))

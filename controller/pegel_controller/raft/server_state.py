@@ -196,9 +196,13 @@ class ServerState:
     def take_ready(self, now: float) -> Ready | None:
         self._knows_cluster |= self.is_empty and not self.may_form
         ready = self.outbox.take(
-            self.term, self.vote, self.directory, self.log,
-            is_new=self.is_new, knows_cluster=self._knows_cluster,
-        )  # fmt: skip
+            self.term,
+            self.vote,
+            self.directory,
+            self.log,
+            is_new=self.is_new,
+            knows_cluster=self._knows_cluster,
+        )
         if ready is not None:
             self.disk.on_handed(now)
         return ready

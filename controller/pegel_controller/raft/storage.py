@@ -132,11 +132,14 @@ class RaftStorage:
                 steps.append(partial(wal.save_snapshot, snapshot))
             steps.append(
                 partial(
-                    wal.append, ready.truncate_from, ready.entries, hard_state,
+                    wal.append,
+                    ready.truncate_from,
+                    ready.entries,
+                    hard_state,
                     sync=ready is batch[-1],
                     compacted=snapshot.index if snapshot is not None else None,
                 )
-            )  # fmt: skip
+            )
             if snapshot is not None:
                 steps.append(partial(wal.compact, snapshot.index))
         return steps

@@ -27,10 +27,20 @@ class FollowerView:
 def status(node: RaftNode) -> RaftStatus:
     log, members = node.log, node.membership
     return RaftStatus(
-        node.node_id, node.role, node.term, node.leader_id, log.commit_index,
-        node.applied_index, log.last_index, log.snapshot_index, members.voters,
-        members.learners, node.directory, members, node.is_voter,
-    )  # fmt: skip
+        node.node_id,
+        node.role,
+        node.term,
+        node.leader_id,
+        log.commit_index,
+        node.applied_index,
+        log.last_index,
+        log.snapshot_index,
+        members.voters,
+        members.learners,
+        node.directory,
+        members,
+        node.is_voter,
+    )
 
 
 def followers(node: RaftNode | None) -> dict[int, FollowerView]:
@@ -42,8 +52,11 @@ def followers(node: RaftNode | None) -> dict[int, FollowerView]:
     def view(peer: int, p: Progress) -> FollowerView:
         without = p.directory and peer in members.voters and not members.is_voter(peer, p.directory)
         return FollowerView(
-            p.match_index, p.heard_at, p.caught_up_at, p.directory or b"",
+            p.match_index,
+            p.heard_at,
+            p.caught_up_at,
+            p.directory or b"",
             p.directory_since if without else None,
-        )  # fmt: skip
+        )
 
     return {peer: view(peer, p) for peer, p in list(node.state.progress.items())}

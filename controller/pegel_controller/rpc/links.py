@@ -210,14 +210,21 @@ class RaftLinks:
                 back_off = BACK_OFF_MIN
                 continue
             hello = HelloRequest(
-                self._node_id, ROLE_CONTROLLER, self._cluster_id(), version=current_version(),
+                self._node_id,
+                ROLE_CONTROLLER,
+                self._cluster_id(),
+                version=current_version(),
                 features=abilities(),
-            )  # fmt: skip
+            )
             try:
                 connection, _ = await open_rpc(
-                    self._world.network, self, self._peers[peer], hello, next(timeouts),
+                    self._world.network,
+                    self,
+                    self._peers[peer],
+                    hello,
+                    next(timeouts),
                     self._secrets,
-                )  # fmt: skip
+                )
             except ConnectionRefusedError:
                 if link is not None and self._links.get(peer) is link:
                     del self._links[peer]

@@ -39,9 +39,12 @@ class Question:
 
 def _fields(question: Question) -> list[object]:
     return [
-        question.client_id, question.client_role, question.server_id,
-        question.client_nonce, question.server_nonce,
-    ]  # fmt: skip
+        question.client_id,
+        question.client_role,
+        question.server_id,
+        question.client_nonce,
+        question.server_nonce,
+    ]
 
 
 @immutable

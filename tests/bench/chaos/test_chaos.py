@@ -109,8 +109,11 @@ def test_gaps_are_measured_from_the_fault_to_the_end() -> None:
     load.ended = 10.0
     found = gaps(load, 6.0)
     assert [(g.partition, g.began, g.ended) for g in found] == [
-        (0, 5.01, 8.0), (0, 8.0, 10.0), (1, 1.01, 9.9), (1, 9.9, 10.0),
-    ]  # fmt: skip
+        (0, 5.01, 8.0),
+        (0, 8.0, 10.0),
+        (1, 1.01, 9.9),
+        (1, 9.9, 10.0),
+    ]
     assert max(g.ms for g in found) == pytest.approx(8_890)
 
 
@@ -178,10 +181,20 @@ def test_elections_are_found_after_any_number_of_broker_events() -> None:
 
 def _round(number: int, name: str, ms: float, *findings: str) -> Round:
     return Round(
-        number, 100.0, [Happening(name, f"{name} happens", 101.0, 103.0)],
-        [Election(101.5, 0, 1, 2, "killed")], [Gap(0, 101.0, 101.0 + ms / 1000)], ms,
-        list(findings), {}, 10, 10, 12, 0.5, 106.0,
-    )  # fmt: skip
+        number,
+        100.0,
+        [Happening(name, f"{name} happens", 101.0, 103.0)],
+        [Election(101.5, 0, 1, 2, "killed")],
+        [Gap(0, 101.0, 101.0 + ms / 1000)],
+        ms,
+        list(findings),
+        {},
+        10,
+        10,
+        12,
+        0.5,
+        106.0,
+    )
 
 
 def _outcome(*rounds: Round) -> Outcome:
@@ -197,8 +210,9 @@ BAD = _outcome(_round(0, "kill-leader", 40), _round(1, "flapping", 7, "lost: t-0
 def test_the_summary_of_a_round() -> None:
     lines = report.by_fault(GOOD.rounds)
     assert [(x.name, x.rounds, *map(round, (x.low, x.middle, x.high))) for x in lines] == [
-        ("flapping", 1, 2_000, 2_000, 2_000), ("kill-leader", 2, 40, 65, 90),
-    ]  # fmt: skip
+        ("flapping", 1, 2_000, 2_000, 2_000),
+        ("kill-leader", 2, 40, 65, 90),
+    ]
     said = "\n".join(report.words(GOOD))
     assert "3 rounds, 3 faults, 3 elections; 30 of 30 records acknowledged" in said
     assert "0 lost, 0 doubled, 0 reordered, 0 other findings" in said

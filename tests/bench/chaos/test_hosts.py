@@ -71,9 +71,13 @@ def test_hosts_can_be_disconnected_from_each_other() -> None:
     )
     assert done.returncode == 0, done.stderr
     assert json.loads(done.stdout) == {
-        "at first": True, "cut one way": False, "healed": True, "cable pulled": False,
-        "plugged in": True, "another address": True,
-    }  # fmt: skip
+        "at first": True,
+        "cut one way": False,
+        "healed": True,
+        "cable pulled": False,
+        "plugged in": True,
+        "another address": True,
+    }
 
 
 _HOSTS = """

@@ -95,14 +95,16 @@ def test_the_file_shipped_with_kafka() -> None:
     assert config.controllers == {1: ("localhost", 9093)}
     assert (config.listen, config.advertise) == (("0.0.0.0", 9092), ("localhost", 9092))
     assert config.idle_settings == [
-        "num.io.threads", "socket.send.buffer.bytes",
-    ]  # fmt: skip
+        "num.io.threads",
+        "socket.send.buffer.bytes",
+    ]
 
 
 def test_controllers_in_kafkas_settings() -> None:
     voters = "1@a:9093, 2@b:9093"
-    config = _read(KAFKAS_OWN, controller_quorum_voters=voters,
-                   controller_quorum_bootstrap_servers=None)  # fmt: skip
+    config = _read(
+        KAFKAS_OWN, controller_quorum_voters=voters, controller_quorum_bootstrap_servers=None
+    )
     assert config.controllers == {1: ("a", 9093), 2: ("b", 9093)}
 
 
@@ -152,8 +154,10 @@ def test_tls_in_kafkas_settings() -> None:
         _read(KAFKAS_OWN, **encrypted)
     plain = _read(KAFKAS_OWN, http_listener="localhost:9644")
     assert (plain.protocol, plain.encrypts, plain.http) == (
-        "PLAINTEXT", False, ("localhost", 9644),
-    )  # fmt: skip
+        "PLAINTEXT",
+        False,
+        ("localhost", 9644),
+    )
 
 
 SEVERAL = {
@@ -167,15 +171,21 @@ SEVERAL = {
 
 def test_listeners_with_different_protocols() -> None:
     config = _read(
-        KAFKAS_OWN, **SEVERAL, sasl_enabled_mechanisms="SCRAM-SHA-512",
-        **{"listener.name.OUT.sasl.enabled.mechanisms": "PLAIN",
-           "listener.name.in.ssl.client.auth": "required"},
-    )  # fmt: skip
+        KAFKAS_OWN,
+        **SEVERAL,
+        sasl_enabled_mechanisms="SCRAM-SHA-512",
+        **{
+            "listener.name.OUT.sasl.enabled.mechanisms": "PLAIN",
+            "listener.name.in.ssl.client.auth": "required",
+        },
+    )
     between, out, local = config.listeners
     assert (between.name, between.protocol, between.address) == ("IN", "SSL", ("10.0.0.1", 9091))
     assert (out.name, out.protocol, out.advertise) == (
-        "OUT", "SASL_SSL", ("broker-1.example", 19092)
-    )  # fmt: skip
+        "OUT",
+        "SASL_SSL",
+        ("broker-1.example", 19092),
+    )
     assert (local.name, local.protocol, local.advertise) == ("LOCAL", "PLAINTEXT", None)
     assert (config.mechanisms, config.mechanisms_at("OUT")) == ((), ("PLAIN",))
     for listener, expected in (("IN", "required"), ("OUT", "none")):
@@ -237,16 +247,22 @@ def test_a_node_that_listens_on_all_addresses_advertises_its_host_name(listen: s
     ((host, port),) = addresses_told(config.listeners, [config.listen])
     assert (host, port) == (platform.node(), 9092)
     (told,) = addresses_told(
-        _read("node.id=1\ndata.dir=/d\ncontrollers=1@a:1\n", listeners=listen,
-              advertised_listeners="b:1").listeners,
+        _read(
+            "node.id=1\ndata.dir=/d\ncontrollers=1@a:1\n",
+            listeners=listen,
+            advertised_listeners="b:1",
+        ).listeners,
         [config.listen],
-    )  # fmt: skip
+    )
     assert told == ("b", 1)
 
 
 def test_an_advertised_host_without_a_port_gets_that_of_its_listener() -> None:
-    config = _read("node.id=1\ndata.dir=/d\ncontrollers=1@a:1\n", listeners="0.0.0.0:9192",
-                   advertised_listeners="broker-1")  # fmt: skip
+    config = _read(
+        "node.id=1\ndata.dir=/d\ncontrollers=1@a:1\n",
+        listeners="0.0.0.0:9192",
+        advertised_listeners="broker-1",
+    )
     assert addresses_told(config.listeners, [config.listen]) == [("broker-1", 9192)]
 
 

@@ -64,9 +64,16 @@ def test_settings_of_brokers_apply_to_consumer_groups() -> None:
         }
     ).consumer("another")
     assert found == ConsumerOptions(
-        50_000, 6_000, 7, 20_000, 8, ("range",),
-        may_upgrade=True, may_downgrade=False, max_classic_size=9,
-    )  # fmt: skip
+        50_000,
+        6_000,
+        7,
+        20_000,
+        8,
+        ("range",),
+        may_upgrade=True,
+        may_downgrade=False,
+        max_classic_size=9,
+    )
 
 
 def test_settings_of_brokers_apply_to_share_groups() -> None:
@@ -119,6 +126,9 @@ def test_the_topic_of_the_persister() -> None:
     assert topic is not None
     assert (topic.num_partitions, topic.replication_factor) == (3, 2)
     assert dict(topic.configs) == {
-        "cleanup.policy": "delete", "retention.ms": "-1", "segment.bytes": "1000000",
-        "min.insync.replicas": "2", "compression.type": "producer",
-    }  # fmt: skip
+        "cleanup.policy": "delete",
+        "retention.ms": "-1",
+        "segment.bytes": "1000000",
+        "min.insync.replicas": "2",
+        "compression.type": "producer",
+    }

@@ -94,9 +94,13 @@ class Broker:
         size: int = 1,
     ) -> asyncio.Future[PartitionProduceResult]:
         records = encode_batch(
-            [b"%d" % sequence * size], timestamps=WALL_MS, producer_id=producer.producer_id,
-            producer_epoch=producer.producer_epoch, base_sequence=sequence, transactional=True,
-        )  # fmt: skip
+            [b"%d" % sequence * size],
+            timestamps=WALL_MS,
+            producer_id=producer.producer_id,
+            producer_epoch=producer.producer_epoch,
+            base_sequence=sequence,
+            transactional=True,
+        )
         replica = self.manager.replica(TOPIC, partition)
         assert replica is not None
         answer: asyncio.Future[PartitionProduceResult]

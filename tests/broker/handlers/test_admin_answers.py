@@ -156,9 +156,10 @@ def test_listing_transactions_before_there_is_a_coordinator() -> None:
         named = DescribeTransactionsRequest(transactional_ids=["a", "", "a"])
         described = await client.ask(named, 0, DescribeTransactionsResponse)
         assert [(t.transactional_id, t.error_code) for t in described.transaction_states] == [
-            ("a", ErrorCode.NOT_COORDINATOR), ("", ErrorCode.INVALID_REQUEST),
             ("a", ErrorCode.NOT_COORDINATOR),
-        ]  # fmt: skip
+            ("", ErrorCode.INVALID_REQUEST),
+            ("a", ErrorCode.NOT_COORDINATOR),
+        ]
 
     run(main)
 

@@ -32,8 +32,9 @@ async def _describe(
             DescribeConfigsResource(resource_type=kind, resource_name=name, configuration_keys=keys)
             for kind, name in resources
         ],
-        include_synonyms=True, include_documentation=version >= 3,
-    )  # fmt: skip
+        include_synonyms=True,
+        include_documentation=version >= 3,
+    )
     return (await client.ask(request, version, DescribeConfigsResponse)).results
 
 
@@ -55,7 +56,8 @@ async def _alter(
     request = incremental.IncrementalAlterConfigsRequest(
         resources=[
             incremental.AlterConfigsResource(
-                resource_type=kind, resource_name=name,
+                resource_type=kind,
+                resource_name=name,
                 configs=[
                     incremental.AlterableConfig(name=k, config_operation=op, value=v)
                     for k, op, v in operations
@@ -64,7 +66,7 @@ async def _alter(
             for kind, name, operations in resources
         ],
         validate_only=validate_only,
-    )  # fmt: skip
+    )
     response = await client.ask(request, 1, incremental.IncrementalAlterConfigsResponse)
     return [(r.error_code, r.error_message) for r in response.responses]
 
@@ -102,9 +104,13 @@ def test_chosen_keys_and_missing_resources() -> None:
         await node.create("t")
         client = await node.connect()
         good, missing, stranger, kind = await _describe(
-            client, (TOPIC, "t"), (TOPIC, "nope"), (BROKER, "99"), (77, "x"),
+            client,
+            (TOPIC, "t"),
+            (TOPIC, "nope"),
+            (BROKER, "99"),
+            (77, "x"),
             keys=["retention.ms", "no.such.key"],
-        )  # fmt: skip
+        )
         assert [c.name for c in good.configs] == ["retention.ms"]
         assert missing.error_code == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
         assert stranger.error_code == ErrorCode.INVALID_REQUEST
@@ -149,8 +155,9 @@ def test_a_cluster_wide_default_applies_to_topics() -> None:
         (default,) = await _describe(client, (BROKER, ""))
         # min.insync.replicas is a cluster default from the first on: ELR needs one (KIP-966).
         assert [(c.name, c.value) for c in default.configs] == [
-            ("message.max.bytes", "5000"), ("min.insync.replicas", "1"),
-        ]  # fmt: skip
+            ("message.max.bytes", "5000"),
+            ("min.insync.replicas", "1"),
+        ]
         answer = await produce(client, "t", records(b"x" * 6_000))
         assert answer.error_code == ErrorCode.MESSAGE_TOO_LARGE
 
@@ -194,10 +201,14 @@ def test_an_invalid_resource_does_not_affect_the_others() -> None:
             (BROKER, "1", [("node.id", SET, "7")]),
         )
         assert [error for error, _ in told] == [
-            ErrorCode.INVALID_CONFIG, 0, ErrorCode.INVALID_CONFIG, ErrorCode.INVALID_CONFIG,
-            ErrorCode.INVALID_REQUEST, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
+            ErrorCode.INVALID_CONFIG,
+            0,
+            ErrorCode.INVALID_CONFIG,
+            ErrorCode.INVALID_CONFIG,
             ErrorCode.INVALID_REQUEST,
-        ]  # fmt: skip
+            ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
+            ErrorCode.INVALID_REQUEST,
+        ]
         await _until(client, "b", "retention.ms", "1234")
 
     run(main)
@@ -243,11 +254,12 @@ def test_alter_configs_replaces_all_settings(version: int) -> None:
         request = full.AlterConfigsRequest(
             resources=[
                 full.AlterConfigsResource(
-                    resource_type=TOPIC, resource_name="t",
+                    resource_type=TOPIC,
+                    resource_name="t",
                     configs=[full.AlterableConfig(name="retention.ms", value="6")],
                 )
             ]
-        )  # fmt: skip
+        )
         response = await client.ask(request, version, full.AlterConfigsResponse)
         assert response.responses[0].error_code == 0
         await _until(client, "t", "retention.ms", "6")

@@ -78,9 +78,13 @@ def configs(kind: int, name: str, *, documentation: bool = False) -> DescribeCon
 
 # Each page's requests, and the errors that its console handles.
 GROUP_PAGE = [
-    ListGroupsRequest(), FIND, ConsumerGroupDescribeRequest(group_ids=["g"]),
-    DescribeGroupsRequest(groups=["g"]), OFFSETS, ENDS,
-]  # fmt: skip
+    ListGroupsRequest(),
+    FIND,
+    ConsumerGroupDescribeRequest(group_ids=["g"]),
+    DescribeGroupsRequest(groups=["g"]),
+    OFFSETS,
+    ENDS,
+]
 NOT_OF_THAT_KIND = {ErrorCode.UNSUPPORTED_VERSION, ErrorCode.GROUP_ID_NOT_FOUND}
 PAGES: dict[str, tuple[list[Message], set[ErrorCode]]] = {
     "Kafdrop, its first page": (

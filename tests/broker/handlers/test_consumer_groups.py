@@ -34,8 +34,9 @@ async def beat(client: RawClient, **fields: Any) -> ConsumerGroupHeartbeatRespon
     while True:
         response = await client.ask(request, 1, ConsumerGroupHeartbeatResponse)
         if response.error_code not in (
-            ErrorCode.NOT_COORDINATOR, ErrorCode.COORDINATOR_LOAD_IN_PROGRESS,
-        ):  # fmt: skip
+            ErrorCode.NOT_COORDINATOR,
+            ErrorCode.COORDINATOR_LOAD_IN_PROGRESS,
+        ):
             return response
 
 
@@ -100,8 +101,9 @@ def test_the_life_of_a_group() -> None:
         assert deleted.results[0].error_code == 0
         gone = await describe(client)
         assert (gone.error_code, gone.error_message) == (
-            ErrorCode.GROUP_ID_NOT_FOUND, "Group g not found.",
-        )  # fmt: skip
+            ErrorCode.GROUP_ID_NOT_FOUND,
+            "Group g not found.",
+        )
 
     run(main)
 

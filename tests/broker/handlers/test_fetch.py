@@ -283,8 +283,10 @@ def test_a_client_with_a_replica_id_is_not_treated_as_a_follower() -> None:
             answered = await client.ask(again, 12, FetchResponse)
             (told,) = answered.responses[0].partitions
             assert (answered.session_id, told.error_code, told.records) == (
-                session, ErrorCode.UNKNOWN_LEADER_EPOCH, b"",
-            )  # fmt: skip
+                session,
+                ErrorCode.UNKNOWN_LEADER_EPOCH,
+                b"",
+            )
         assert node.node.replicas is not None
         assert not node.node.replicas.follower_fetches._by_follower
 
@@ -391,9 +393,13 @@ def test_a_session_uses_either_names_or_ids() -> None:
         client = await _filled(node)
         session, _ = await _session(client, fetch_request("t", 5, session=(0, 0)))
         mixed = FetchRequest(
-            max_wait_ms=0, min_bytes=1, max_bytes=1 << 20, session_id=session, session_epoch=1,
+            max_wait_ms=0,
+            min_bytes=1,
+            max_bytes=1 << 20,
+            session_id=session,
+            session_epoch=1,
             topics=[FetchTopic(topic_id=node.topic_id("t"), partitions=[])],
-        )  # fmt: skip
+        )
         response = await client.ask(mixed, 13, FetchResponse)
         assert response.error_code == ErrorCode.FETCH_SESSION_TOPIC_ID_ERROR
 

@@ -110,8 +110,10 @@ def test_offsets_are_gone_through_once_for_all_topics(monkeypatch: pytest.Monkey
         monkeypatch.setattr(OffsetTable, "__iter__", count)
         found = (await ask(client, "g", "t", "other", "t", "none")).topics
         assert [(t.topic_name, len(t.partitions)) for t in found] == [
-            ("t", 1), ("other", 1), ("none", 0)
-        ]  # fmt: skip
+            ("t", 1),
+            ("other", 1),
+            ("none", 0),
+        ]
 
     classic.run(main)
     assert passes == 1

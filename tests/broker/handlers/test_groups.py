@@ -102,10 +102,13 @@ async def join(
     client: RawClient, group: str = "g", member_id: str = "", *, version: int = 9
 ) -> JoinGroupResponse:
     request = JoinGroupRequest(
-        group_id=group, session_timeout_ms=10_000, rebalance_timeout_ms=10_000,
-        member_id=member_id, protocol_type="consumer",
+        group_id=group,
+        session_timeout_ms=10_000,
+        rebalance_timeout_ms=10_000,
+        member_id=member_id,
+        protocol_type="consumer",
         protocols=[JoinGroupRequestProtocol(name="range", metadata=subscription("t"))],
-    )  # fmt: skip
+    )
     response = await client.ask(request, version, JoinGroupResponse)
     if response.error_code == ErrorCode.MEMBER_ID_REQUIRED:
         return await join(client, group, response.member_id, version=version)
@@ -116,10 +119,13 @@ async def sync(
     client: RawClient, joined: JoinGroupResponse, group: str = "g", *, version: int = 5
 ) -> SyncGroupResponse:
     request = SyncGroupRequest(
-        group_id=group, generation_id=joined.generation_id, member_id=joined.member_id,
-        protocol_type="consumer", protocol_name="range",
+        group_id=group,
+        generation_id=joined.generation_id,
+        member_id=joined.member_id,
+        protocol_type="consumer",
+        protocol_name="range",
         assignments=[SyncGroupRequestAssignment(member_id=joined.member_id, assignment=b"all")],
-    )  # fmt: skip
+    )
     return await client.ask(request, version, SyncGroupResponse)
 
 
@@ -134,9 +140,11 @@ async def commit(
     metadata: str | None = None,
 ) -> int:
     part = OffsetCommitRequestPartition(
-        partition_index=partition, committed_offset=offset, committed_leader_epoch=5,
+        partition_index=partition,
+        committed_offset=offset,
+        committed_leader_epoch=5,
         committed_metadata=metadata,
-    )  # fmt: skip
+    )
     request = OffsetCommitRequest(
         group_id=group, topics=[OffsetCommitRequestTopic(name=topic, partitions=[part])]
     )
@@ -267,9 +275,10 @@ def test_a_member_joins_in_each_version(version: int) -> None:
         answer = await client.ask(beat, min(version, 4), HeartbeatResponse)
         assert answer.error_code == 0
         leave = LeaveGroupRequest(
-            group_id="g", member_id=joined.member_id,
+            group_id="g",
+            member_id=joined.member_id,
             members=[MemberIdentity(member_id=joined.member_id), MemberIdentity(member_id="x")],
-        )  # fmt: skip
+        )
         left = await client.ask(leave, min(version, 5), LeaveGroupResponse)
         assert left.error_code == 0
         if version >= 3:
@@ -356,9 +365,11 @@ def test_a_fetch_of_stable_offsets_waits_for_pending_commits(version: int) -> No
             await asyncio.sleep(0)
         topics = [OffsetFetchRequestTopics(name="t", partition_indexes=[0])]
         request = OffsetFetchRequest(
-            group_id="g", topics=[OffsetFetchRequestTopic(name="t", partition_indexes=[0])],
-            groups=[OffsetFetchRequestGroup(group_id="g", topics=topics)], require_stable=True,
-        )  # fmt: skip
+            group_id="g",
+            topics=[OffsetFetchRequestTopic(name="t", partition_indexes=[0])],
+            groups=[OffsetFetchRequestGroup(group_id="g", topics=topics)],
+            require_stable=True,
+        )
         fetching = asyncio.create_task(client.ask(request, version, OffsetFetchResponse))
         assert (await fetch(await node.connect()))[1] == 1  # without RequireStable it does not wait
         while replica.pending[-1].settled is None:
@@ -398,8 +409,9 @@ def test_null_topics_fetch_all_offsets_of_a_group() -> None:
         )
         new = await client.ask(
             OffsetFetchRequest(groups=[OffsetFetchRequestGroup(group_id="g", topics=None)]),
-            8, OffsetFetchResponse,
-        )  # fmt: skip
+            8,
+            OffsetFetchResponse,
+        )
         for topics in (old.topics, new.groups[0].topics):
             found = [(t.name, [p.partition_index for p in t.partitions]) for t in topics]
             assert found == [("t", [0, 1]), ("u", [0])]
@@ -552,8 +564,10 @@ def test_groups_are_deleted_independently() -> None:
         request = DeleteGroupsRequest(groups_names=["g", "idle", "nobody"])
         response = await client.ask(request, 2, DeleteGroupsResponse)
         assert [(r.group_id, r.error_code) for r in response.results] == [
-            ("g", ErrorCode.NON_EMPTY_GROUP), ("idle", 0), ("nobody", ErrorCode.GROUP_ID_NOT_FOUND),
-        ]  # fmt: skip
+            ("g", ErrorCode.NON_EMPTY_GROUP),
+            ("idle", 0),
+            ("nobody", ErrorCode.GROUP_ID_NOT_FOUND),
+        ]
         assert await fetch(client, "idle") == (0, -1, -1, "")
 
     run(main)

@@ -66,9 +66,11 @@ def test_the_wrong_broker_tells_consumers_who_leads(version: int) -> None:
             replicas.tell()
             by_id = version >= 13
             request = fetch_request(
-                "" if by_id else TOPIC, 0, topic_id=TOPIC_ID if by_id else UUID(int=0),
+                "" if by_id else TOPIC,
+                0,
+                topic_id=TOPIC_ID if by_id else UUID(int=0),
                 current_leader_epoch=0,
-            )  # fmt: skip
+            )
             request.rack_id = ""
             # A follower serves consumers that support it (v11); the third broker has no replica.
             node_id = 2 if version < 11 else 3
@@ -135,8 +137,9 @@ def test_waiting_requests_are_answered_when_the_leadership_ends() -> None:
             replicas.tell(1)
             assert (await waiting).error is ErrorCode.NOT_LEADER_OR_FOLLOWER
             assert (await polling).error in {
-                ErrorCode.NOT_LEADER_OR_FOLLOWER, ErrorCode.OFFSET_OUT_OF_RANGE,
-            }  # fmt: skip
+                ErrorCode.NOT_LEADER_OR_FOLLOWER,
+                ErrorCode.OFFSET_OUT_OF_RANGE,
+            }
 
     run_alone(main)
 

@@ -161,9 +161,14 @@ def test_listing_many_acls_does_not_block_the_event_loop(monkeypatch: pytest.Mon
     image = MetadataImage().apply([record_of(key_of(rule)) for rule in reversed(rules)], 1)
     broker = SimpleNamespace(authorizer=object(), image=image)
     asked = DescribeAclsRequest(
-        resource_type_filter=1, pattern_type_filter=1, operation=1, permission_type=1,
-        resource_name_filter=None, principal_filter=None, host_filter=None,
-    )  # fmt: skip
+        resource_type_filter=1,
+        pattern_type_filter=1,
+        operation=1,
+        permission_type=1,
+        resource_name_filter=None,
+        principal_filter=None,
+        host_filter=None,
+    )
 
     async def main() -> None:
         listing = acls.describe_acls(Request(broker, asked, 3, None, "?"))  # type: ignore[arg-type]

@@ -24,16 +24,24 @@ TOPICS = [
 
 def _mark(epoch: int, *, commit: bool = True, coordinator_epoch: int = 1) -> WritableTxnMarker:
     return WritableTxnMarker(
-        producer_id=7, producer_epoch=epoch, transaction_result=commit, topics=TOPICS,
-        coordinator_epoch=coordinator_epoch, transaction_version=2,
-    )  # fmt: skip
+        producer_id=7,
+        producer_epoch=epoch,
+        transaction_result=commit,
+        topics=TOPICS,
+        coordinator_epoch=coordinator_epoch,
+        transaction_version=2,
+    )
 
 
 def _begin(log: PartitionLog, epoch: int) -> None:
     batch = encode_batch(
-        [b"x"], timestamps=NOW, producer_id=7, producer_epoch=epoch, base_sequence=0,
+        [b"x"],
+        timestamps=NOW,
+        producer_id=7,
+        producer_epoch=epoch,
+        base_sequence=0,
         transactional=True,
-    )  # fmt: skip
+    )
     admit(log, 7, epoch)
     log.append_as_leader(batch, log.latest_epoch, NOW)
 
@@ -64,8 +72,10 @@ def test_each_partition_gets_its_marker_and_its_own_result(version: int) -> None
         old = [ErrorCode.INVALID_PRODUCER_EPOCH] * 2
         past = [ErrorCode.TRANSACTION_COORDINATOR_FENCED] * 2
         assert await ask(_mark(4), _mark(3), _mark(5, coordinator_epoch=0)) == [
-            [0, 0, *nowhere], [*old, *nowhere], [*past, *nowhere],
-        ]  # fmt: skip
+            [0, 0, *nowhere],
+            [*old, *nowhere],
+            [*past, *nowhere],
+        ]
         _begin(first, 4)
         again = ErrorCode.INVALID_PRODUCER_EPOCH if version == 2 else ErrorCode.NONE
         assert await ask(_mark(4)) == [[again, 0, *nowhere]]

@@ -71,10 +71,17 @@ def test_brokers_and_partitions_are_described() -> None:
         assert topic.topic_id.int != 0
         assert not topic.is_internal
         assert [
-            (p.error_code, p.partition_index, p.leader_id, p.leader_epoch, p.replica_nodes,
-             p.isr_nodes, p.offline_replicas)
+            (
+                p.error_code,
+                p.partition_index,
+                p.leader_id,
+                p.leader_epoch,
+                p.replica_nodes,
+                p.isr_nodes,
+                p.offline_replicas,
+            )
             for p in topic.partitions
-        ] == [(0, n, 1, 0, [1], [1], []) for n in (0, 1)]  # fmt: skip
+        ] == [(0, n, 1, 0, [1], [1], []) for n in (0, 1)]
 
     run(main)
 
@@ -87,9 +94,10 @@ def test_authorized_operations_are_included_on_request() -> None:
         assert silent.cluster_authorized_operations == NOT_ASKED
         assert silent.topics[0].topic_authorized_operations == NOT_ASKED
         asked = _asking(
-            "t", include_cluster_authorized_operations=True,
+            "t",
+            include_cluster_authorized_operations=True,
             include_topic_authorized_operations=True,
-        )  # fmt: skip
+        )
         told = await _ask(client, asked, 8)
         assert told.cluster_authorized_operations > 0
         assert told.topics[0].topic_authorized_operations > 0
@@ -160,9 +168,10 @@ def test_the_cluster_is_described() -> None:
         client = await node.connect()
         for version in (0, 1, 2):
             response = await client.ask(
-                DescribeClusterRequest(include_cluster_authorized_operations=True), version,
+                DescribeClusterRequest(include_cluster_authorized_operations=True),
+                version,
                 DescribeClusterResponse,
-            )  # fmt: skip
+            )
             assert (response.error_code, response.controller_id) == (0, 1)
             assert [b.broker_id for b in response.brokers] == [1]
             assert response.cluster_authorized_operations > 0
@@ -184,8 +193,9 @@ def test_partitions_are_described_page_by_page() -> None:
         for _ in range(10):
             request = DescribeTopicPartitionsRequest(
                 topics=[TopicRequest(name=n) for n in ("c", "a", "b")],
-                response_partition_limit=4, cursor=cursor,
-            )  # fmt: skip
+                response_partition_limit=4,
+                cursor=cursor,
+            )
             response = await client.ask(request, 0, DescribeTopicPartitionsResponse)
             page = [(t.name, p.partition_index) for t in response.topics for p in t.partitions]
             assert len(page) <= 4
@@ -247,8 +257,9 @@ def test_metadata_is_encoded_once_for_many_clients(monkeypatch: pytest.MonkeyPat
         assert sum(made) <= 2 * 7  # to encode them, and to look for error codes
         await node.create("other", 1)
         assert [t.name for t in (await _ask(clients[0], _asking("t", "other"))).topics] == [
-            "t", "other",
-        ]  # fmt: skip
+            "t",
+            "other",
+        ]
         assert sum(made) <= 2 * (7 + 1)
 
     run(main)

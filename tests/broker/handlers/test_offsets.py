@@ -24,12 +24,19 @@ LATEST, EARLIEST, MAX_TIMESTAMP = -1, -2, -3
 
 
 async def _list(
-    client: RawClient, timestamp: int, *, topic: str = "t", partition: int = 0, epoch: int = -1,
-    version: int = 7, isolation_level: int = 0,
-) -> tuple[int, int, int]:  # fmt: skip
+    client: RawClient,
+    timestamp: int,
+    *,
+    topic: str = "t",
+    partition: int = 0,
+    epoch: int = -1,
+    version: int = 7,
+    isolation_level: int = 0,
+) -> tuple[int, int, int]:
     """Error, offset, timestamp."""
     request = ListOffsetsRequest(
-        replica_id=-1, isolation_level=isolation_level,
+        replica_id=-1,
+        isolation_level=isolation_level,
         topics=[
             ListOffsetsTopic(
                 name=topic,
@@ -40,7 +47,7 @@ async def _list(
                 ],
             )
         ],
-    )  # fmt: skip
+    )
     response = await client.ask(request, version, ListOffsetsResponse)
     found = response.topics[0].partitions[0]
     return found.error_code, found.offset, found.timestamp
@@ -121,13 +128,14 @@ def test_ends_of_epochs(version: int) -> None:
                         topic="t",
                         partitions=[
                             OffsetForLeaderPartition(
-                                partition=partition, current_leader_epoch=current,
+                                partition=partition,
+                                current_leader_epoch=current,
                                 leader_epoch=epoch,
                             )
                         ],
                     )
                 ],
-            )  # fmt: skip
+            )
             response = await client.ask(request, version, OffsetForLeaderEpochResponse)
             found = response.topics[0].partitions[0]
             return found.error_code, found.leader_epoch, found.end_offset

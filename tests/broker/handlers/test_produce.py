@@ -42,9 +42,11 @@ def test_every_version_returns_the_base_offset(acks: int) -> None:
         for number, version in enumerate(VERSIONS):
             by_id = version >= 13
             request = produce_request(
-                "" if by_id else "t", records(b"a", b"b"), acks=acks,
+                "" if by_id else "t",
+                records(b"a", b"b"),
+                acks=acks,
                 topic_id=node.topic_id("t") if by_id else UUID(int=0),
-            )  # fmt: skip
+            )
             response = await client.ask(request, version, ProduceResponse)
             answer = response.responses[0].partition_responses[0]
             assert (answer.error_code, answer.base_offset) == (0, 2 * number), version
@@ -101,10 +103,17 @@ def _changed(**changes: int | bytes) -> bytearray:
 
     data = records(b"a", b"b", b"c")
     places = {
-        "base_offset": (0, ">q"), "length": (8, ">i"), "magic": (16, ">b"), "crc": (17, ">I"),
-        "attributes": (21, ">h"), "last_offset_delta": (23, ">i"), "count": (57, ">i"),
-        "producer_id": (43, ">q"), "producer_epoch": (51, ">h"), "base_sequence": (53, ">i"),
-    }  # fmt: skip
+        "base_offset": (0, ">q"),
+        "length": (8, ">i"),
+        "magic": (16, ">b"),
+        "crc": (17, ">I"),
+        "attributes": (21, ">h"),
+        "last_offset_delta": (23, ">i"),
+        "count": (57, ">i"),
+        "producer_id": (43, ">q"),
+        "producer_epoch": (51, ">h"),
+        "base_sequence": (53, ">i"),
+    }
     for name, value in changes.items():
         offset, form = places[name]
         struct.pack_into(form, data, offset, value)
@@ -247,9 +256,10 @@ def test_records_without_a_key_are_counted_for_each_compacted_topic(size: int) -
 
 async def _producer_id(client: RawClient) -> int:
     response = await client.ask(
-        InitProducerIdRequest(transactional_id=None, transaction_timeout_ms=60_000), 4,
+        InitProducerIdRequest(transactional_id=None, transaction_timeout_ms=60_000),
+        4,
         InitProducerIdResponse,
-    )  # fmt: skip
+    )
     assert (response.error_code, response.producer_epoch) == (0, 0)
     return response.producer_id
 
@@ -313,8 +323,9 @@ def test_a_request_for_several_topics_gets_one_response_when_all_are_done() -> N
         request.topic_data += produce_request("b", records(b"2", b"3")).topic_data
         response = await client.ask(request, 11, ProduceResponse)
         assert [(t.name, t.partition_responses[0].base_offset) for t in response.responses] == [
-            ("a", 0), ("b", 0),
-        ]  # fmt: skip
+            ("a", 0),
+            ("b", 0),
+        ]
         assert (await _end_offset(client, "a"), await _end_offset(client, "b")) == (1, 2)
 
     run(main)

@@ -44,9 +44,10 @@ def test_batches_keep_their_offsets() -> None:
         assert await restore(client, batch(far + 9, b"x" * 200, b"y")) == (0, far + 11)
         # A repeated batch, one beyond the end, and one with a gap inside.
         for wrong in (
-            [batch(far + 9, b"x")], [batch(far + 12, b"x")],
+            [batch(far + 9, b"x")],
+            [batch(far + 12, b"x")],
             [batch(far + 11, b"x"), batch(far + 13, b"x")],
-        ):  # fmt: skip
+        ):
             assert await restore(client, *wrong) == (ErrorCode.OFFSET_OUT_OF_RANGE, far + 11)
         (found,) = await fetch(client, fetch_request("t", far + 9))
         assert isinstance(found.records, memoryview)
@@ -64,11 +65,13 @@ def test_batches_keep_their_offsets() -> None:
         ([b"short"], ErrorCode.INVALID_RECORD),
         ([batch(0, b"x")[:-1]], ErrorCode.INVALID_RECORD),
         ([batch(0, b"x")[:-1] + b"?"], ErrorCode.CORRUPT_MESSAGE),
-        ([batch(0, b"x", producer_id=1, producer_epoch=0, base_sequence=0)],
-         ErrorCode.INVALID_RECORD),
+        (
+            [batch(0, b"x", producer_id=1, producer_epoch=0, base_sequence=0)],
+            ErrorCode.INVALID_RECORD,
+        ),
         ([nothing(n, 1) for n in range(MAX_BATCHES + 1)], ErrorCode.INVALID_REQUEST),
     ],
-)  # fmt: skip
+)
 def test_other_batches_are_rejected(batches: list[bytes], error: ErrorCode) -> None:
     async def main(node: NodeUnderTest) -> None:
         await node.create("t")

@@ -47,9 +47,11 @@ RIGHTS = {
     "connection_failed_authentication_delay_ms": 1,
 }
 TOPIC, GROUP, CLUSTER, TRANSACTION = (
-    E.TOPIC_AUTHORIZATION_FAILED, E.GROUP_AUTHORIZATION_FAILED, E.CLUSTER_AUTHORIZATION_FAILED,
+    E.TOPIC_AUTHORIZATION_FAILED,
+    E.GROUP_AUTHORIZATION_FAILED,
+    E.CLUSTER_AUTHORIZATION_FAILED,
     E.TRANSACTIONAL_ID_AUTHORIZATION_FAILED,
-)  # fmt: skip
+)
 REFUSALS = {TOPIC, GROUP, CLUSTER, TRANSACTION}
 
 
@@ -83,13 +85,21 @@ def cluster(operation: Operation, /, **fields: object) -> Row:
 
 
 _RULE = AclCreation(
-    resource_type=R.GROUP, resource_name="x", principal="User:x", host="*", operation=O.READ,
+    resource_type=R.GROUP,
+    resource_name="x",
+    principal="User:x",
+    host="*",
+    operation=O.READ,
     permission_type=Permission.ALLOW,
-)  # fmt: skip
+)
 _NO_RULE = DeleteAclsFilter(
-    resource_type_filter=R.GROUP, resource_name_filter="y", principal_filter="User:y",
-    host_filter="*", operation=O.READ, permission_type=Permission.ALLOW,
-)  # fmt: skip
+    resource_type_filter=R.GROUP,
+    resource_name_filter="y",
+    principal_filter="User:y",
+    host_filter="*",
+    operation=O.READ,
+    permission_type=Permission.ALLOW,
+)
 _ORDERS = [on(O.READ, R.TOPIC, "orders")]
 _GROUP = [on(O.READ, R.GROUP, "g")]
 _IN_TRANSACTION = [on(O.WRITE, R.TRANSACTIONAL_ID, "t")]
@@ -381,19 +391,28 @@ async def ask(client: RawClient, api_key: ApiKey) -> Any:
 async def allow(admin: RawClient, *rights: Right) -> None:
     """Replaces all ACLs."""
     everything = DeleteAclsFilter(
-        resource_type_filter=1, pattern_type_filter=1, operation=1, permission_type=1,
-        resource_name_filter=None, principal_filter=None, host_filter=None,
-    )  # fmt: skip
+        resource_type_filter=1,
+        pattern_type_filter=1,
+        operation=1,
+        permission_type=1,
+        resource_name_filter=None,
+        principal_filter=None,
+        host_filter=None,
+    )
     gone = await admin.ask(DeleteAclsRequest(filters=[everything]), 3, DeleteAclsResponse)
     assert not errors_in(gone)
     wanted = [
         AclCreation(
-            resource_type=resource, resource_name=name, resource_pattern_type=Pattern.LITERAL,
-            principal="User:alice", host="127.0.0.0/8", operation=operation,
+            resource_type=resource,
+            resource_name=name,
+            resource_pattern_type=Pattern.LITERAL,
+            principal="User:alice",
+            host="127.0.0.0/8",
+            operation=operation,
             permission_type=Permission.ALLOW,
         )
         for operation, resource, name in rights
-    ]  # fmt: skip
+    ]
     made = await admin.ask(CreateAclsRequest(creations=wanted), 3, CreateAclsResponse)
     assert not errors_in(made)
 
@@ -402,9 +421,17 @@ async def prepare(node: NodeUnderTest, admin: RawClient) -> None:
     """Creates what the requests refer to."""
     for topic in ("orders", "spare"):
         request = m.REQUESTS[ApiKey.CREATE_TOPICS](
-            timeout_ms=10_000, topics=[part("create_topics", "CreatableTopic", name=topic,
-                num_partitions=1, replication_factor=1)],
-        )  # fmt: skip
+            timeout_ms=10_000,
+            topics=[
+                part(
+                    "create_topics",
+                    "CreatableTopic",
+                    name=topic,
+                    num_partitions=1,
+                    replication_factor=1,
+                )
+            ],
+        )
         assert not errors_in(await admin.ask(request, 7, RESPONSES[ApiKey.CREATE_TOPICS]))
     for key_type, name in ((0, "g"), (1, "t")):
         find = m.REQUESTS[ApiKey.FIND_COORDINATOR](key_type=key_type, coordinator_keys=[name])
@@ -494,17 +521,22 @@ def test_brokers_decide_as_rights_explain_says() -> None:
     asked = {
         ApiKey.CREATE_TOPICS: (on(O.CREATE, R.TOPIC, "new"), ROWS[ApiKey.CREATE_TOPICS].fields),
         ApiKey.DELETE_TOPICS: (
-            on(O.DELETE, R.TOPIC, "none"), {"timeout_ms": 5000, "topics": [missing]}
+            on(O.DELETE, R.TOPIC, "none"),
+            {"timeout_ms": 5000, "topics": [missing]},
         ),
         ApiKey.DELETE_RECORDS: (None, ROWS[ApiKey.DELETE_RECORDS].fields),
-        ApiKey.INIT_PRODUCER_ID: (
-            on(O.IDEMPOTENT_WRITE), ROWS[ApiKey.INIT_PRODUCER_ID].fields
-        ),
-    }  # fmt: skip
+        ApiKey.INIT_PRODUCER_ID: (on(O.IDEMPOTENT_WRITE), ROWS[ApiKey.INIT_PRODUCER_ID].fields),
+    }
     granted = [
-        on(O.ALL), on(O.CREATE), on(O.DELETE), on(O.ALTER), on(O.IDEMPOTENT_WRITE),
-        on(O.WRITE, R.TOPIC, "spare"), on(O.CREATE, R.TOPIC, "new"), on(O.DELETE, R.TOPIC, "none"),
-    ]  # fmt: skip
+        on(O.ALL),
+        on(O.CREATE),
+        on(O.DELETE),
+        on(O.ALTER),
+        on(O.IDEMPOTENT_WRITE),
+        on(O.WRITE, R.TOPIC, "spare"),
+        on(O.CREATE, R.TOPIC, "new"),
+        on(O.DELETE, R.TOPIC, "none"),
+    ]
 
     async def main(node: NodeUnderTest) -> None:
         admin, alice = await connected(node, "admin"), await connected(node, "alice")
@@ -571,9 +603,10 @@ def test_clients_cannot_add_internal_topics_to_a_transaction(user: str) -> None:
             for topic in answer.results_by_topic_v3_and_below
         }
         assert told == {
-            "orders": E.OPERATION_NOT_ATTEMPTED, "none": E.UNKNOWN_TOPIC_OR_PARTITION,
+            "orders": E.OPERATION_NOT_ATTEMPTED,
+            "none": E.UNKNOWN_TOPIC_OR_PARTITION,
             "__consumer_offsets": TOPIC,
-        }  # fmt: skip
+        }
 
     run(main, **RIGHTS)
 
@@ -610,8 +643,9 @@ def test_a_topic_that_a_user_cannot_describe_looks_nonexistent() -> None:
         alice = await connected(node, "alice")
         answer = await metadata_of(alice, "orders", "none")
         assert [(t.name, t.error_code, t.topic_id.int) for t in answer.topics] == [
-            ("orders", TOPIC, 0), ("none", TOPIC, 0),
-        ]  # fmt: skip
+            ("orders", TOPIC, 0),
+            ("none", TOPIC, 0),
+        ]
         assert answer.brokers, "who may nothing finds the brokers all the same"
         for version in (0, 1, 9):
             one = await metadata_of(alice, "orders", version=version)
@@ -651,16 +685,20 @@ def test_users_see_their_authorized_operations() -> None:
         await prepare(node, admin)
         alice = await connected(node, "alice")
         await allow(
-            admin, on(O.READ, R.TOPIC, "orders"), on(O.ALTER_CONFIGS, R.TOPIC, "orders"),
-            on(O.DELETE, R.GROUP, "g"), on(O.ALTER),
-        )  # fmt: skip
+            admin,
+            on(O.READ, R.TOPIC, "orders"),
+            on(O.ALTER_CONFIGS, R.TOPIC, "orders"),
+            on(O.DELETE, R.GROUP, "g"),
+            on(O.ALTER),
+        )
         with_all = {"include_topic_authorized_operations": True}
         (topic,) = (await metadata_of(alice, "orders", **with_all)).topics
         assert topic.topic_authorized_operations == bits(3, 8, 10, 11)
         described = await alice.ask(
             m.REQUESTS[ApiKey.DESCRIBE_GROUPS](groups=["g"], include_authorized_operations=True),
-            5, RESPONSES[ApiKey.DESCRIBE_GROUPS],
-        )  # fmt: skip
+            5,
+            RESPONSES[ApiKey.DESCRIBE_GROUPS],
+        )
         assert described.groups[0].authorized_operations == bits(6, 8)
         cluster_ = await ask(alice, ApiKey.DESCRIBE_CLUSTER)
         assert cluster_.cluster_authorized_operations == bits(7, 8)
@@ -817,9 +855,14 @@ def test_acl_changes_are_validated_listed_and_logged(caplog: pytest.LogCaptureFi
     async def main(node: NodeUnderTest) -> None:
         admin = await connected(node, "admin")
         good = AclCreation(
-            resource_type=R.TOPIC, resource_name="or", resource_pattern_type=Pattern.PREFIXED,
-            principal="User:alice", host="*", operation=O.READ, permission_type=Permission.DENY,
-        )  # fmt: skip
+            resource_type=R.TOPIC,
+            resource_name="or",
+            resource_pattern_type=Pattern.PREFIXED,
+            principal="User:alice",
+            host="*",
+            operation=O.READ,
+            permission_type=Permission.DENY,
+        )
         bad = AclCreation(resource_type=R.CLUSTER, resource_name="x", operation=O.READ)
         made = await admin.ask(CreateAclsRequest(creations=[good, bad]), 3, CreateAclsResponse)
         assert [r.error_code for r in made.results] == [0, E.INVALID_REQUEST]

@@ -32,9 +32,13 @@ class Worker:
         self.epoch = 0
 
     async def fetch(
-        self, *said: tuple[int, int, int], most: int = 500, wait_ms: int = 0, mode: int = 1,
+        self,
+        *said: tuple[int, int, int],
+        most: int = 500,
+        wait_ms: int = 0,
+        mode: int = 1,
         min_epoch: int | None = None,
-    ) -> f.ShareFetchResponse:  # fmt: skip
+    ) -> f.ShareFetchResponse:
         partition = f.FetchPartition(
             partition_index=0,
             acknowledgement_batches=[
@@ -46,12 +50,19 @@ class Worker:
         topics = [f.FetchTopic(topic_id=self.topic_id, partitions=[partition])]
         response = await self.client.ask(
             f.ShareFetchRequest(
-                group_id="workers", member_id=self.member, share_session_epoch=epoch,
-                max_wait_ms=wait_ms, min_bytes=1, max_records=most, batch_size=most,
-                share_acquire_mode=mode, topics=topics if said or not epoch else [],
+                group_id="workers",
+                member_id=self.member,
+                share_session_epoch=epoch,
+                max_wait_ms=wait_ms,
+                min_bytes=1,
+                max_records=most,
+                batch_size=most,
+                share_acquire_mode=mode,
+                topics=topics if said or not epoch else [],
             ),
-            2, f.ShareFetchResponse,
-        )  # fmt: skip
+            2,
+            f.ShareFetchResponse,
+        )
         if not response.error_code:
             self.epoch += 1
         return response
@@ -82,12 +93,15 @@ class Worker:
         )
         response = await self.client.ask(
             a.ShareAcknowledgeRequest(
-                group_id="workers", member_id=self.member, is_renew_ack=kind == RENEW,
+                group_id="workers",
+                member_id=self.member,
+                is_renew_ack=kind == RENEW,
                 share_session_epoch=self.epoch if epoch is None else epoch,
                 topics=[a.AcknowledgeTopic(topic_id=self.topic_id, partitions=[partition])],
             ),
-            2, a.ShareAcknowledgeResponse,
-        )  # fmt: skip
+            2,
+            a.ShareAcknowledgeResponse,
+        )
         if response.error_code:
             return response.error_code
         self.epoch += 1
@@ -135,12 +149,18 @@ async def partitions(
     both = [f.FetchPartition(partition_index=number) for number in range(2)]
     response = await client.ask(
         f.ShareFetchRequest(
-            group_id="workers", member_id="one", share_session_epoch=epoch, max_wait_ms=wait_ms,
-            max_records=most, batch_size=most, share_acquire_mode=1,
+            group_id="workers",
+            member_id="one",
+            share_session_epoch=epoch,
+            max_wait_ms=wait_ms,
+            max_records=most,
+            batch_size=most,
+            share_acquire_mode=1,
             topics=[] if epoch else [f.FetchTopic(topic_id=node.topic_id("jobs"), partitions=both)],
         ),
-        2, f.ShareFetchResponse,
-    )  # fmt: skip
+        2,
+        f.ShareFetchResponse,
+    )
     found = [p for topic in response.responses for p in topic.partitions]
     return sorted(p.partition_index for p in found if p.acquired_records)
 

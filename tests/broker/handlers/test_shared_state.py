@@ -94,17 +94,22 @@ def test_a_lock_goes_from_one_session_to_the_next() -> None:
         assert waiting.revision == entered.revision + 1
         prefix = queue_prefix(LOCKS, "a/b")
         before = get(
-            prefix, range_end=prefix_end(prefix), created_before=waiting.revision, limit=1,
-            order=Order.NEWEST_FIRST, keys_only=True,
-        )  # fmt: skip
+            prefix,
+            range_end=prefix_end(prefix),
+            created_before=waiting.revision,
+            limit=1,
+            order=Order.NEWEST_FIRST,
+            keys_only=True,
+        )
         (found,) = (await transact(other, before)).results
         assert [(e.key, e.value, e.create_revision) for e in found.entries] == [
             (mine, b"", entered.revision)
         ]
         listed = await session(client, SessionRequestKind.LIST)
         assert {one.session_id: one.keys for one in listed.sessions} == {
-            first: [mine], second: [theirs]
-        }  # fmt: skip
+            first: [mine],
+            second: [theirs],
+        }
         assert (await session(client, SessionRequestKind.CLOSE, session_id=first)).error_code == 0
         response = await watch(other, waiting.revision + 1, w.StateRange(key=mine))
         assert [(e.key, e.entry) for e in response.events] == [(mine, None)]
@@ -164,9 +169,11 @@ def test_who_watches_also_learns_whose_turn_it_is_unless_a_topic_demands_the_loc
             await node.create("t", **{"fencing.lock": "x"})
         prefix = queue_prefix(LOCKS, "x")
         request = w.WatchStateRequest(
-            ranges=[w.StateRange(key=first)], from_revision=joined.revision + 1, max_wait_ms=20_000,
+            ranges=[w.StateRange(key=first)],
+            from_revision=joined.revision + 1,
+            max_wait_ms=20_000,
             reads=[get(prefix, range_end=prefix_end(prefix))],
-        )  # fmt: skip
+        )
         waiting = asyncio.create_task(other.ask(request, version, w.WatchStateResponse))
         await transact(client, delete(first))
         woken = await waiting

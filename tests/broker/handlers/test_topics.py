@@ -43,11 +43,13 @@ def _topic(
     name: str, partitions: int = 1, replication: int = 1, **config: object
 ) -> CreatableTopic:
     return CreatableTopic(
-        name=name, num_partitions=partitions, replication_factor=replication,
+        name=name,
+        num_partitions=partitions,
+        replication_factor=replication,
         configs=[
             CreatableTopicConfig(name=k.replace("_", "."), value=str(v)) for k, v in config.items()
         ],
-    )  # fmt: skip
+    )
 
 
 async def _create(
@@ -135,8 +137,9 @@ def test_a_topic_that_is_named_twice_in_one_request() -> None:
         client = await node.connect()
         made = await _create(client, _topic("twice"), _topic("once"), _topic("twice"))
         assert {(m.name, m.error_code) for m in made} == {
-            ("twice", ErrorCode.INVALID_REQUEST), ("once", ErrorCode.NONE),
-        }  # fmt: skip
+            ("twice", ErrorCode.INVALID_REQUEST),
+            ("once", ErrorCode.NONE),
+        }
         assert await _names(client) == ["once"]
 
     run(main)
@@ -146,19 +149,25 @@ def test_default_and_manual_assignments() -> None:
     async def main(node: NodeUnderTest) -> None:
         client = await node.connect()
         by_hand = CreatableTopic(
-            name="hand", num_partitions=-1, replication_factor=-1,
+            name="hand",
+            num_partitions=-1,
+            replication_factor=-1,
             assignments=[
                 CreatableReplicaAssignment(partition_index=n, broker_ids=[1]) for n in (1, 0)
             ],
-        )  # fmt: skip
+        )
         unknown = CreatableTopic(
-            name="unknown", num_partitions=-1, replication_factor=-1,
+            name="unknown",
+            num_partitions=-1,
+            replication_factor=-1,
             assignments=[CreatableReplicaAssignment(partition_index=0, broker_ids=[9])],
-        )  # fmt: skip
+        )
         made = await _create(client, _topic("default", -1, -1), by_hand, unknown)
         assert [(m.error_code, m.num_partitions, m.replication_factor) for m in made] == [
-            (0, 4, 1), (0, 2, 1), (ErrorCode.INVALID_REPLICA_ASSIGNMENT, -1, -1),
-        ]  # fmt: skip
+            (0, 4, 1),
+            (0, 2, 1),
+            (ErrorCode.INVALID_REPLICA_ASSIGNMENT, -1, -1),
+        ]
 
     run(main, num_partitions=4)
 
@@ -182,8 +191,9 @@ def test_partitions_can_be_added(version: int) -> None:
         async def grow(name: str, count: int, validate_only: bool = False) -> tuple[int, str]:
             request = CreatePartitionsRequest(
                 topics=[CreatePartitionsTopic(name=name, count=count, assignments=None)],
-                timeout_ms=5_000, validate_only=validate_only,
-            )  # fmt: skip
+                timeout_ms=5_000,
+                validate_only=validate_only,
+            )
             (result,) = (await client.ask(request, version, CreatePartitionsResponse)).results
             return result.error_code, result.error_message or ""
 
@@ -194,8 +204,9 @@ def test_partitions_can_be_added(version: int) -> None:
         assert await grow("t", 5) == (0, "")
         assert (await produce(client, "t", records(b"a"), partition=4)).error_code == 0
         assert await grow("t", 5) == (
-            ErrorCode.INVALID_PARTITIONS, "Topic already has 5 partition(s).",
-        )  # fmt: skip
+            ErrorCode.INVALID_PARTITIONS,
+            "Topic already has 5 partition(s).",
+        )
         assert await grow("t", 2) == (
             ErrorCode.INVALID_PARTITIONS,
             "The topic t currently has 5 partition(s); 2 would not be an increase.",
@@ -213,14 +224,18 @@ def test_topics_can_be_deleted_by_name_and_by_id() -> None:
         by_name = DeleteTopicsRequest(topic_names=["nope", "a"], timeout_ms=5_000)
         response = await client.ask(by_name, 5, DeleteTopicsResponse)
         assert [(r.name, r.error_code) for r in response.responses] == [
-            ("nope", ErrorCode.UNKNOWN_TOPIC_OR_PARTITION), ("a", 0),
-        ]  # fmt: skip
+            ("nope", ErrorCode.UNKNOWN_TOPIC_OR_PARTITION),
+            ("a", 0),
+        ]
         topic_id, unknown = node.topic_id("b"), UUID(int=5)
         by_id = DeleteTopicsRequest(
-            topics=[DeleteTopicState(topic_id=topic_id), DeleteTopicState(topic_id=unknown),
-                    DeleteTopicState(name="c")],
+            topics=[
+                DeleteTopicState(topic_id=topic_id),
+                DeleteTopicState(topic_id=unknown),
+                DeleteTopicState(name="c"),
+            ],
             timeout_ms=5_000,
-        )  # fmt: skip
+        )
         response = await client.ask(by_id, 6, DeleteTopicsResponse)
         told = [(r.topic_id, r.error_code) for r in response.responses]
         assert told[0] == (topic_id, 0)
@@ -243,7 +258,7 @@ def test_electing_preferred_leaders_that_lead_already(version: int) -> None:
                 TopicPartitions(topic="nope", partitions=[0]),
             ],
             timeout_ms=5_000,
-        )  # fmt: skip
+        )
         response = await client.ask(request, version, ElectLeadersResponse)
         assert response.error_code == 0
         told = {

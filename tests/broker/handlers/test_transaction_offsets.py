@@ -84,19 +84,25 @@ async def commit(client: RawClient, offset: int, version: int = 5, **more: Any) 
     partition = TxnOffsetCommitRequestPartition(partition_index=0, committed_offset=offset)
     topic = more.pop("topic", "t")
     request = TxnOffsetCommitRequest(
-        transactional_id="id", group_id=more.pop("group", "g"), producer_id=PRODUCER,
-        producer_epoch=3, topics=[TxnOffsetCommitRequestTopic(name=topic, partitions=[partition])],
+        transactional_id="id",
+        group_id=more.pop("group", "g"),
+        producer_id=PRODUCER,
+        producer_epoch=3,
+        topics=[TxnOffsetCommitRequestTopic(name=topic, partitions=[partition])],
         **more,
-    )  # fmt: skip
+    )
     response = await client.ask(request, version, TxnOffsetCommitResponse)
     return response.topics[0].partitions[0].error_code
 
 
 async def end(client: RawClient, *, committed: bool) -> None:
     marker = WritableTxnMarker(
-        producer_id=PRODUCER, producer_epoch=3, transaction_result=committed, coordinator_epoch=0,
+        producer_id=PRODUCER,
+        producer_epoch=3,
+        transaction_result=committed,
+        coordinator_epoch=0,
         topics=[WritableTxnMarkerTopic(name="__consumer_offsets", partition_indexes=[0])],
-    )  # fmt: skip
+    )
     answer = await client.ask(WriteTxnMarkersRequest(markers=[marker]), 1, WriteTxnMarkersResponse)
     assert answer.markers[0].topics[0].partitions[0].error_code == 0
 

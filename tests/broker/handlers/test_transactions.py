@@ -95,8 +95,11 @@ def leaders(monkeypatch: pytest.MonkeyPatch) -> Iterator[Leaders]:
 
 async def begin(client: RawClient, name: str = "t", **more: Any) -> InitProducerIdResponse:
     """Retries like a client until there is a coordinator."""
-    again = {ErrorCode.COORDINATOR_NOT_AVAILABLE, ErrorCode.COORDINATOR_LOAD_IN_PROGRESS,
-             ErrorCode.NOT_COORDINATOR}  # fmt: skip
+    again = {
+        ErrorCode.COORDINATOR_NOT_AVAILABLE,
+        ErrorCode.COORDINATOR_LOAD_IN_PROGRESS,
+        ErrorCode.NOT_COORDINATOR,
+    }
     found = FindCoordinatorRequest(key_type=1, coordinator_keys=[name])
     while (await client.ask(found, 6, FindCoordinatorResponse)).coordinators[0].error_code:
         pass
@@ -125,8 +128,9 @@ def test_the_life_of_a_transaction(leaders: Leaders) -> None:
         )
         (told,) = added.results_by_transaction[0].topic_results
         assert [(p.partition_index, p.partition_error_code) for p in told.results_by_partition] == [
-            (0, 0), (2, 0),
-        ]  # fmt: skip
+            (0, 0),
+            (2, 0),
+        ]
         one = AddPartitionsToTxnTransaction(
             transactional_id="t", topics=topics(1, 2), verify_only=True, **who
         )
@@ -135,14 +139,16 @@ def test_the_life_of_a_transaction(leaders: Leaders) -> None:
         )
         (told,) = verified.results_by_transaction[0].topic_results
         assert [p.partition_error_code for p in told.results_by_partition] == [
-            ErrorCode.TRANSACTION_ABORTABLE, 0,
-        ]  # fmt: skip
+            ErrorCode.TRANSACTION_ABORTABLE,
+            0,
+        ]
         group = AddOffsetsToTxnRequest(transactional_id="t", group_id="g", **who)
         assert not (await client.ask(group, 4, AddOffsetsToTxnResponse)).error_code
         described = await client.ask(
-            DescribeTransactionsRequest(transactional_ids=["t", "u", ""]), 0,
+            DescribeTransactionsRequest(transactional_ids=["t", "u", ""]),
+            0,
             DescribeTransactionsResponse,
-        )  # fmt: skip
+        )
         t, u, nobody = described.transaction_states
         assert (t.transaction_state, t.transaction_timeout_ms) == ("Ongoing", 60_000)
         assert [topic.topic for topic in t.topics] == ["__consumer_offsets", "a"]
@@ -165,14 +171,17 @@ def test_old_clients_add_partitions_explicitly_and_keep_their_epoch(leaders: Lea
         await node.create("a", 1)
         producer = await begin(client)
         add = AddPartitionsToTxnRequest(
-            v3_and_below_transactional_id="t", v3_and_below_producer_id=producer.producer_id,
-            v3_and_below_producer_epoch=0, v3_and_below_topics=topics(0, 7),
-        )  # fmt: skip
+            v3_and_below_transactional_id="t",
+            v3_and_below_producer_id=producer.producer_id,
+            v3_and_below_producer_epoch=0,
+            v3_and_below_topics=topics(0, 7),
+        )
         answer = await client.ask(add, 3, AddPartitionsToTxnResponse)
         (told,) = answer.results_by_topic_v3_and_below
         assert [p.partition_error_code for p in told.results_by_partition] == [
-            ErrorCode.OPERATION_NOT_ATTEMPTED, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
-        ]  # fmt: skip
+            ErrorCode.OPERATION_NOT_ATTEMPTED,
+            ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
+        ]
         add.v3_and_below_topics = topics(0)
         answer = await client.ask(add, 3, AddPartitionsToTxnResponse)
         assert (

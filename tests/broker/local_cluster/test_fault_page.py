@@ -32,26 +32,38 @@ from pegel_broker.node.run import real_world
 
 def _changed(at_ms: int, old: int, new: int, topic: str = "try-it") -> ClusterEvent:
     return ClusterEvent(
-        at_ms, at_ms, at_ms, "partition changed", topic=topic, partition=0, reason="killed",
-        leader=new, old_leader=old,
-    )  # fmt: skip
+        at_ms,
+        at_ms,
+        at_ms,
+        "partition changed",
+        topic=topic,
+        partition=0,
+        reason="killed",
+        leader=new,
+        old_leader=old,
+    )
 
 
 def test_the_timeline_starts_with_the_fault_and_ends_with_the_first_write() -> None:
-    news = tell([
-        _changed(500, 3, 1),  # of before
-        ClusterEvent(2, 2, 1_020, "broker fenced", broker=1, reason="killed"),
-        _changed(1_020, 1, 3, topic="other"),
-        _changed(1_021, 1, 2),
-        ClusterEvent(9, 9, 9_000, "broker fenced", broker=1, reason="hung"),  # another time
-        _changed(9_500, 2, 1),
-    ])  # fmt: skip
+    news = tell(
+        [
+            _changed(500, 3, 1),  # of before
+            ClusterEvent(2, 2, 1_020, "broker fenced", broker=1, reason="killed"),
+            _changed(1_020, 1, 3, topic="other"),
+            _changed(1_021, 1, 2),
+            ClusterEvent(9, 9, 9_000, "broker fenced", broker=1, reason="hung"),  # another time
+            _changed(9_500, 2, 1),
+        ]
+    )
     acknowledged = [1_001, 1_019, 1_050, 1_055, 9_600]
     steps = tell_story(1_000, 1, "try-it", news, acknowledged)
     assert [(s["what"], s["ms"], s["node"]) for s in steps] == [
-        ("pressed", 0, 1), ("fenced", 20, 1), ("elected", 21, 2), ("written", 50, -1),
+        ("pressed", 0, 1),
+        ("fenced", 20, 1),
+        ("elected", 21, 2),
+        ("written", 50, -1),
         ("returned", 8_500, 1),
-    ]  # fmt: skip
+    ]
     assert [s["what"] for s in tell_story(1_000, 3, "try-it", news, acknowledged)] == ["pressed"]
 
 
@@ -62,15 +74,20 @@ def test_elections_are_timed_until_they_take_effect_and_recovery_is_reported() -
     news += tell([_changed(12_000, 2, 1)], heard_ms=12_010)
     steps = tell_story(1_000, 1, "try-it", news, [9_050])
     assert [(s["what"], s["ms"], s["node"]) for s in steps] == [
-        ("pressed", 0, 1), ("elected", 8_000, 2), ("written", 8_050, -1), ("returned", 11_000, 1),
-    ]  # fmt: skip
+        ("pressed", 0, 1),
+        ("elected", 8_000, 2),
+        ("written", 8_050, -1),
+        ("returned", 11_000, 1),
+    ]
 
 
 def test_the_timeline_names_the_leader_under_load_and_not_one_of_fifty_others() -> None:
-    news = tell([
-        *(_changed(1_020, 1, 3, topic="__consumer_offsets") for _ in range(50)),
-        _changed(1_021, 1, 2),
-    ])  # fmt: skip
+    news = tell(
+        [
+            *(_changed(1_020, 1, 3, topic="__consumer_offsets") for _ in range(50)),
+            _changed(1_021, 1, 2),
+        ]
+    )
     steps = tell_story(1_000, 1, "try-it", news, [])
     assert [(s["what"], s["node"]) for s in steps] == [("pressed", 1), ("elected", 2)]
     # Among thousands of the same kind it cannot be named.

@@ -185,10 +185,19 @@ class History:
             await replica.start()
         self.replicas[0].log.assign_epoch(0)
         actions = [
-            (30, self.write), (6, self.end_transaction), (30, self.fetch), (15, self.compact),
-            (5, self.compact_and_crash), (8, self.pass_time), (4, self.leave), (4, self.elect),
-            (3, self.come_back),            (4, self.crash), (15, self.read_on), (1, self.replace),
-        ]  # fmt: skip
+            (30, self.write),
+            (6, self.end_transaction),
+            (30, self.fetch),
+            (15, self.compact),
+            (5, self.compact_and_crash),
+            (8, self.pass_time),
+            (4, self.leave),
+            (4, self.elect),
+            (3, self.come_back),
+            (4, self.crash),
+            (15, self.read_on),
+            (1, self.replace),
+        ]
         weights = [weight for weight, _ in actions]
         for _ in range(steps):
             (_, action) = self.random.choices(actions, weights)[0]
@@ -238,11 +247,15 @@ class History:
             value = None if r.random() < 0.3 else b"value-%d" % self.count
             records.append((r.choice(KEYS), value))
         batch = encode_batch(
-            [value for _, value in records], keys=[key for key, _ in records],
-            timestamps=self.clock.now_ms, codec=r.choice([Codec.NONE, Codec.NONE, Codec.GZIP]),
-            producer_id=producer, producer_epoch=0 if producer >= 0 else -1,
-            base_sequence=sequence, transactional=transactional,
-        )  # fmt: skip
+            [value for _, value in records],
+            keys=[key for key, _ in records],
+            timestamps=self.clock.now_ms,
+            codec=r.choice([Codec.NONE, Codec.NONE, Codec.GZIP]),
+            producer_id=producer,
+            producer_epoch=0 if producer >= 0 else -1,
+            base_sequence=sequence,
+            transactional=transactional,
+        )
         if transactional:
             admit(log, producer)
         done = log.append_as_leader(batch, self.epoch, self.clock.now_ms)

@@ -42,10 +42,17 @@ def test_truncated_transactions_are_forgotten() -> None:
         log = manager.create("t", 0, TOPIC_ID)
         for first, producer in ((0, 7), (2, 8)):
             log.append_as_follower(
-                encode_batch([b"x"], timestamps=NOW, base_offset=first, leader_epoch=0,
-                             producer_id=producer, producer_epoch=0, base_sequence=0,
-                             transactional=True)
-            )  # fmt: skip
+                encode_batch(
+                    [b"x"],
+                    timestamps=NOW,
+                    base_offset=first,
+                    leader_epoch=0,
+                    producer_id=producer,
+                    producer_epoch=0,
+                    base_sequence=0,
+                    transactional=True,
+                )
+            )
             log.append_as_follower(marker(first + 1, 0, producer, commit=False))
         await settle(log)
         await manager.close()

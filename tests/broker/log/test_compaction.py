@@ -49,9 +49,14 @@ def _batch(
     timestamps: int | Sequence[int] = NOW,
 ) -> bytearray:
     return encode_batch(
-        [value for _, value in records], keys=[key for key, _ in records], timestamps=timestamps,
-        codec=codec, producer_id=producer[0], producer_epoch=producer[1], base_sequence=producer[2],
-    )  # fmt: skip
+        [value for _, value in records],
+        keys=[key for key, _ in records],
+        timestamps=timestamps,
+        codec=codec,
+        producer_id=producer[0],
+        producer_epoch=producer[1],
+        base_sequence=producer[2],
+    )
 
 
 def _records(data: bytes) -> list[Record]:
@@ -239,8 +244,11 @@ def test_a_producers_last_batch_is_kept_for_its_sequence_number() -> None:
         await _fill(log, filler, Codec.NONE)
         await Cleaner(h.world, manager).clean_dirtiest()
         batches = [header for _, header in iter_batches(await read_all(log))]
-        assert [(b.base_offset, b.record_count, b.base_sequence) for b in batches
-                if b.producer_id == 7 and b.base_offset] == [(1, 0, 1)]  # fmt: skip
+        assert [
+            (b.base_offset, b.record_count, b.base_sequence)
+            for b in batches
+            if b.producer_id == 7 and b.base_offset
+        ] == [(1, 0, 1)]
         # Known after a restart without any snapshot, from the batches alone.
         await manager.close()
         for name in h.disk.list_directory(f"{PATH}/t-0"):
@@ -432,8 +440,11 @@ def test_retained_records_are_not_changed() -> None:
 
 
 def test_which_logs_are_due() -> None:
-    spans = [SegmentSpan(0, 10, 100, NOW - 50, NOW - 90), SegmentSpan(10, 20, 300, NOW - 20, NOW),
-             SegmentSpan(20, 30, 100, NOW, NOW - 40)]  # fmt: skip
+    spans = [
+        SegmentSpan(0, 10, 100, NOW - 50, NOW - 90),
+        SegmentSpan(10, 20, 300, NOW - 20, NOW),
+        SegmentSpan(20, 30, 100, NOW, NOW - 40),
+    ]
     none = {"now_ms": NOW, "min_lag_ms": 0}
     assert cleanable(spans, 0, safe_offset=29, **none) == spans[:2]
     assert cleanable(spans, 0, safe_offset=30, **none) == spans

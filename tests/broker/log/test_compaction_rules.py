@@ -39,9 +39,12 @@ Pair = tuple[bytes | None, bytes | None]
 
 def _batch(offset: int, *records: Pair, **more: int | bool) -> bytearray:
     return encode_batch(
-        [value for _, value in records], keys=[key for key, _ in records], base_offset=offset,
-        leader_epoch=0, **{"timestamps": NOW, **more},
-    )  # fmt: skip
+        [value for _, value in records],
+        keys=[key for key, _ in records],
+        base_offset=offset,
+        leader_epoch=0,
+        **{"timestamps": NOW, **more},
+    )
 
 
 def _keys(start: int, *batches: bytearray, transactions: Transactions | None = None) -> KeyMap:
@@ -114,8 +117,15 @@ def test_unlimited_tombstone_retention_sets_no_horizon() -> None:
 
 def test_transactions_copied_by_an_earlier_release_replace_nothing() -> None:
     before = _batch(0, (b"a", b"1"), (b"b", b"1"))
-    inside = _batch(2, (b"a", None), (b"b", b"2"), producer_id=7, producer_epoch=0,
-                    base_sequence=0, transactional=True)  # fmt: skip
+    inside = _batch(
+        2,
+        (b"a", None),
+        (b"b", b"2"),
+        producer_id=7,
+        producer_epoch=0,
+        base_sequence=0,
+        transactional=True,
+    )
     end = marker(4, 0, 7, commit=False)
     after = _batch(5, (b"b", b"3"))
     batches = [before, inside, end, after]
@@ -129,18 +139,31 @@ def test_only_committed_transactions_replace_older_records() -> None:
     aborted = _batch(3, (b"a", b"2"), (b"d", b"2"), producer_id=7, **of)
     committed = _batch(5, (b"b", None), (b"a", b"3"), producer_id=8, **of)
     later = _batch(9, (b"c", b"4"), producer_id=7, **of)  # the same producer
-    batches = [before, aborted, committed, marker(7, 0, 7, commit=False),
-               marker(8, 0, 8, commit=True), later, marker(10, 0, 7, commit=True)]  # fmt: skip
+    batches = [
+        before,
+        aborted,
+        committed,
+        marker(7, 0, 7, commit=False),
+        marker(8, 0, 8, commit=True),
+        later,
+        marker(10, 0, 7, commit=True),
+    ]
     entry = AbortedTransaction(7, 3, 7, 5).encode()
     keys = _keys(0, *batches, transactions=Transactions(entry))
     assert _left(batches, keys) == [
-        (5, None), (6, b"3"), (7, b"abort"), (8, b"commit"), (9, b"4"), (10, b"commit"),
-    ]  # fmt: skip
+        (5, None),
+        (6, b"3"),
+        (7, b"abort"),
+        (8, b"commit"),
+        (9, b"4"),
+        (10, b"commit"),
+    ]
 
 
 def test_a_marker_is_removed_some_time_after_its_transaction() -> None:
-    data = _batch(0, (b"a", b"1"), producer_id=7, producer_epoch=0, base_sequence=0,
-                  transactional=True)  # fmt: skip
+    data = _batch(
+        0, (b"a", b"1"), producer_id=7, producer_epoch=0, base_sequence=0, transactional=True
+    )
     end, after = marker(1, 0, 7, commit=False), _batch(2, (b"a", b"2"))
     entry = AbortedTransaction(7, 0, 1, 2).encode()
     keys = _keys(0, data, end, after, transactions=Transactions(entry))
@@ -247,9 +270,15 @@ def test_max_compaction_lag_rolls_the_active_segment() -> None:
     async def main() -> None:
         h = Harness()
         log, cleaner = await _log(
-            h, _compacted(**{"max.compaction.lag.ms": 1_000, "min.cleanable.dirty.ratio": 1,
-                             "segment.bytes": 10_000})
-        )  # fmt: skip
+            h,
+            _compacted(
+                **{
+                    "max.compaction.lag.ms": 1_000,
+                    "min.cleanable.dirty.ratio": 1,
+                    "segment.bytes": 10_000,
+                }
+            ),
+        )
         await _put(log, 3)
         await _put(log, 1, NOW + 3_000_000)  # a clock that is ahead makes no difference
         h.clock.now_ms += 1_000
@@ -270,8 +299,9 @@ def test_max_compaction_lag_rolls_the_active_segment() -> None:
 def test_copying_old_records_does_not_roll_a_segment_each_time() -> None:
     async def main() -> None:
         h = Harness()
-        log, cleaner = await _log(h, _compacted(**{"max.compaction.lag.ms": 1_000,
-                                                   "segment.bytes": 10_000}))  # fmt: skip
+        log, cleaner = await _log(
+            h, _compacted(**{"max.compaction.lag.ms": 1_000, "segment.bytes": 10_000})
+        )
         h.clock.now_ms += 10
         log.segments[0].created_ms = h.clock.now_ms
         await _put(log, 3, NOW - DAY_MS)
@@ -375,8 +405,11 @@ def test_aborted_transactions_of_merged_segments_are_merged() -> None:
         log.state.aborted += expected
         await _put(log, 12)
         assert await cleaner.clean_dirtiest()
-        found = [h.disk.read_file(s.path(".txnindex")) for s in log.segments
-                 if h.disk.exists(s.path(".txnindex"))]  # fmt: skip
+        found = [
+            h.disk.read_file(s.path(".txnindex"))
+            for s in log.segments
+            if h.disk.exists(s.path(".txnindex"))
+        ]
         assert b"".join(found) == log.state.aborted == expected
         assert len(found) < 3
 

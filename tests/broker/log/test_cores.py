@@ -25,8 +25,16 @@ def _header(sequence: int, count: int = 1, *, epoch: int = 0, offset: int = 0) -
 
 def test_epoch_lookups_follow_kip_279() -> None:
     epochs = LeaderEpochs([(2, 0), (5, 10), (9, 30)])
-    answers = {1: (1, 0), 2: (2, 10), 4: (2, 10), 5: (5, 30), 8: (5, 30), 9: (9, 44),
-               10: (-1, -1), -1: (-1, -1)}  # fmt: skip
+    answers = {
+        1: (1, 0),
+        2: (2, 10),
+        4: (2, 10),
+        5: (5, 30),
+        8: (5, 30),
+        9: (9, 44),
+        10: (-1, -1),
+        -1: (-1, -1),
+    }
     assert {e: epochs.end_offset_for(e, 44) for e in answers} == answers
     assert [epochs.epoch_for(o) for o in (0, 9, 10, 29, 30, 99)] == [2, 2, 5, 5, 9, 9]
     epochs.truncate_from_start(12)
@@ -151,8 +159,13 @@ def test_retention_by_age_size_and_log_start_offset() -> None:
     facts = [SegmentFacts(10 * (n + 1), 100, 1000 * n) for n in range(5)]
 
     def expired(**more: int) -> int:
-        settings = {"now_ms": 5000, "log_start_offset": 0, "high_watermark": 50,
-                    "retention_ms": -1, "retention_bytes": -1} | more  # fmt: skip
+        settings = {
+            "now_ms": 5000,
+            "log_start_offset": 0,
+            "high_watermark": 50,
+            "retention_ms": -1,
+            "retention_bytes": -1,
+        } | more
         return expired_segments(facts, **settings)
 
     assert expired() == 0

@@ -46,16 +46,26 @@ def test_all_batches_within_the_limit_are_found(seed: int) -> None:
         return data[position : position + size]
 
     (records, size, first_offset, next_offset, _), end = find_batches(
-        read, begin, len(data), offset, limit, max_bytes,
-        min_one=min_one, slack=5_000, end_offset=end_offset, window=window, known=known,
-    )  # fmt: skip
+        read,
+        begin,
+        len(data),
+        offset,
+        limit,
+        max_bytes,
+        min_one=min_one,
+        slack=5_000,
+        end_offset=end_offset,
+        window=window,
+        known=known,
+    )
     assert max(reads) <= window + 5_000
     candidates = [p for p in places if p[1] > offset]
     start = candidates[0][2]
     fits = [
-        p for n, p in enumerate(candidates)
+        p
+        for n, p in enumerate(candidates)
         if p[1] <= limit and (p[3] - start <= max_bytes or (min_one and n == 0))
-    ]  # fmt: skip
+    ]
     if fits:
         assert (end - size, end) == (start, fits[-1][3])
         assert first_offset == fits[0][0]
@@ -72,7 +82,15 @@ def test_corrupt_headers_are_detected() -> None:
     data[2 * size + 8 : 2 * size + 12] = b"\0\0\0\0"  # the third one's length
     with pytest.raises(MisreadError) as raised:
         find_batches(
-            lambda at, size: bytes(data[at : at + size]), 0, len(data), 0, 5, 1 << 20,
-            min_one=True, slack=0, end_offset=5, window=1_000,
-        )  # fmt: skip
+            lambda at, size: bytes(data[at : at + size]),
+            0,
+            len(data),
+            0,
+            5,
+            1 << 20,
+            min_one=True,
+            slack=0,
+            end_offset=5,
+            window=1_000,
+        )
     assert raised.value.position == 2 * size

@@ -52,9 +52,13 @@ async def _write_transactions(path: Path) -> None:
     log = manager.create("t", 0, TOPIC_ID, config(segment_bytes=1000, retention_ms=-1))
     for epoch in range(20):
         records = encode_batch(
-            [b"x" * 50], timestamps=NOW, producer_id=9, producer_epoch=epoch, base_sequence=0,
+            [b"x" * 50],
+            timestamps=NOW,
+            producer_id=9,
+            producer_epoch=epoch,
+            base_sequence=0,
             transactional=True,
-        )  # fmt: skip
+        )
         admit(log, 9, epoch)
         log.append_as_leader(records, 4, NOW)
         if epoch < 19:
@@ -65,10 +69,20 @@ async def _write_transactions(path: Path) -> None:
 
 def _dump(files: list[Path], *options: str) -> str:
     done = subprocess.run(
-        ["java", "-cp", CLASSPATH, "org.apache.kafka.tools.DumpLogSegments", *options, "--files",
-         ",".join(map(str, files))],
-        capture_output=True, text=True, timeout=120, check=False,
-    )  # fmt: skip
+        [
+            "java",
+            "-cp",
+            CLASSPATH,
+            "org.apache.kafka.tools.DumpLogSegments",
+            *options,
+            "--files",
+            ",".join(map(str, files)),
+        ],
+        capture_output=True,
+        text=True,
+        timeout=120,
+        check=False,
+    )
     assert done.returncode == 0, done.stdout + done.stderr
     return done.stdout + done.stderr
 

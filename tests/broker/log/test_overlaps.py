@@ -121,10 +121,22 @@ class Overlaps:
     def _step(self) -> None:
         log, rng = self.log, self.rng
         kind = rng.choices(
-            ["append", "read", "find", "cut", "flush", "commit", "retention", "delete", "roll",
-             "clean", "hold", "release"],
+            [
+                "append",
+                "read",
+                "find",
+                "cut",
+                "flush",
+                "commit",
+                "retention",
+                "delete",
+                "roll",
+                "clean",
+                "hold",
+                "release",
+            ],
             [45, 20, 3, 2, 3, 3, 2, 1, 3, 5, 6, 7],
-        )[0]  # fmt: skip
+        )[0]
         if kind == "append":
             self._append()
         elif kind in {"read", "find", "cut", "flush"}:
@@ -175,9 +187,11 @@ class Overlaps:
         offset = rng.randint(log.log_start_offset, log.log_end_offset)
         try:
             found = log.read(
-                offset, rng.choice([1, 300, 5000]), limit_offset=log.log_end_offset,
+                offset,
+                rng.choice([1, 300, 5000]),
+                limit_offset=log.log_end_offset,
                 memory_bytes=rng.choice([None, 0, 500]),
-            )  # fmt: skip
+            )
             result = found if isinstance(found, ReadResult) else await found
         except LogError:
             return

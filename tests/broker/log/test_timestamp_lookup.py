@@ -91,8 +91,9 @@ def test_compaction_and_producer_expiry_compute_a_missing_maximum_timestamp() ->
         harness = Harness()
         settings = config(
             {"cleanup.policy": "compact,delete", "min.cleanable.dirty.ratio": 0},
-            retention_ms=HOUR, segment_bytes=400,
-        )  # fmt: skip
+            retention_ms=HOUR,
+            segment_bytes=400,
+        )
         manager = await harness.manager(settings)
         log = manager.create("t", 0, TOPIC_ID)
         for offset, time in enumerate([NOW - HOUR, NOW, NOW - HOUR, NOW, NOW, NOW]):

@@ -77,8 +77,14 @@ class Life:
         size = self.random.choice([500, 900, 5000])
         self.manager = await self.harness.manager(config(segment_bytes=size))
         self.log = self.manager.create("t", 0, TOPIC_ID)
-        actions = [(50, self.write), (25, self.end), (15, self.commit), (3, self.truncate),
-                   (3, self.trim), (3, self.restart)]  # fmt: skip
+        actions = [
+            (50, self.write),
+            (25, self.end),
+            (15, self.commit),
+            (3, self.truncate),
+            (3, self.trim),
+            (3, self.restart),
+        ]
         for _ in range(steps):
             (action,) = self.random.choices([a for _, a in actions], [w for w, _ in actions])
             await action()
@@ -89,10 +95,13 @@ class Life:
         producer = self.random.choice([-1, *PRODUCERS])
         sequence = self.sequences.get(producer, -1)
         batch = encode_batch(
-            [b"x" * 20], timestamps=NOW, producer_id=producer,
-            producer_epoch=-1 if producer < 0 else 0, base_sequence=sequence,
+            [b"x" * 20],
+            timestamps=NOW,
+            producer_id=producer,
+            producer_epoch=-1 if producer < 0 else 0,
+            base_sequence=sequence,
             transactional=producer >= 0,
-        )  # fmt: skip
+        )
         if producer >= 0:
             admit(self.log, producer)
         self.log.append_as_leader(batch, 0, NOW)

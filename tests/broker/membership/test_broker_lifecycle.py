@@ -56,9 +56,10 @@ def test_a_lease_starts_when_the_heartbeat_is_sent() -> None:
 def test_a_fenced_broker_sends_heartbeats_quickly_and_has_no_lease() -> None:
     async def main(s: Session) -> None:
         s.controller.heartbeats = [
-            m.HeartbeatResponse(fenced=True), m.HeartbeatResponse(fenced=True),
+            m.HeartbeatResponse(fenced=True),
+            m.HeartbeatResponse(fenced=True),
             m.HeartbeatResponse(fenced=False, lease_ms=1_000),
-        ]  # fmt: skip
+        ]
         s.session.start()
         await s.until(s.session.unfenced.is_set)  # though the interval is an hour
         assert len(s.controller.named("heartbeat")) == 3
@@ -88,8 +89,9 @@ def test_a_lost_registration_is_renewed() -> None:
     async def main(s: Session) -> None:
         for error in (ErrorCode.STALE_BROKER_EPOCH, ErrorCode.BROKER_ID_NOT_REGISTERED):
             s.controller.heartbeats = [
-                m.HeartbeatResponse(error=error), m.HeartbeatResponse(fenced=False, lease_ms=1),
-            ]  # fmt: skip
+                m.HeartbeatResponse(error=error),
+                m.HeartbeatResponse(fenced=False, lease_ms=1),
+            ]
             before = len(s.controller.named("register_broker"))
             if not s.session._tasks:
                 s.session.start()
@@ -109,8 +111,9 @@ def test_a_lost_registration_is_renewed() -> None:
 def test_a_broker_leaves_a_controller_that_hangs() -> None:
     async def main(s: Session) -> None:
         s.controller.heartbeats = [
-            ControllerUnavailableError("no answer"), m.HeartbeatResponse(fenced=False),
-        ]  # fmt: skip
+            ControllerUnavailableError("no answer"),
+            m.HeartbeatResponse(fenced=False),
+        ]
         s.session.start()
         await s.until(s.session.unfenced.is_set)
         assert s.controller.drops == 1
@@ -189,7 +192,7 @@ def test_a_handover_is_repeated_until_it_is_confirmed() -> None:
         s.controller.heartbeats = [
             m.HeartbeatResponse(fenced=False, hand_over=(partition,)),
             m.HeartbeatResponse(fenced=False),
-        ]  # fmt: skip
+        ]
         s.resigned = (partition,)
         s.session.start()
         await s.until(lambda: len(s.controller.named("resign")) == 1)
@@ -305,9 +308,12 @@ def test_each_heartbeat_reports_the_applied_metadata_offset() -> None:
         await s.controller.metadata.put(
             m.MetadataFetchResponse(entries=(_entry(4, _registered()),), commit_index=4)
         )
-        await s.until(lambda: s.controller.named("heartbeat")[-1:] != [] and (
-            s.controller.named("heartbeat")[-1].applied_index == 4
-        ))  # fmt: skip
+        await s.until(
+            lambda: (
+                s.controller.named("heartbeat")[-1:] != []
+                and (s.controller.named("heartbeat")[-1].applied_index == 4)
+            )
+        )
         assert isinstance(s.session.image, MetadataImage)
 
     run(main)
@@ -399,8 +405,9 @@ def test_a_broker_asks_to_be_fenced_until_it_gets_a_response() -> None:
         await s.asks(3)
         assert len(s.leases) == leases
         s.controller.heartbeats = [
-            m.HeartbeatResponse(fenced=True), m.HeartbeatResponse(fenced=False, lease_ms=1_200),
-        ]  # fmt: skip
+            m.HeartbeatResponse(fenced=True),
+            m.HeartbeatResponse(fenced=False, lease_ms=1_200),
+        ]
         await s.until(lambda: len(s.leases) > leases)
         assert not s.controller.named("heartbeat")[-1].wants_fence
         await s.session.close()

@@ -124,8 +124,11 @@ def test_an_identity_provider_supplies_keys_and_tokens() -> None:
             assert await client.admin.list_topics() == []
 
     with identity_server() as identity:
-        run(main, **{**SETTINGS, "sasl_oauthbearer_jwks_endpoint_url": identity.keys_url},
-            http_authentication="bearer")  # fmt: skip
+        run(
+            main,
+            **{**SETTINGS, "sasl_oauthbearer_jwks_endpoint_url": identity.keys_url},
+            http_authentication="bearer",
+        )
 
 
 def test_token_settings(tmp_path: Path) -> None:
@@ -154,16 +157,20 @@ def test_token_settings(tmp_path: Path) -> None:
 def test_a_listener_can_have_its_own_identity_provider(tmp_path: Path) -> None:
     handler = "org.apache.kafka.common.security.oauthbearer.OAuthBearerValidatorCallbackHandler"
     own = "listener.name.outside.oauthbearer.sasl"
-    config = node_config({
-        "node.id": "1", "data.dir": str(tmp_path), "controllers": "1@127.0.0.1:9093",
-        "listeners": "SASL_PLAINTEXT://127.0.0.1:1,OUTSIDE://127.0.0.1:2,STAFF://127.0.0.1:3",
-        "listener.security.protocol.map": "OUTSIDE:SASL_PLAINTEXT,STAFF:SASL_PLAINTEXT",
-        "inter.broker.listener.name": "SASL_PLAINTEXT",
-        "sasl.enabled.mechanisms": "OAUTHBEARER",
-        "sasl.oauthbearer.jwks.endpoint.url": "file:///common",
-        f"{own}.oauthbearer.jwks.endpoint.url": "file:///theirs",
-        f"{own}.server.callback.handler.class": handler,
-    })  # fmt: skip
+    config = node_config(
+        {
+            "node.id": "1",
+            "data.dir": str(tmp_path),
+            "controllers": "1@127.0.0.1:9093",
+            "listeners": "SASL_PLAINTEXT://127.0.0.1:1,OUTSIDE://127.0.0.1:2,STAFF://127.0.0.1:3",
+            "listener.security.protocol.map": "OUTSIDE:SASL_PLAINTEXT,STAFF:SASL_PLAINTEXT",
+            "inter.broker.listener.name": "SASL_PLAINTEXT",
+            "sasl.enabled.mechanisms": "OAUTHBEARER",
+            "sasl.oauthbearer.jwks.endpoint.url": "file:///common",
+            f"{own}.oauthbearer.jwks.endpoint.url": "file:///theirs",
+            f"{own}.server.callback.handler.class": handler,
+        }
+    )
     issuers = Issuers(config, real_world(0))
     common, outside, staff = (
         issuers.at(name) for name in (config.listener_name, "OUTSIDE", "STAFF")

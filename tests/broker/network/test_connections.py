@@ -144,9 +144,16 @@ def test_an_unsupported_version_of_api_versions_gets_the_supported_range(version
 
 @pytest.mark.parametrize(
     ("api_key", "version"),
-    [(ApiKey.FETCH, 99), (ApiKey.FETCH, 3), (ApiKey.METADATA, -1), (ApiKey.PRODUCE, 2),
-     (ApiKey.VOTE, 0), (1_234, 0), (-5, 0)],
-)  # fmt: skip
+    [
+        (ApiKey.FETCH, 99),
+        (ApiKey.FETCH, 3),
+        (ApiKey.METADATA, -1),
+        (ApiKey.PRODUCE, 2),
+        (ApiKey.VOTE, 0),
+        (1_234, 0),
+        (-5, 0),
+    ],
+)
 def test_any_other_unsupported_version_closes_only_that_connection(
     api_key: int, version: int
 ) -> None:
@@ -234,8 +241,9 @@ def test_no_more_requests_are_read_from_a_client_that_reads_no_responses() -> No
         for _ in range(8):
             await produce(other, "t", records(b"x" * 200_000))
         for _ in range(100):
-            await big.send(fetch_request("t", 0, max_bytes=2_000_000,
-                                         partition_max_bytes=2_000_000), 12)  # fmt: skip
+            await big.send(
+                fetch_request("t", 0, max_bytes=2_000_000, partition_max_bytes=2_000_000), 12
+            )
         for _ in range(100):
             await asyncio.sleep(0.001)
         await _still_serves(other)

@@ -230,8 +230,11 @@ def test_brokers_are_exempt() -> None:
         follower.replica_id = 1
         joining, watching = AddPartitionsToTxnRequest(), ListOffsetsRequest()
         for message, version in (
-            (follower, 12), (WriteTxnMarkersRequest(), 2), (ApiVersionsRequest(), 4), (joining, 4),
-        ):  # fmt: skip
+            (follower, 12),
+            (WriteTxnMarkersRequest(), 2),
+            (ApiVersionsRequest(), 4),
+            (joining, 4),
+        ):
             unknown = Request(broker, message, version, "any", "?")
             assert is_exempt(unknown)
             # If there are users, brokers authenticate.

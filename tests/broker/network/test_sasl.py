@@ -418,8 +418,9 @@ def test_users_can_abort_a_hanging_transaction_but_not_commit_one() -> None:
             WriteTxnMarkersResponse,
         )
         assert [m.topics[0].partitions[0].error_code for m in response.markers] == [
-            ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, ErrorCode.CLUSTER_AUTHORIZATION_FAILED,
-        ]  # fmt: skip
+            ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
+            ErrorCode.CLUSTER_AUTHORIZATION_FAILED,
+        ]
 
     run(main, **SETTINGS)
 

@@ -237,9 +237,11 @@ def test_pkcs12_files_from_java() -> None:
     CA."""
     folder = Path(NODE).parent
     found = _contexts(
-        ssl_keystore_location=str(folder / "node.p12"), ssl_keystore_password="secret",
-        ssl_truststore_location=str(folder / "trust.p12"), ssl_truststore_password="secret",
-    )  # fmt: skip
+        ssl_keystore_location=str(folder / "node.p12"),
+        ssl_keystore_password="secret",
+        ssl_truststore_location=str(folder / "trust.p12"),
+        ssl_truststore_password="secret",
+    )
     assert found.own is not None
     assert found.own.subject == "node"
     plain = _contexts(ssl_keystore_location=NODE, ssl_truststore_location=AUTHORITY)

@@ -24,8 +24,12 @@ def test_directories_with_secrets_are_made_private_recursively(tmp_path: Path) -
     make_private(tmp_path / "raft")
     modes = {p.name: p.stat().st_mode & 0o777 for p in tmp_path.rglob("*") if not p.is_symlink()}
     assert modes == {
-        "raft": 0o700, "below": 0o700, "1.wal": 0o600, "2.snapshot": 0o600, "outside": 0o644,
-    }  # fmt: skip
+        "raft": 0o700,
+        "below": 0o700,
+        "1.wal": 0o600,
+        "2.snapshot": 0o600,
+        "outside": 0o644,
+    }
     make_private(tmp_path / "not there")
 
 

@@ -121,13 +121,28 @@ def test_a_node_reports_that_it_is_ready_and_that_it_stops(tmp_path: Path) -> No
                 yield from manager.recv(4096).decode().splitlines()
 
         node = subprocess.Popen(
-            [sys.executable, "-m", "pegel", "server", "--node-id", "1",
-             "--data-dir", str(tmp_path / "data"), "--listen", f"127.0.0.1:{free_port()}",
-             "--controllers", f"1@127.0.0.1:{free_port()}"],
-            env={**os.environ, "NOTIFY_SOCKET": str(tmp_path / "notify"),
-                 "WATCHDOG_USEC": "3000000"},
-            stderr=subprocess.PIPE, text=True,
-        )  # fmt: skip
+            [
+                sys.executable,
+                "-m",
+                "pegel",
+                "server",
+                "--node-id",
+                "1",
+                "--data-dir",
+                str(tmp_path / "data"),
+                "--listen",
+                f"127.0.0.1:{free_port()}",
+                "--controllers",
+                f"1@127.0.0.1:{free_port()}",
+            ],
+            env={
+                **os.environ,
+                "NOTIFY_SOCKET": str(tmp_path / "notify"),
+                "WATCHDOG_USEC": "3000000",
+            },
+            stderr=subprocess.PIPE,
+            text=True,
+        )
         heard = lines()
         try:
             assert next(line for line in heard if line.startswith("STATUS=")).startswith(
@@ -148,11 +163,26 @@ def test_a_node_reports_that_it_is_ready_and_that_it_stops(tmp_path: Path) -> No
 @pytest.mark.process
 def test_the_signal_of_the_watchdog_leaves_a_stack_trace(tmp_path: Path) -> None:
     with subprocess.Popen(
-        [sys.executable, "-m", "pegel", "server", "--node-id", "1", "--json",
-         "--data-dir", str(tmp_path / "data"), "--listen", f"127.0.0.1:{free_port()}",
-         "--controllers", f"1@127.0.0.1:{free_port()}"],
-        stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, cwd=tmp_path,
-    ) as node:  # fmt: skip
+        [
+            sys.executable,
+            "-m",
+            "pegel",
+            "server",
+            "--node-id",
+            "1",
+            "--json",
+            "--data-dir",
+            str(tmp_path / "data"),
+            "--listen",
+            f"127.0.0.1:{free_port()}",
+            "--controllers",
+            f"1@127.0.0.1:{free_port()}",
+        ],
+        stdout=subprocess.PIPE,
+        stderr=subprocess.PIPE,
+        text=True,
+        cwd=tmp_path,
+    ) as node:
         assert node.stdout is not None
         node.stdout.readline()
         node.send_signal(signal.SIGABRT)

@@ -89,16 +89,16 @@ def test_isr_changes_by_the_controller_are_counted_too() -> None:
             replicas.tell()
             for _ in range(3):
                 now = replicas.partition
-                replicas.commit([
-                    replace(now, isr=(1, 3), partition_epoch=now.partition_epoch + 1)
-                ])  # fmt: skip
+                replicas.commit([replace(now, isr=(1, 3), partition_epoch=now.partition_epoch + 1)])
                 replicas.tell()
                 await until(lambda: 2 in replicas.partition.isr)
                 replicas.tell()
             counted = {i: m.manager.stats for i, m in replicas.members.items()}
             assert {i: (s.isr_shrinks, s.isr_expands) for i, s in counted.items()} == {
-                1: (3, 3), 2: (0, 0), 3: (0, 0),
-            }  # fmt: skip
+                1: (3, 3),
+                2: (0, 0),
+                3: (0, 0),
+            }
 
     run(main)
 
@@ -109,10 +109,17 @@ def test_a_new_leader_removes_its_dead_predecessor_from_the_isr() -> None:
             replicas.create(1, 2)
             replicas.tell()
             now = replicas.partition
-            replicas.commit([replace(
-                now, isr=(2,), leader=2, leader_epoch=now.leader_epoch + 1,
-                partition_epoch=now.partition_epoch + 1,
-            )])  # fmt: skip
+            replicas.commit(
+                [
+                    replace(
+                        now,
+                        isr=(2,),
+                        leader=2,
+                        leader_epoch=now.leader_epoch + 1,
+                        partition_epoch=now.partition_epoch + 1,
+                    )
+                ]
+            )
             replicas.tell(2)
             assert replicas.members[2].manager.stats.isr_shrinks == 1
 
@@ -122,9 +129,14 @@ def test_a_new_leader_removes_its_dead_predecessor_from_the_isr() -> None:
 def takes(*isr: int) -> Callable[[m.AlterPartitionItem], m.AlterPartitionResult]:
     """A controller that gives this response for each partition."""
     return lambda item: m.AlterPartitionResult(
-        item.topic_id, item.partition, 0, 1, item.leader_epoch, isr,
+        item.topic_id,
+        item.partition,
+        0,
+        1,
+        item.leader_epoch,
+        isr,
         partition_epoch=item.partition_epoch + 1,
-    )  # fmt: skip
+    )
 
 
 def test_a_dead_follower_is_removed_at_once_from_partitions_with_producers() -> None:
@@ -161,9 +173,9 @@ def test_a_follower_can_leave_while_another_rejoins() -> None:
             replicas.tell()
             await replicas.kill(3)
             waiting = replicas.produce(1, b"he will not have it")
-            replicas.commit([
-                r.BrokerFencedRecord(3, epochs[3], "killed"), r.BrokerUnfencedRecord(2, epochs[2])
-            ])  # fmt: skip
+            replicas.commit(
+                [r.BrokerFencedRecord(3, epochs[3], "killed"), r.BrokerUnfencedRecord(2, epochs[2])]
+            )
             replicas.tell(1)
             assert not (await waiting).error
             assert replicas.partition.isr == (1,)
@@ -181,13 +193,15 @@ def test_replicas_already_removed_in_the_metadata_are_not_removed_again() -> Non
             replicas.tell()
             manager = replicas.members[1].manager
             await until(lambda: not manager.pending_replicas and not manager._isr._considered)
-            replicas.commit([
-                r.BrokerFencedRecord(2, replicas.members[2].epoch, "killed"),
-                *(
-                    r.PartitionChangeRecord(TOPIC_ID, n, (1,), (), (), 1, 0, 1)
-                    for n in range(2 * FEW)
-                ),
-            ])  # fmt: skip
+            replicas.commit(
+                [
+                    r.BrokerFencedRecord(2, replicas.members[2].epoch, "killed"),
+                    *(
+                        r.PartitionChangeRecord(TOPIC_ID, n, (1,), (), (), 1, 0, 1)
+                        for n in range(2 * FEW)
+                    ),
+                ]
+            )
             replicas.tell(1)
             await until(lambda: not manager.pending_replicas)
             await turns()

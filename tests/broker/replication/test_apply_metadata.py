@@ -19,10 +19,12 @@ OTHER_ID = UUID(int=99)
 
 
 def create_many(replicas: Replicas, topic_id: UUID = OTHER_ID, leader: int = 1) -> None:
-    replicas.commit([
-        r.TopicRecord("many", topic_id),
-        *(r.PartitionRecord(topic_id, n, (1, 2), (1, 2), leader) for n in range(MANY)),
-    ])  # fmt: skip
+    replicas.commit(
+        [
+            r.TopicRecord("many", topic_id),
+            *(r.PartitionRecord(topic_id, n, (1, 2), (1, 2), leader) for n in range(MANY)),
+        ]
+    )
 
 
 def test_many_new_replicas_are_created_in_slices_between_produce_requests() -> None:
@@ -59,9 +61,7 @@ def test_a_waiting_replica_is_created_from_the_newest_metadata() -> None:
             create_many(replicas)
             replicas.tell(1)
             manager = replicas.members[1].manager
-            replicas.commit([
-                r.PartitionChangeRecord(OTHER_ID, MANY - 1, (1, 2), (), (), 2, 1, 1)
-            ])  # fmt: skip
+            replicas.commit([r.PartitionChangeRecord(OTHER_ID, MANY - 1, (1, 2), (), (), 2, 1, 1)])
             replicas.tell(1)
             await until(lambda: not manager.pending_replicas)
             last = manager.replica("many", MANY - 1)
@@ -289,10 +289,12 @@ def test_new_partitions_are_fetched_over_the_existing_connection() -> None:
             accepted = replicas.members[1].listener.counters.accepted
             for number in range(3):
                 topic_id = UUID(int=200 + number)
-                replicas.commit([
-                    r.TopicRecord(f"later-{number}", topic_id),
-                    r.PartitionRecord(topic_id, 0, (1, 2), (1, 2), 1),
-                ])  # fmt: skip
+                replicas.commit(
+                    [
+                        r.TopicRecord(f"later-{number}", topic_id),
+                        r.PartitionRecord(topic_id, 0, (1, 2), (1, 2), 1),
+                    ]
+                )
                 replicas.tell()
                 replica = replicas.members[1].manager.replica(f"later-{number}", 0)
                 assert replica is not None

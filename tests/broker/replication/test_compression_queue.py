@@ -52,8 +52,9 @@ def test_a_rejected_batch_in_the_queue_delays_nothing() -> None:
             replicas.tell(1)  # it no longer leads
             answers = [await answer for answer in (first, *asked)]
             assert {a.error for a in answers} <= {
-                ErrorCode.NOT_LEADER_OR_FOLLOWER, ErrorCode.REQUEST_TIMED_OUT
-            }  # fmt: skip
+                ErrorCode.NOT_LEADER_OR_FOLLOWER,
+                ErrorCode.REQUEST_TIMED_OUT,
+            }
             replicas.members[1].queues.named("log-write").release()
 
     asyncio.run(main())

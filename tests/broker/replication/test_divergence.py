@@ -285,8 +285,9 @@ def test_a_restarted_broker_does_not_join_for_what_its_last_incarnation_had() ->
             replicas.commit(replicas._registration(replicas.members[2]))  # reported to nobody
             await until(lambda: bool(replicas.asked))
             assert [(i.broker_id, i.broker_epoch) for i in replicas.asked[0].new_isr] == [
-                (1, -1), (2, known),
-            ]  # fmt: skip
+                (1, -1),
+                (2, known),
+            ]
             await turns()
             assert replicas.partition.isr == (1,), "an old incarnation's fetch counted"
 

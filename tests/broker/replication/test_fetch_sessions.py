@@ -173,9 +173,13 @@ def test_increments_add_up_to_a_full_response(seed: int) -> None:
         else:
             asked = added
         request = cache.resolve(
-            session, epoch, [_item(p, o) for p, o in asked.items()], [_key(p) for p in gone],
-            follower=False, now=0.0,
-        )  # fmt: skip
+            session,
+            epoch,
+            [_item(p, o) for p, o in asked.items()],
+            [_key(p) for p in gone],
+            follower=False,
+            now=0.0,
+        )
         session, epoch = request.session_id, epoch + 1
         assert {i.partition: i.fetch_offset for i in request.items} == wanted
         told = request.visible(request.items, [truth[i.partition] for i in request.items])

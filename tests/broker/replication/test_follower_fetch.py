@@ -200,13 +200,15 @@ def test_records_appended_in_response_to_a_fetch_are_returned_by_it(
             waiting = follower.waits(item(0, 1))
             await turns()
             assert told(waiting)[0].next_offset == 2
-            first = replicas.fetch(1, 2, replica_id=2, replica_epoch=replicas.members[2].epoch,
-                                   max_wait_ms=60_000)  # fmt: skip
+            first = replicas.fetch(
+                1, 2, replica_id=2, replica_epoch=replicas.members[2].epoch, max_wait_ms=60_000
+            )
             written.clear()
             written.append(replicas.produce(1, b"prepared"))
             assert (await first).next_offset == 3
-            third = replicas.fetch(1, 3, replica_id=2, replica_epoch=replicas.members[2].epoch,
-                                   max_wait_ms=60_000)  # fmt: skip
+            third = replicas.fetch(
+                1, 3, replica_id=2, replica_epoch=replicas.members[2].epoch, max_wait_ms=60_000
+            )
             assert (await third).next_offset == 4, "also without a session"
 
     asyncio.run(main())

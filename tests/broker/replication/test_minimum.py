@@ -23,10 +23,12 @@ async def _two_of_which_one_is_gone(replicas: Replicas) -> None:
 def _fence_two(replicas: Replicas, *, eligible: bool) -> None:
     now = replicas.partition
     elr, epoch = (2,) if eligible else (), now.partition_epoch + 1
-    replicas.commit([
-        BrokerFencedRecord(2, replicas.members[2].epoch),
-        replace(now, isr=(1,), elr=elr, partition_epoch=epoch),
-    ])  # fmt: skip
+    replicas.commit(
+        [
+            BrokerFencedRecord(2, replicas.members[2].epoch),
+            replace(now, isr=(1,), elr=elr, partition_epoch=epoch),
+        ]
+    )
 
 
 @pytest.mark.parametrize("of_the_topic", [True, False])

@@ -234,12 +234,18 @@ def test_records_fetched_while_a_fetcher_waits_are_not_claimed_before_they_are_o
             replicas.commit(
                 [
                     replace(
-                        now, partition_epoch=1, partition=number, replicas=(*old, 3), isr=old,
-                        leader=old[0], adding=(3,), original=old,
+                        now,
+                        partition_epoch=1,
+                        partition=number,
+                        replicas=(*old, 3),
+                        isr=old,
+                        leader=old[0],
+                        adding=(3,),
+                        original=old,
                     )
                     for number, old in enumerate([(2, 1), (1, 2)])
                 ]
-            )  # fmt: skip
+            )
             replicas.tell()
             assert three.replica(0).throttled
             await turns(100)  # both fetchers are connected and wait for their turn
@@ -402,9 +408,10 @@ def test_the_limit_for_moves_applies_beside_that_for_followers() -> None:
             fetching = replicas.members[1].manager._fetchers.limit
             for moves, followers, expected in ((5000, None, 5000), (5000, 700, 700), (9, 700, 9)):
                 replicas.configure(
-                    of_the_topic=False, reassignment_throttled_rate=moves,
+                    of_the_topic=False,
+                    reassignment_throttled_rate=moves,
                     **({"follower_replication_throttled_rate": followers} if followers else {}),
-                )  # fmt: skip
+                )
                 replicas.tell()
                 assert fetching.rate == expected
 

@@ -51,10 +51,16 @@ class Leader:
 
 def replica(number: int) -> LocalReplica:
     log = SimpleNamespace(
-        log_end_offset=0, log_start_offset=0, stable_offset=0, offline=None, deleted=False,
+        log_end_offset=0,
+        log_start_offset=0,
+        stable_offset=0,
+        offline=None,
+        deleted=False,
         truncation=None,
-        checkpoints=SimpleNamespace(directory=SimpleNamespace(room=SimpleNamespace(refuses_all=False))),
-    )  # fmt: skip
+        checkpoints=SimpleNamespace(
+            directory=SimpleNamespace(room=SimpleNamespace(refuses_all=False))
+        ),
+    )
     state = object.__new__(Follower)
     object.__setattr__(state, "epoch", 1)
     core = SimpleNamespace(partition=0, state=state, high_watermark=0)
@@ -66,10 +72,13 @@ def replica(number: int) -> LocalReplica:
 
 def following(leader: Leader) -> ReplicaFetcher:
     fetcher = ReplicaFetcher(
-        1, cast(World, SimpleNamespace(clock=RealClock(), network=None)),
+        1,
+        cast(World, SimpleNamespace(clock=RealClock(), network=None)),
         ReplicationOptions(fetch_max_bytes=1, fetch_wait_max_ms=500, fetch_response_max_bytes=1),
-        MetadataCache(2, lambda: 1, {}), PendingReplicas(), ReplicationStats(),
-    )  # fmt: skip
+        MetadataCache(2, lambda: 1, {}),
+        PendingReplicas(),
+        ReplicationStats(),
+    )
 
     async def connect() -> Connection:
         fetcher._connection = cast(Connection, leader)

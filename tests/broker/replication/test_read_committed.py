@@ -29,9 +29,13 @@ async def _settled(result: PartitionProduceResult | DelayedProduce) -> Partition
 
 async def _write(replicas: Replicas, value: bytes, producer: int, sequence: int = 0) -> int:
     records = encode_batch(
-        [value], timestamps=WALL_MS, producer_id=producer, producer_epoch=0,
-        base_sequence=sequence, transactional=True,
-    )  # fmt: skip
+        [value],
+        timestamps=WALL_MS,
+        producer_id=producer,
+        producer_epoch=0,
+        base_sequence=sequence,
+        transactional=True,
+    )
     manager = replicas.members[1].manager
     admit(replicas.members[1].log, producer)
     written = await _settled(manager.produce(TOPIC, 0, memoryview(records), -1, FOR_EVER_MS))

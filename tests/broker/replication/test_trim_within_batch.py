@@ -58,9 +58,13 @@ def test_returning_and_new_replicas_get_in_sync() -> None:
             await _check_alike(replicas, 22, 1, 2)
             now = replicas.partition
             added = replace(
-                now, partition_epoch=now.partition_epoch + 1, replicas=(1, 2, 3), adding=(3,),
-                removing=(), original=(1, 2),
-            )  # fmt: skip
+                now,
+                partition_epoch=now.partition_epoch + 1,
+                replicas=(1, 2, 3),
+                adding=(3,),
+                removing=(),
+                original=(1, 2),
+            )
             replicas.commit([added])
             await _until_in_sync(replicas, 1, 2, 3)
             await _check_alike(replicas, 22, 1, 2, 3)

@@ -109,9 +109,9 @@ def test_a_removed_replica_is_not_reported_as_handed_over_for_ever() -> None:
             replicas.tell()
             one, now = replicas.members[1], replicas.partition
             assert one.manager.hand_over([(TOPIC_ID, 0, 0)])
-            replicas.commit([
-                replace(now, replicas=(2,), isr=(2,), leader=2, leader_epoch=1, partition_epoch=1)
-            ])  # fmt: skip
+            replicas.commit(
+                [replace(now, replicas=(2,), isr=(2,), leader=2, leader_epoch=1, partition_epoch=1)]
+            )
             replicas.tell()
             assert one.manager.replica(TOPIC, 0) is None
             assert one.manager.hand_over([]) == ()

@@ -49,8 +49,10 @@ def test_groups_are_listed_described_and_deleted() -> None:
             assert listed == [("g", "Stable", "classic"), ("other", "Empty", "classic")]
             found = await admin.describe_group("g")
             assert (found.state, found.assignor, found.coordinator) == (
-                "Stable", "cooperative-sticky", 1,
-            )  # fmt: skip
+                "Stable",
+                "cooperative-sticky",
+                1,
+            )
             assert [m.partitions for m in found.members] == [(T0, T1)]
             assert found.members[0].host == "127.0.0.1"
             with pytest.raises(GroupNotEmptyError, match="stop them"):
@@ -108,8 +110,9 @@ def test_offsets_and_lag_are_described_and_offsets_are_changed() -> None:
             log.append(encode_batch([b"v"], timestamps=now - 1000 * (10 - i)))
         await client.admin.alter_group_offsets("g", {T0: 4, T1: CommittedOffset(0, -1, "note")})
         assert await client.admin.group_offsets("g") == {
-            T0: CommittedOffset(4), T1: CommittedOffset(0, -1, "note"),
-        }  # fmt: skip
+            T0: CommittedOffset(4),
+            T1: CommittedOffset(0, -1, "note"),
+        }
         assert await client.admin.group_offsets("g", [("t", 1)]) == {
             T1: CommittedOffset(0, -1, "note")
         }

@@ -22,11 +22,15 @@ def run(body: Body, brokers: int = 1) -> None:
 
 async def start(cluster: FakeCluster, *arguments: str) -> asyncio.subprocess.Process:
     return await asyncio.create_subprocess_exec(
-        sys.executable, "-m", "pegel", *arguments,
+        sys.executable,
+        "-m",
+        "pegel",
+        *arguments,
         env={"PEGEL_BOOTSTRAP": cluster.bootstrap, "PATH": "/usr/bin:/bin", "LC_ALL": "C.UTF-8"},
-        stdin=asyncio.subprocess.PIPE, stdout=asyncio.subprocess.PIPE,
+        stdin=asyncio.subprocess.PIPE,
+        stdout=asyncio.subprocess.PIPE,
         stderr=asyncio.subprocess.PIPE,
-    )  # fmt: skip
+    )
 
 
 async def pegel(cluster: FakeCluster, *arguments: str, stdin: bytes = b"") -> tuple[int, str, str]:

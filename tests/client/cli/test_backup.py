@@ -23,9 +23,17 @@ def test_the_commands(tmp_path: Path) -> None:
         async def backup(command: str, *arguments: str) -> tuple[int, str]:
             at = ["-b", bootstrap, "--timeout", "60"] if command in {"create", "restore"} else []
             process = await asyncio.create_subprocess_exec(
-                sys.executable, "-m", "pegel", "backup", command, str(place), *arguments, *at,
-                stdout=asyncio.subprocess.PIPE, stderr=asyncio.subprocess.STDOUT,
-            )  # fmt: skip
+                sys.executable,
+                "-m",
+                "pegel",
+                "backup",
+                command,
+                str(place),
+                *arguments,
+                *at,
+                stdout=asyncio.subprocess.PIPE,
+                stderr=asyncio.subprocess.STDOUT,
+            )
             out, _ = await process.communicate()
             assert process.returncode is not None
             return process.returncode, out.decode()

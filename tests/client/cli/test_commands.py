@@ -56,9 +56,16 @@ def test_lines_are_produced_and_consumed() -> None:
         cluster.add_topic("t", 2)
         lines = b"".join(b"key%d:value %d\n" % (i % 5, i) for i in range(1000))
         code, out, _ = await pegel(
-            cluster, "produce", "t", "-k", ":", "--compression", "zstd", "--json",
+            cluster,
+            "produce",
+            "t",
+            "-k",
+            ":",
+            "--compression",
+            "zstd",
+            "--json",
             stdin=lines + b"last:without an end",
-        )  # fmt: skip
+        )
         assert code == 0
         assert json.loads(out)["records"] == 1001
         code, out, _ = await pegel(
@@ -68,9 +75,17 @@ def test_lines_are_produced_and_consumed() -> None:
         assert sorted(out.splitlines())[-1] == "last\twithout an end"
         assert len(out.splitlines()) == 1001
         code, out, _ = await pegel(
-            cluster, "consume", "t", "--partition", "0", "--offset", "3", "--max-records", "2",
+            cluster,
+            "consume",
+            "t",
+            "--partition",
+            "0",
+            "--offset",
+            "3",
+            "--max-records",
+            "2",
             "--json",
-        )  # fmt: skip
+        )
         assert [json.loads(line)["offset"] for line in out.splitlines()] == [3, 4]
         code, out, _ = await pegel(
             cluster, "consume", "t", "-p", "1", "--offset", "-2", "--exit-at-end"
@@ -179,8 +194,9 @@ def test_consume_reads_all_topics_that_match_a_pattern() -> None:
         assert (code, err) == (0, "")
         read = [json.loads(line) for line in out.splitlines()]
         assert sorted((r["topic"], r["value"]) for r in read) == [
-            ("orders-eu", "orders-eu"), ("orders-us", "orders-us")
-        ]  # fmt: skip
+            ("orders-eu", "orders-eu"),
+            ("orders-us", "orders-us"),
+        ]
 
     run(body)
 

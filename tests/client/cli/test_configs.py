@@ -26,8 +26,9 @@ def test_settings_of_groups_and_brokers_are_changed_and_shown() -> None:
         assert (code, out) == (0, "all settings of group workers are defaults; --all shows them\n")
         code, out, _ = await command(system, *group, "--set", "share.auto.offset.reset=earliest")
         assert (code, out.splitlines()[1].split()) == (
-            0, ["share.auto.offset.reset", "earliest", "group"]
-        )  # fmt: skip
+            0,
+            ["share.auto.offset.reset", "earliest", "group"],
+        )
         code, _, err = await command(system, *group, "--set", "share.session.timeout.ms=50s")
         assert (code, "write share.session.timeout.ms=50000" in err) == (2, True)
         code, out, _ = await command(

@@ -23,10 +23,19 @@ def test_feature_levels_are_shown_and_changed() -> None:
 
         async def features(*arguments: str) -> tuple[int, str]:
             process = await asyncio.create_subprocess_exec(
-                sys.executable, "-m", "pegel", "cluster", "features", *arguments,
-                "-b", f"{host}:{port}", "--timeout", "60",
-                stdout=asyncio.subprocess.PIPE, stderr=asyncio.subprocess.STDOUT,
-            )  # fmt: skip
+                sys.executable,
+                "-m",
+                "pegel",
+                "cluster",
+                "features",
+                *arguments,
+                "-b",
+                f"{host}:{port}",
+                "--timeout",
+                "60",
+                stdout=asyncio.subprocess.PIPE,
+                stderr=asyncio.subprocess.STDOUT,
+            )
             out, _ = await process.communicate()
             assert process.returncode is not None
             return process.returncode, out.decode()

@@ -37,8 +37,13 @@ def test_a_group_is_consumed_described_reset_and_deleted() -> None:
         assert {tp: o for tp, (o, _, _) in offsets.items()} == {T0: 5, T1: 5}
         code, out, _ = await pegel(cluster, "groups", "list")
         assert out.splitlines()[0].split() == [
-            "GROUP", "STATE", "TYPE", "MEMBERS", "ASSIGNOR", "COORDINATOR",
-        ]  # fmt: skip
+            "GROUP",
+            "STATE",
+            "TYPE",
+            "MEMBERS",
+            "ASSIGNOR",
+            "COORDINATOR",
+        ]
         assert out.splitlines()[1].split()[:4] == ["g", "Empty", "classic", "0"]
 
         reset = ("groups", "reset-offsets", "g")
@@ -48,13 +53,21 @@ def test_a_group_is_consumed_described_reset_and_deleted() -> None:
         assert "--execute" in out
         assert offsets[T0][0] == 5  # it was only a preview
         code, out, _ = await pegel(
-            cluster, *reset, "--topic", "t:1", "--to-time", "1970-01-01T00:00:02.500+00:00",
-            "--execute", "--json",
-        )  # fmt: skip
+            cluster,
+            *reset,
+            "--topic",
+            "t:1",
+            "--to-time",
+            "1970-01-01T00:00:02.500+00:00",
+            "--execute",
+            "--json",
+        )
         assert json.loads(out) == {
-            "group": "g", "executed": True, "members": 0,
+            "group": "g",
+            "executed": True,
+            "members": 0,
             "offsets": [{"topic": "t", "partition": 1, "before": 5, "after": 3}],
-        }  # fmt: skip
+        }
         assert (offsets[T0][0], offsets[T1][0]) == (5, 3)
         code, out, _ = await pegel(cluster, *reset, "--to-time", "1970-01-02")
         assert "t:0,1: no record is that recent, using the end of the partition" in out
@@ -73,8 +86,10 @@ def test_a_group_is_consumed_described_reset_and_deleted() -> None:
         code, out, _ = await pegel(cluster, "groups", "describe", "g")
         rows = [line.split() for line in out.splitlines()[2:]]
         assert (code, rows[0], rows[1][:5]) == (
-            0, ["t", "0", "5", "no", "leader"], ["t", "1", "3", "5", "2"]
-        )  # fmt: skip
+            0,
+            ["t", "0", "5", "no", "leader"],
+            ["t", "1", "3", "5", "2"],
+        )
         cluster.move("t", 0, 1)
 
         cluster.topics["t"].partitions[1].log_start_offset = 5  # the unread records are deleted
@@ -241,9 +256,16 @@ def test_json_lines_survive_a_round_trip_through_a_topic() -> None:
         ]
         text = "".join(json.dumps(line) + "\n" for line in lines).encode()
         code, _, err = await pegel(
-            cluster, "produce", "t", "--json-lines", "-H", "run=7", "--compression", "zstd",
+            cluster,
+            "produce",
+            "t",
+            "--json-lines",
+            "-H",
+            "run=7",
+            "--compression",
+            "zstd",
             stdin=text,
-        )  # fmt: skip
+        )
         assert code == 0, err
         columns = decode_batch(log.batches[0][1])
         assert columns.keys == [b"k", b"gone", None, None]
@@ -254,8 +276,10 @@ def test_json_lines_survive_a_round_trip_through_a_topic() -> None:
         await pegel(cluster, "produce", "copy", "--json-lines", stdin=out.encode())
         copied = decode_batch(cluster.topics["copy"].partitions[0].batches[0][1])
         assert (copied.keys, copied.values, copied.headers) == (
-            columns.keys, columns.values, columns.headers,
-        )  # fmt: skip
+            columns.keys,
+            columns.values,
+            columns.headers,
+        )
         code, _, err = await pegel(cluster, "produce", "t", "--json-lines", stdin=b'{"value":1}\n[')
         assert code == 1
         assert "line 2 is not a record in JSON" in err

@@ -52,8 +52,9 @@ def test_a_script_needs_no_interpreter_line(cluster: LocalCluster, tmp_path: Pat
 def test_the_command_has_all_environment_variables(cluster: LocalCluster) -> None:
     told = subprocess.check_output(
         [sys.executable, "-m", "pegel", "locks", "run", "-b", cluster.bootstrap, "a", "--", "env"],
-        env={**os.environ, "spring.profiles.active": "a  b"}, text=True,
-    )  # fmt: skip
+        env={**os.environ, "spring.profiles.active": "a  b"},
+        text=True,
+    )
     assert "spring.profiles.active=a  b" in told.splitlines()
 
 

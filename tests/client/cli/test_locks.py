@@ -32,8 +32,9 @@ def run(cluster: LocalCluster, *arguments: str, stdin: bytes = b"") -> tuple[int
 def test_who_has_which_lock_and_who_waits(cluster: LocalCluster) -> None:
     async def main() -> None:
         async with (
-            pegel.AsyncClient(cluster.bootstrap) as one, pegel.AsyncClient(cluster.bootstrap) as two
-        ):  # fmt: skip
+            pegel.AsyncClient(cluster.bootstrap) as one,
+            pegel.AsyncClient(cluster.bootstrap) as two,
+        ):
             lock = await one.lock("nightly\x1b[2J", ttl=SHORT).acquire()
             leader = await two.election("scheduler", me="host-1", ttl=LONG).campaign()
             waiting = asyncio.create_task(two.lock("nightly\x1b[2J", ttl=LONG).acquire())
@@ -76,8 +77,10 @@ def test_values(cluster: LocalCluster) -> None:
     code, out, _ = run(cluster, "state", "list")
     assert code == 0
     assert [line.split()[:2] for line in out.splitlines()] == [
-        ["KEY", "VALUE"], ["feature/x", r"on\x1b"], ["raw", r"\xff\n"]
-    ]  # fmt: skip
+        ["KEY", "VALUE"],
+        ["feature/x", r"on\x1b"],
+        ["raw", r"\xff\n"],
+    ]
     document = json.loads(run(cluster, "state", "list", "--json")[1])
     assert [e.get("value_base64") for e in document["entries"]] == [None, "/wo="]
     assert "exists" in run(cluster, "state", "put", "--new", "raw", "2")[2]

@@ -54,16 +54,29 @@ def test_a_quota_is_set_shown_and_removed() -> None:
         assert "limits apply on each broker; changes to the whole cluster\n" in listed
         assert re.search(
             r"^broker 1: client id raw is throttled for [\d.]+ s more: "
-            r"write 1\d\d(\.\d)? B/s is above its quota of 1 B/s$", listed, re.MULTILINE,
-        )  # fmt: skip
+            r"write 1\d\d(\.\d)? B/s is above its quota of 1 B/s$",
+            listed,
+            re.MULTILINE,
+        )
         found = json.loads(await quotas("list", "--json"))
         assert found["quotas"] == [
-            {"user": None, "client_id": "", "address": None, "limits": {
-                "producer_byte_rate": 1.0, "request_percentage": 25.0,
-                "controller_mutation_rate": 0.5}},
-            {"user": "alice", "client_id": None, "address": None, "limits": {
-                "producer_byte_rate": 1e7, "consumer_byte_rate": 5e7}},
-        ]  # fmt: skip
+            {
+                "user": None,
+                "client_id": "",
+                "address": None,
+                "limits": {
+                    "producer_byte_rate": 1.0,
+                    "request_percentage": 25.0,
+                    "controller_mutation_rate": 0.5,
+                },
+            },
+            {
+                "user": "alice",
+                "client_id": None,
+                "address": None,
+                "limits": {"producer_byte_rate": 1e7, "consumer_byte_rate": 5e7},
+            },
+        ]
         assert found["waiting"][0]["client_id"] == "raw"
         assert "removed producer_byte_rate\n" in await quotas(
             "remove", "--user", "alice", "--only", "write"

@@ -75,8 +75,9 @@ def test_a_worker_that_was_killed_is_no_member_like_others() -> None:
             while "othing holds the group up" in out:
                 code, out, _ = await command(system, "explain", "--group", "workers")
             assert (code, "No worker is alive: worker raw at 127.0.0.1 was killed" in out) == (
-                0, True,
-            )  # fmt: skip
+                0,
+                True,
+            )
             code, _, err = await command(system, "explain", "--group", "none")
             assert (code, "No member has ever joined it" in err) == (1, True)
 

@@ -158,10 +158,17 @@ def test_a_full_output_device() -> None:
         cluster.add_topic("t")
         with open("/dev/full", "wb") as full:
             process = await asyncio.create_subprocess_exec(
-                sys.executable, "-m", "pegel", "produce", "t", "--json",
+                sys.executable,
+                "-m",
+                "pegel",
+                "produce",
+                "t",
+                "--json",
                 env={"PEGEL_BOOTSTRAP": cluster.bootstrap, "PATH": "/usr/bin:/bin"},
-                stdin=asyncio.subprocess.DEVNULL, stdout=full, stderr=asyncio.subprocess.PIPE,
-            )  # fmt: skip
+                stdin=asyncio.subprocess.DEVNULL,
+                stdout=full,
+                stderr=asyncio.subprocess.PIPE,
+            )
             _, err = await process.communicate()
         assert process.returncode == 1
         assert err == b"pegel: the output cannot be written: No space left on device\n"

@@ -18,8 +18,12 @@ def test_records_are_trimmed_by_each_kind_of_time() -> None:
         async def trim(topic: str, time: str) -> tuple[int, str]:
             code, out, err = await pegel(
                 cluster,  # type: ignore[arg-type]
-                "topics", "trim", topic, "--before-time", time,
-            )  # fmt: skip
+                "topics",
+                "trim",
+                topic,
+                "--before-time",
+                time,
+            )
             return code, (out + err).splitlines()[-1]
 
         client = await node.connect()
@@ -29,8 +33,11 @@ def test_records_are_trimmed_by_each_kind_of_time() -> None:
         await produce(client, "undated", encode_batch([b"1"], timestamps=-1))
         # As milliseconds, the first one is -1, which means the end, and the second a day in 1970.
         for time, count in (
-            ("1969-12-31T23:59:59.999Z", 0), ("1700000000", 0), ("1700000001", 3), ("1d", 3),
-        ):  # fmt: skip
+            ("1969-12-31T23:59:59.999Z", 0),
+            ("1700000000", 0),
+            ("1700000001", 3),
+            ("1d", 3),
+        ):
             assert await trim("dated", time) == (
                 0,
                 f"would delete {count} records: add --execute to do it",

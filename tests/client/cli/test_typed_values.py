@@ -36,17 +36,23 @@ UNDERSTOOD: dict[str, dict[str, Any]] = {
     "seconds": {"10": 10.0, "500ms": 0.5, "1h 30m": 5400.0},
     "seconds or 0": {"0": 0.0, "500ms": 0.5},
     "time": {
-        "0": 0, "1766297098": 1_766_297_098_000, "1766297098123": 1_766_297_098_123,
-        "1766297098123456": 1_766_297_098_123, "2025-12-21T06:04:58Z": 1_766_297_098_000,
-        "2025-12-21 07:04:58 +0100": 1_766_297_098_000, "1969-12-31T23:59:59.999Z": 0,
+        "0": 0,
+        "1766297098": 1_766_297_098_000,
+        "1766297098123": 1_766_297_098_123,
+        "1766297098123456": 1_766_297_098_123,
+        "2025-12-21T06:04:58Z": 1_766_297_098_000,
+        "2025-12-21 07:04:58 +0100": 1_766_297_098_000,
+        "1969-12-31T23:59:59.999Z": 0,
     },
     "address": {"[::1]:9092": ("::1", 9092), "broker-1:0": ("broker-1", 0), "a.:1": ("a.", 1)},
-}  # fmt: skip
+}
 # Their times lead to where a group goes on, to what is deleted or restored: none is yet to come.
 PAST = {
-    ("groups", "reset-offsets", "--to-time"), ("topics", "trim", "--before-time"),
-    ("backup", "prune", "--before"), ("backup", "restore", "--until"),
-}  # fmt: skip
+    ("groups", "reset-offsets", "--to-time"),
+    ("topics", "trim", "--before-time"),
+    ("backup", "prune", "--before"),
+    ("backup", "restore", "--until"),
+}
 
 
 def _taking(kind: str) -> Iterator[tuple[tuple[str, ...], click.Command, click.Parameter]]:

@@ -36,8 +36,12 @@ def _parts(*wanted: tuple[str, int]) -> tuple[TopicPartition, ...]:
     return tuple(TopicPartition(t, p) for t, p in wanted)
 
 
-def _member(*topics: str, owned: tuple[TopicPartition, ...] = (), generation: int = 1,
-            instance_id: str | None = None) -> MemberSubscription:  # fmt: skip
+def _member(
+    *topics: str,
+    owned: tuple[TopicPartition, ...] = (),
+    generation: int = 1,
+    instance_id: str | None = None,
+) -> MemberSubscription:
     return MemberSubscription(topics, owned, generation, None, None, instance_id)
 
 
@@ -53,9 +57,13 @@ def groups(draw: st.DrawFn) -> tuple[dict[str, int], Members]:
     for i in range(draw(st.integers(1, 6))):
         owned = tuple(sorted(draw(st.sets(all_parts, max_size=6))))
         members[f"m{i}"] = MemberSubscription(
-            draw(topic_sets), owned, draw(st.integers(0, 2)), None, None,
+            draw(topic_sets),
+            owned,
+            draw(st.integers(0, 2)),
+            None,
+            None,
             draw(st.sampled_from([None, f"static-{i}"])),
-        )  # fmt: skip
+        )
     return draw(counts_strategy), members
 
 
@@ -109,10 +117,12 @@ def test_cooperative_rounds_settle_and_never_give_a_partition_to_two(
                 member.topics,
                 tuple(sorted(tp for tp, who in owner.items() if who == name)),
                 generation,
-                None, None, member.instance_id,
+                None,
+                None,
+                member.instance_id,
             )
             for name, member in members.items()
-        }  # fmt: skip
+        }
         result = assign_cooperative_sticky(counts, current)
         for name, partitions in result.items():
             for tp in partitions:
@@ -206,8 +216,9 @@ def test_encoded_subscriptions_are_those_of_kafka() -> None:
     assignment = encode_assignment(owned)
     theirs = ConsumerProtocolAssignment.decode(assignment)
     assert [(p.topic, list(p.partitions)) for p in theirs.assigned_partitions] == [
-        ("a", [0]), ("b", [4]),
-    ]  # fmt: skip
+        ("a", [0]),
+        ("b", [4]),
+    ]
     assert decode_assignment(assignment) == owned
     assert decode_assignment(b"") == ()
 

@@ -51,11 +51,15 @@ class Log:
                 self.committed |= records
             self._append(
                 encode_batch(
-                    values, timestamps=0, producer_id=producer, producer_epoch=0, base_sequence=0,
+                    values,
+                    timestamps=0,
+                    producer_id=producer,
+                    producer_epoch=0,
+                    base_sequence=0,
                     transactional=transactional,
                 ),
                 len(values),
-            )  # fmt: skip
+            )
         # What is open at the end is behind the last stable offset.
         self.stable = min(first.values(), default=self.end)
         self.committed = {o: v for o, v in self.committed.items() if o < self.stable}

@@ -378,16 +378,26 @@ def test_aborted_transactions_are_skipped() -> None:
         def batch(value: bytes, offset: int, producer_id: int) -> bytes:
             return bytes(
                 encode_batch(
-                    [value], timestamps=0, base_offset=offset, producer_id=producer_id,
-                    producer_epoch=0, base_sequence=0, transactional=True,
+                    [value],
+                    timestamps=0,
+                    base_offset=offset,
+                    producer_id=producer_id,
+                    producer_epoch=0,
+                    base_sequence=0,
+                    transactional=True,
                 )
-            )  # fmt: skip
+            )
 
         def marker(offset: int, producer_id: int, kind: int) -> bytes:
             made = encode_batch(
-                [b"\0\0\0\0\0\0"], keys=[b"\0\0\0" + bytes([kind])], timestamps=0,
-                base_offset=offset, producer_id=producer_id, producer_epoch=0, transactional=True,
-            )  # fmt: skip
+                [b"\0\0\0\0\0\0"],
+                keys=[b"\0\0\0" + bytes([kind])],
+                timestamps=0,
+                base_offset=offset,
+                producer_id=producer_id,
+                producer_epoch=0,
+                transactional=True,
+            )
             made[22] |= 0x20
             import crc32c
 
@@ -406,9 +416,12 @@ def test_aborted_transactions_are_skipped() -> None:
         )
         aborted = [AbortedTransaction(producer_id=7, first_offset=0)]
         data = PartitionData(
-            partition_index=0, high_watermark=6, last_stable_offset=6, records=records,
+            partition_index=0,
+            high_watermark=6,
+            last_stable_offset=6,
+            records=records,
             aborted_transactions=aborted,
-        )  # fmt: skip
+        )
         cluster.topics["t"].partitions[0].log_end_offset = 6
         cluster.script(ApiKey.FETCH, _answer(data))
         async with client.consumer("t", isolation="read_committed") as consumer:

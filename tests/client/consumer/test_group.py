@@ -476,10 +476,21 @@ def test_members_recover_from_any_error_of_a_request() -> None:
         fill(cluster, 10)
         later = ErrorCode.COORDINATOR_LOAD_IN_PROGRESS
         cluster.script(ApiKey.FIND_COORDINATOR, ErrorCode.COORDINATOR_NOT_AVAILABLE, Fault.DROP)
-        cluster.script(ApiKey.JOIN_GROUP, later, Fault.DROP, ErrorCode.NOT_COORDINATOR,
-                       ErrorCode.REBALANCE_IN_PROGRESS, ErrorCode.UNKNOWN_MEMBER_ID)  # fmt: skip
-        cluster.script(ApiKey.SYNC_GROUP, Fault.DROP_AFTER, ErrorCode.REBALANCE_IN_PROGRESS, later,
-                       ErrorCode.ILLEGAL_GENERATION)  # fmt: skip
+        cluster.script(
+            ApiKey.JOIN_GROUP,
+            later,
+            Fault.DROP,
+            ErrorCode.NOT_COORDINATOR,
+            ErrorCode.REBALANCE_IN_PROGRESS,
+            ErrorCode.UNKNOWN_MEMBER_ID,
+        )
+        cluster.script(
+            ApiKey.SYNC_GROUP,
+            Fault.DROP_AFTER,
+            ErrorCode.REBALANCE_IN_PROGRESS,
+            later,
+            ErrorCode.ILLEGAL_GENERATION,
+        )
         cluster.script(ApiKey.OFFSET_FETCH, later, ErrorCode.UNSTABLE_OFFSET_COMMIT, Fault.DROP)
         cluster.script(ApiKey.HEARTBEAT, later, Fault.DROP, ErrorCode.ILLEGAL_GENERATION)
         cluster.script(ApiKey.OFFSET_COMMIT, later, Fault.DROP, ErrorCode.REBALANCE_IN_PROGRESS)

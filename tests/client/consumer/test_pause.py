@@ -140,9 +140,12 @@ def test_prefetched_data_of_paused_partitions_leaves_memory_for_others() -> None
     async def body(cluster: FakeCluster, client: AsyncClient) -> None:
         size = len(encode_batch([b"%d" % i for i in range(10, 20)], timestamps=0))
         async with client.consumer(
-            "t", offset_reset="earliest", partition_fetch_bytes=2 * size, prefetch_bytes=3 * size,
+            "t",
+            offset_reset="earliest",
+            partition_fetch_bytes=2 * size,
+            prefetch_bytes=3 * size,
             max_records=10,
-        ) as consumer:  # fmt: skip
+        ) as consumer:
             consumer.pause(T0)
             assert (await _read_all(consumer, T1))[T1] == _all()
             consumer.resume(T0)

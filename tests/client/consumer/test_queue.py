@@ -53,9 +53,10 @@ class FakeShares:
             h.TopicPartitions(topic_id=t.topic_id, partitions=list(range(len(t.partitions))))
         ]
         return h.ShareGroupHeartbeatResponse(
-            member_epoch=1, heartbeat_interval_ms=1000,
+            member_epoch=1,
+            heartbeat_interval_ms=1000,
             assignment=h.Assignment(topic_partitions=everything),
-        )  # fmt: skip
+        )
 
     def _describe(self, _cluster, _node, message, _version):
         (asked,) = message.groups
@@ -109,7 +110,7 @@ class FakeShares:
                 partition_index=number,
                 records=bytes(encode_batch([b"job"] * self.jobs, timestamps=0)),
                 acquired_records=[acquired],
-            )  # fmt: skip
+            )
             response.responses.append(
                 f.ShareFetchableTopicResponse(topic_id=topic.topic_id, partitions=[data])
             )

@@ -272,10 +272,15 @@ def test_a_client_in_another_event_loop_is_an_error_at_once() -> None:
         async def use_again() -> None:
             producer, consumer = client._default_producer(), client.consumer("t")
             for work in (
-                client.create_topic("u"), client.send("t", b"2"), client.send_many("t", [b"3"]),
-                client.send("other", b""), client.admin.list_topics(), producer.flush(),
-                producer.send_soon("t", b"4"), consumer.next_batch(),
-            ):  # fmt: skip
+                client.create_topic("u"),
+                client.send("t", b"2"),
+                client.send_many("t", [b"3"]),
+                client.send("other", b""),
+                client.admin.list_topics(),
+                producer.flush(),
+                producer.send_soon("t", b"4"),
+                consumer.next_batch(),
+            ):
                 with pytest.raises(ClosedError, match="belongs to another event loop"):
                     await work
 

@@ -221,9 +221,13 @@ class Asked:
 
     def __init__(self, door: Visitors) -> None:
         self.server = HttpServer(
-            RealNetwork(), ThreadDiskQueue, {"/probe": self.page, "/who": self.page},
-            {"/slow": self.page}, visitors=door, open_paths=("/probe",),
-        )  # fmt: skip
+            RealNetwork(),
+            ThreadDiskQueue,
+            {"/probe": self.page, "/who": self.page},
+            {"/slow": self.page},
+            visitors=door,
+            open_paths=("/probe",),
+        )
 
     @staticmethod
     def page(request: HttpRequest) -> http.Page:

@@ -51,10 +51,20 @@ def _change(
     old: tuple[int, tuple[int, ...]], new: tuple[int, tuple[int, ...]], reason: str, **more: object
 ) -> ClusterEvent:
     values: dict[str, object] = {
-        "sequence": 9, "metadata_index": 9, "at_ms": 1_000, "kind": "partition changed",
-        "topic": "t", "partition": 0, "reason": reason, "leader": new[0], "old_leader": old[0],
-        "leader_epoch": 5, "isr": new[1], "old_isr": old[1], "replicas": (1, 2, 3),
-    }  # fmt: skip
+        "sequence": 9,
+        "metadata_index": 9,
+        "at_ms": 1_000,
+        "kind": "partition changed",
+        "topic": "t",
+        "partition": 0,
+        "reason": reason,
+        "leader": new[0],
+        "old_leader": old[0],
+        "leader_epoch": 5,
+        "isr": new[1],
+        "old_isr": old[1],
+        "replicas": (1, 2, 3),
+    }
     return ClusterEvent(**{**values, **more})  # type: ignore[arg-type]
 
 
@@ -100,9 +110,9 @@ def test_a_leader_that_was_killed() -> None:
 
 
 @pytest.mark.parametrize(
-    ("made", "since"), [(True, "since the topic was created"),
-                        (False, "for as long as the history goes back")]
-)  # fmt: skip
+    ("made", "since"),
+    [(True, "since the topic was created"), (False, "for as long as the history goes back")],
+)
 def test_a_leader_that_never_changed(made: bool, since: str) -> None:
     history = [ClusterEvent(1, 1, 1, "topic created", topic="t")] if made else []
     found = explain_partition("t", _partition(1, (1, 2, 3)), 2, {1, 2, 3}, (), history)
@@ -145,9 +155,12 @@ def test_a_leaderless_partition() -> None:
     ],
 )
 def test_the_outlook_counts_tolerated_failures(
-    isr: tuple[int, ...], live: set[int], eligible: tuple[int, ...], minimum: int,
+    isr: tuple[int, ...],
+    live: set[int],
+    eligible: tuple[int, ...],
+    minimum: int,
     expected: tuple[int, int, int],
-) -> None:  # fmt: skip
+) -> None:
     found = outlook(_partition(1, isr), minimum, live, eligible)
     told = (found.failures_to_no_writes, found.failures_to_offline, found.next_leader)
     assert told == expected
@@ -250,22 +263,41 @@ def test_a_move_is_no_problem_and_needs_no_more_in_sync_replicas() -> None:
 
 def test_problems_are_grouped_with_the_worst_first() -> None:
     topic = _topic(
-        _partition(1, (1, 2), 0), _partition(-1, (), 1), _partition(1, (1,), 2),
+        _partition(1, (1, 2), 0),
+        _partition(-1, (), 1),
+        _partition(1, (1,), 2),
         *(_partition(2, (1, 2), n) for n in range(3, 10)),
-    )  # fmt: skip
+    )
     problems = find_problems(_cluster(3), [topic], {"t": 2})
     told = [(p.health, p.text, p.command) for p in problems]
     assert told == [
-        (Health.UNAVAILABLE, ("t-1 has no leader: nothing can be written or read "
-         "(broker 3 is down)"), "pegel explain t 1"),
-        (Health.UNAVAILABLE, ("t-2 has fewer in-sync replicas than min.insync.replicas: writes "
-         "with acks=all are refused (broker 3 is down, broker 2 is catching up or too slow)"),
-         "pegel explain t 2"),
-        (Health.DEGRADED, "broker 3 (h:9003) is fenced: it is down, hung or cut off",
-         "pegel cluster events --last 20"),
-        (Health.DEGRADED, ("t-0, t-3, t-4, t-5, t-6 and 3 more are under-replicated, and one more "
-         "failure stops writes (broker 3 is down)"), "pegel explain t 0"),
-    ]  # fmt: skip
+        (
+            Health.UNAVAILABLE,
+            ("t-1 has no leader: nothing can be written or read (broker 3 is down)"),
+            "pegel explain t 1",
+        ),
+        (
+            Health.UNAVAILABLE,
+            (
+                "t-2 has fewer in-sync replicas than min.insync.replicas: writes "
+                "with acks=all are refused (broker 3 is down, broker 2 is catching up or too slow)"
+            ),
+            "pegel explain t 2",
+        ),
+        (
+            Health.DEGRADED,
+            "broker 3 (h:9003) is fenced: it is down, hung or cut off",
+            "pegel cluster events --last 20",
+        ),
+        (
+            Health.DEGRADED,
+            (
+                "t-0, t-3, t-4, t-5, t-6 and 3 more are under-replicated, and one more "
+                "failure stops writes (broker 3 is down)"
+            ),
+            "pegel explain t 0",
+        ),
+    ]
     assert worst(problems) is Health.UNAVAILABLE
 
 

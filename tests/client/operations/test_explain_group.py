@@ -108,10 +108,16 @@ def test_a_rebalance_names_whom_it_waits_for() -> None:
 
 @pytest.mark.parametrize(
     ("silence", "left", "interval", "is_lost"),
-    [(7.0, 38.0, 5.0, False), (8.0, 37.0, 5.0, True), (8.0, 37.0, 0.0, False),
-     (11.0, 34.0, 0.0, True), (4.0, 6.0, 0.0, False), (6.0, 4.0, 0.0, True),
-     (0.0, None, 0.0, False)],
-)  # fmt: skip
+    [
+        (7.0, 38.0, 5.0, False),
+        (8.0, 37.0, 5.0, True),
+        (8.0, 37.0, 0.0, False),
+        (11.0, 34.0, 0.0, True),
+        (4.0, 6.0, 0.0, False),
+        (6.0, 4.0, 0.0, True),
+        (0.0, None, 0.0, False),
+    ],
+)
 def test_silence_means_that_a_member_is_lost(
     silence: float, left: float | None, interval: float, is_lost: bool
 ) -> None:

@@ -44,9 +44,13 @@ def _judge(*topics: TopicDescription, of: ClusterDescription | None = None, **mo
     ],
 )
 def test_whether_producers_can_write(
-    leader: int, isr: tuple[int, ...], more: dict[str, object], nothing: int, without_all: int,
+    leader: int,
+    isr: tuple[int, ...],
+    more: dict[str, object],
+    nothing: int,
+    without_all: int,
     cause: str,
-) -> None:  # fmt: skip
+) -> None:
     verdict = _judge(topic(leader, isr), **more)  # type: ignore[arg-type]
     assert (verdict.writes.nothing, verdict.writes.without_all) == (nothing, without_all)
     assert (verdict.headline.health is Health.HEALTHY) is (not nothing and not without_all)
@@ -76,8 +80,10 @@ def test_a_link_to_a_dead_node_is_not_reported_as_cut() -> None:
 def test_a_follower_that_copies_nothing_has_one_cause() -> None:
     cut = [NodeDescription(1, unreachable=(3,)), NodeDescription(2), NodeDescription(3)]
     for more, kinds in (
-        ({}, ["link suspected"]), ({"nodes": cut}, ["link cut"]), ({"slow": {3}}, ["disk slow"])
-    ):  # fmt: skip
+        ({}, ["link suspected"]),
+        ({"nodes": cut}, ["link cut"]),
+        ({"slow": {3}}, ["disk slow"]),
+    ):
         found = _judge(topic(1, (1, 2, 3)), stalled={(1, 3)}, **more).problems
         assert [problem.kind for problem in found] == kinds
 

@@ -55,8 +55,11 @@ def _run(body: Body, step: int = 0) -> None:
 
 
 def _log(cluster: FakeCluster, partition: int) -> list[Record]:
-    return [r for _, data in cluster.topics["t"].partitions[partition].batches
-            for r in decode_batch(data).records()]  # fmt: skip
+    return [
+        r
+        for _, data in cluster.topics["t"].partitions[partition].batches
+        for r in decode_batch(data).records()
+    ]
 
 
 @pytest.mark.parametrize("share", [0.05, 0.5])
@@ -166,9 +169,12 @@ def test_each_callback_runs_in_the_context_of_its_own_call() -> None:
             for number in range(50):
                 request.set(number)
                 await producer.send_soon(
-                    "t", b"%d" % number, key=b"k", headers=headers,
+                    "t",
+                    b"%d" % number,
+                    key=b"k",
+                    headers=headers,
                     on_delivery=lambda _, where: told.append((request.get(), where.offset)),
-                )  # fmt: skip
+                )
         first = told[0][1]
         assert told == [(number, first + number) for number in range(50)]
 
@@ -215,8 +221,10 @@ def test_records_that_a_users_partitioner_refuses_take_no_memory() -> None:
     async def body(cluster: FakeCluster, client: AsyncClient) -> None:
         async with client.producer(
             partitioner=lambda key, _: {b"k": 1}[key],
-            batch_bytes=50_000, buffer_bytes=50_000, delivery_timeout=10,
-        ) as producer:  # fmt: skip
+            batch_bytes=50_000,
+            buffer_bytes=50_000,
+            delivery_timeout=10,
+        ) as producer:
             for send in (producer.send, producer.send_soon) * 2:
                 with pytest.raises(KeyError):
                     await send("t", bytes(40_000), key=b"unknown")

@@ -86,8 +86,12 @@ def test_nothing_is_committed_that_lost_a_record(seed: int) -> None:
     """Whatever is refused, the end that is asked for fits what happened."""
     rng = random.Random(seed)
     core = ready(level=rng.choice([0, 2]))
-    codes = [0] * 6 + [ErrorCode.TRANSACTION_ABORTABLE, ErrorCode.INVALID_PRODUCER_ID_MAPPING,
-                       ErrorCode.PRODUCER_FENCED, ErrorCode.UNKNOWN_SERVER_ERROR]  # fmt: skip
+    codes = [0] * 6 + [
+        ErrorCode.TRANSACTION_ABORTABLE,
+        ErrorCode.INVALID_PRODUCER_ID_MAPPING,
+        ErrorCode.PRODUCER_FENCED,
+        ErrorCode.UNKNOWN_SERVER_ERROR,
+    ]
     lost = ended = False
     for _ in range(60):
         if core.phase is Phase.OPEN:

@@ -42,22 +42,37 @@ FOLLOWER = ReplicaState(replica_id=2, replica_epoch=77)
 
 def asking(partition: dict[str, Any] | None = None, **fields: Any) -> FetchRequest:
     asked = FetchPartition(
-        partition=3, current_leader_epoch=4, fetch_offset=1 << 40, last_fetched_epoch=2,
-        log_start_offset=5, partition_max_bytes=1 << 20, **(partition or {}),
-    )  # fmt: skip
+        partition=3,
+        current_leader_epoch=4,
+        fetch_offset=1 << 40,
+        last_fetched_epoch=2,
+        log_start_offset=5,
+        partition_max_bytes=1 << 20,
+        **(partition or {}),
+    )
     given: dict[str, Any] = {
-        "max_wait_ms": 500, "min_bytes": 1, "max_bytes": 9, "session_id": 6, "session_epoch": 8,
-        "topics": [FetchTopic(topic_id=TOPIC_ID, partitions=[asked])], **fields,
-    }  # fmt: skip
+        "max_wait_ms": 500,
+        "min_bytes": 1,
+        "max_bytes": 9,
+        "session_id": 6,
+        "session_epoch": 8,
+        "topics": [FetchTopic(topic_id=TOPIC_ID, partitions=[asked])],
+        **fields,
+    }
     return FetchRequest(**given)
 
 
 def fetched(records: Records = b"batch", topics: int = 1, **fields: Any) -> FetchResponse:
     data = PartitionData(
-        partition_index=3, error_code=1, high_watermark=9, last_stable_offset=8,
-        log_start_offset=7, preferred_read_replica=2, records=records,
+        partition_index=3,
+        error_code=1,
+        high_watermark=9,
+        last_stable_offset=8,
+        log_start_offset=7,
+        preferred_read_replica=2,
+        records=records,
         **{"aborted_transactions": None, **fields},
-    )  # fmt: skip
+    )
     topic = FetchableTopicResponse(topic_id=TOPIC_ID, partitions=[data])
     return FetchResponse(throttle_time_ms=5, session_id=6, responses=[topic] * topics)
 

@@ -27,7 +27,7 @@ from tests.support.certificates import (
     NODE,
     OTHER_AUTHORITY,
     STRANGER,
-)  # fmt: skip
+)
 
 LOOPS = [asyncio.new_event_loop, uvloop.new_event_loop]
 

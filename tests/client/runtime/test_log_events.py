@@ -46,9 +46,13 @@ def test_an_event_as_json_has_a_key_for_each_fact() -> None:
     line = json.loads(_logged("json", Event("elected", partition="orders-0", isr=[1, 2])))
     assert line.pop("time").endswith("Z")
     assert line == {
-        "level": "warning", "logger": "pegel.test", "node": 3, "event": "elected",
-        "partition": "orders-0", "isr": [1, 2],
-    }  # fmt: skip
+        "level": "warning",
+        "logger": "pegel.test",
+        "node": 3,
+        "event": "elected",
+        "partition": "orders-0",
+        "isr": [1, 2],
+    }
 
 
 @pytest.mark.parametrize("log_format", ["text", "json"])

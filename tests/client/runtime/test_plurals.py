@@ -17,9 +17,16 @@ def test_a_number_with_its_noun(number: int, said: str) -> None:
 
 @pytest.mark.parametrize(
     ("seconds", "said"),
-    [(0.05, "0.05 s"), (2.5, "2.5 s"), (29.999999548999995, "30 s"), (600.0, "600 s"),
-     (3600.0, "3600 s"), (86_399.9999, "86400 s"), (0, "0 s")],
-)  # fmt: skip
+    [
+        (0.05, "0.05 s"),
+        (2.5, "2.5 s"),
+        (29.999999548999995, "30 s"),
+        (600.0, "600 s"),
+        (3600.0, "3600 s"),
+        (86_399.9999, "86400 s"),
+        (0, "0 s"),
+    ],
+)
 def test_a_time(seconds: float, said: str) -> None:
     assert span(seconds) == said
 

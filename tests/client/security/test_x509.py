@@ -22,10 +22,14 @@ from pegel.security.x509 import (
 from tests.support.certificates import AUTHORITY, EXPIRED, STRANGER
 
 _OIDS = {
-    "C": NameOID.COUNTRY_NAME, "O": NameOID.ORGANIZATION_NAME, "CN": NameOID.COMMON_NAME,
-    "EMAIL": NameOID.EMAIL_ADDRESS, "DC": NameOID.DOMAIN_COMPONENT, "UID": NameOID.USER_ID,
+    "C": NameOID.COUNTRY_NAME,
+    "O": NameOID.ORGANIZATION_NAME,
+    "CN": NameOID.COMMON_NAME,
+    "EMAIL": NameOID.EMAIL_ADDRESS,
+    "DC": NameOID.DOMAIN_COMPONENT,
+    "UID": NameOID.USER_ID,
     "TITLE": NameOID.TITLE,
-}  # fmt: skip
+}
 
 
 def test_names_and_times_are_read() -> None:

@@ -74,9 +74,11 @@ def new_topic(client: Any, system: System) -> Callable[..., str]:
     def make(partitions: int = 1, **config: str | int) -> str:
         name = f"suite-{uuid.uuid4().hex[:12]}"
         client.create_topic(
-            name, partitions=partitions, replication=system.replication,
+            name,
+            partitions=partitions,
+            replication=system.replication,
             config={key.replace("_", "."): value for key, value in config.items()},
-        )  # fmt: skip
+        )
         until(lambda: name in [t.name for t in client.admin.list_topics()])
         return name
 

@@ -32,8 +32,10 @@ def test_a_topic_from_creation_to_deletion(client: Any, system: System) -> None:
         client.create_topic(name, partitions=2, replication=system.replication)
     found = admin.describe_topic(name, offsets=True)
     assert (found.topic_id, len(found.partitions), found.replication) == (
-        made, 2, system.replication,
-    )  # fmt: skip
+        made,
+        2,
+        system.replication,
+    )
     assert [(p.start_offset, p.end_offset) for p in found.partitions] == [(0, 0)] * 2
     admin.grow_topic(name, 3)
     until(lambda: len(admin.describe_topic(name).partitions) == 3)

@@ -99,10 +99,15 @@ def test_command(
     (tmp_path / "write-report").chmod(0o700)
     path = f"{Path(sys.executable).parent}{os.pathsep}{os.environ['PATH']}"
     done = subprocess.run(
-        ["bash", "-o", "pipefail", "-c", command], cwd=tmp_path, input="a new password\n",
+        ["bash", "-o", "pipefail", "-c", command],
+        cwd=tmp_path,
+        input="a new password\n",
         env={**os.environ, "PATH": path, "PEGEL_BOOTSTRAP": system.bootstrap},
-        capture_output=True, text=True, timeout=300, check=False,
-    )  # fmt: skip
+        capture_output=True,
+        text=True,
+        timeout=300,
+        check=False,
+    )
     if "--send-back --job" in command:  # the command's own tests send real letters back
         assert (done.returncode, "no letter for it waits" in done.stderr) == (1, True)
         return

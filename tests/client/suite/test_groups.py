@@ -172,10 +172,12 @@ def test_callbacks_for_assigned_and_revoked_partitions(
     topic = new_topic(2)
     events: list[tuple[str, int]] = []
     with client.consumer(
-        topic, group=group, **QUICK,
+        topic,
+        group=group,
+        **QUICK,
         on_assigned=lambda ps: events.append(("assigned", len(ps))),
         on_revoked=lambda ps: events.append(("revoked", len(ps))),
-    ) as consumer:  # fmt: skip
+    ) as consumer:
         consumer.wait_for_assignment(WAIT)
     assert events == [("assigned", 2), ("revoked", 2)]
 

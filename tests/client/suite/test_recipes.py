@@ -63,9 +63,11 @@ def test_recipe(system: System, number: int, code: str, caplog: pytest.LogCaptur
 def test_examples_of_transactions(system: System) -> None:
     sales, invoices, billing = (f"{w}-{uuid.uuid4().hex[:12]}" for w in ("s", "invoices", "b"))
     names = {
-        "localhost:9092": system.bootstrap, '"sales"': f'"{sales}"',
-        '"invoices"': f'"{invoices}"', '"billing': f'"{billing}',
-    }  # fmt: skip
+        "localhost:9092": system.bootstrap,
+        '"sales"': f'"{sales}"',
+        '"invoices"': f'"{invoices}"',
+        '"billing': f'"{billing}',
+    }
     endless, other = OF_TRANSACTIONS
     for old, new in names.items():
         endless, other = endless.replace(old, new), other.replace(old, new)

@@ -86,8 +86,12 @@ def test_no_error_of_send_soon_is_lost(client: Any, new_topic: New) -> None:
 def test_seeking_pausing_and_lag(client: Any, new_topic: New) -> None:
     topic = new_topic(2)
     for p in (0, 1):
-        client.send_many(topic, [b"%d" % i for i in range(50)], partition=p,
-                         timestamps=[1000 + i for i in range(50)])  # fmt: skip
+        client.send_many(
+            topic,
+            [b"%d" % i for i in range(50)],
+            partition=p,
+            timestamps=[1000 + i for i in range(50)],
+        )
     p0, p1 = TopicPartition(topic, 0), TopicPartition(topic, 1)
     with client.consumer(topic, offset_reset="earliest") as consumer:
         consumer.pause(p1)

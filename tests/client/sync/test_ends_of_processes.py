@@ -178,10 +178,15 @@ def _run(
                 cluster.script(ApiKey.PRODUCE, *[Fault.SILENCE] * 100)
             program = _PATIENCE.format(seconds=0.5 if silent else 60) + script
             process = await asyncio.create_subprocess_exec(
-                sys.executable, *options, "-c", program, cluster.bootstrap,
+                sys.executable,
+                *options,
+                "-c",
+                program,
+                cluster.bootstrap,
                 stdin=asyncio.subprocess.PIPE,
-                stdout=asyncio.subprocess.PIPE, stderr=asyncio.subprocess.PIPE,
-            )  # fmt: skip
+                stdout=asyncio.subprocess.PIPE,
+                stderr=asyncio.subprocess.PIPE,
+            )
             async with asyncio.timeout(240):
                 if late:  # close the connections once the interpreter is gone
                     assert process.stdout is not None

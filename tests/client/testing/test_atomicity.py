@@ -62,7 +62,7 @@ def test_what_nobody_can_read_is_not_asked_for() -> None:
         (lambda s: s.group_final.update({SOURCE: 4}), "left out"),
         (lambda s: s.transactions[3].read.update({SOURCE: [1, 2]}), "read twice"),
     ],
-)  # fmt: skip
+)
 def test_each_broken_promise_is_found(spoil: Callable[[Ledger], object], kind: str) -> None:
     ledger = right()
     spoil(ledger)

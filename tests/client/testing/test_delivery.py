@@ -14,9 +14,15 @@ def _history(*values: bytes, acknowledged: bool = True) -> History:
     history = History()
     for offset, value in enumerate(values):
         history.send(
-            Sent(value, "p", PLACE, offset, acknowledged=acknowledged,
-                 offset=offset if acknowledged else None)
-        )  # fmt: skip
+            Sent(
+                value,
+                "p",
+                PLACE,
+                offset,
+                acknowledged=acknowledged,
+                offset=offset if acknowledged else None,
+            )
+        )
     history.reads["c", PLACE].append(list(enumerate(values)))
     history.final[PLACE] = list(enumerate(values))
     return history

@@ -150,9 +150,15 @@ def test_the_end_of_a_connection_is_held_as_well(
 
 @pytest.mark.parametrize(
     ("name", "source"),
-    [("broker-3-fetcher", 3), ("broker-12-lag", 12), ("broker-x", OUTSIDE), ("rdkafka", OUTSIDE),
-     (None, OUTSIDE), ("my-broker-3-", OUTSIDE)],
-)  # fmt: skip
+    [
+        ("broker-3-fetcher", 3),
+        ("broker-12-lag", 12),
+        ("broker-x", OUTSIDE),
+        ("rdkafka", OUTSIDE),
+        (None, OUTSIDE),
+        ("my-broker-3-", OUTSIDE),
+    ],
+)
 def test_who_comes_to_a_clients_listener_is_known_by_its_first_request(
     network: FaultyNetwork, echo: tuple[Echo, int], name: str | None, source: int
 ) -> None:

@@ -45,8 +45,15 @@ def _java(release: str) -> Program:
         if not classes.exists():
             source = str(_FOLDER / "Transactions.java")
             _run(["javac", "-cp", jars, "-d", str(classes), source], _FOLDER)
-        return ["java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xmx128m",
-                "-cp", f"{classes}:{jars}", "Transactions"]  # fmt: skip
+        return [
+            "java",
+            "-XX:TieredStopAtLevel=1",
+            "-XX:+UseSerialGC",
+            "-Xmx128m",
+            "-cp",
+            f"{classes}:{jars}",
+            "Transactions",
+        ]
 
     return Program(f"Java {release}", command)
 
@@ -80,7 +87,11 @@ PROGRAMS = [
 def lines(program: Program, folder: Path, bootstrap: str, topic: str) -> str:
     """Its output. Raises subprocess.TimeoutExpired."""
     done = subprocess.run(
-        [*program.command(folder), bootstrap, topic], cwd=_ROOT, capture_output=True, text=True,
-        timeout=240, check=False,
-    )  # fmt: skip
+        [*program.command(folder), bootstrap, topic],
+        cwd=_ROOT,
+        capture_output=True,
+        text=True,
+        timeout=240,
+        check=False,
+    )
     return done.stdout or f"it ended\t{(done.stderr.strip().splitlines() or ['silently'])[-1]}"

@@ -101,10 +101,15 @@ def tell(what: str, step: Callable[[], None]) -> None:
 class _Confluent:
     def __init__(self, bootstrap: str, topic: str, name: str, timeout_ms: int) -> None:
         self._bootstrap, self._topic = bootstrap, topic
-        self._producer = confluent_kafka.Producer({
-            "bootstrap.servers": bootstrap, "transactional.id": name, "log_level": 0,
-            "transaction.timeout.ms": timeout_ms, "message.timeout.ms": min(timeout_ms, LONG_MS),
-        })  # fmt: skip
+        self._producer = confluent_kafka.Producer(
+            {
+                "bootstrap.servers": bootstrap,
+                "transactional.id": name,
+                "log_level": 0,
+                "transaction.timeout.ms": timeout_ms,
+                "message.timeout.ms": min(timeout_ms, LONG_MS),
+            }
+        )
         self._producer.init_transactions(30)
 
     def begin(self) -> None:
@@ -116,9 +121,13 @@ class _Confluent:
         self._producer.flush(30)
 
     def offsets(self) -> None:
-        consumer = confluent_kafka.Consumer({
-            "bootstrap.servers": self._bootstrap, "group.id": self._topic, "log_level": 0,
-        })  # fmt: skip
+        consumer = confluent_kafka.Consumer(
+            {
+                "bootstrap.servers": self._bootstrap,
+                "group.id": self._topic,
+                "log_level": 0,
+            }
+        )
         place = confluent_kafka.TopicPartition(self._topic, 0, 1)
         self._producer.send_offsets_to_transaction([place], consumer.consumer_group_metadata(), 30)
         consumer.close()

@@ -12,9 +12,12 @@ PRINTED = "commit\tok\nabort\tok\noffsets\tok\ntoo late\tProducerFenced\nreplace
 def test_a_clients_result_is_compared_with_the_committed_records() -> None:
     seen = Counter(commit=4, offsets=2)
     assert outcomes(PRINTED, seen, 1) == {
-        "commit": "ok", "abort": "ok", "offsets": "ok", "too late": "ProducerFenced",
+        "commit": "ok",
+        "abort": "ok",
+        "offsets": "ok",
+        "too late": "ProducerFenced",
         "replaced": "ok",
-    }  # fmt: skip
+    }
     wrong = outcomes(PRINTED, Counter(commit=3, abort=2, offsets=2, late=2), 0)
     assert wrong["commit"] == "ok, and 3 of its records are seen, not 4"
     assert wrong["abort"] == "ok, and 2 of its records are seen, not 0"

@@ -62,8 +62,15 @@ def java_program(folder: Path) -> Sequence[str]:
     )
     source = str(_FOLDER / "Client.java")
     subprocess.run(["javac", "-cp", jars, "-d", str(folder), source], check=True)
-    return ["java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xmx128m",
-            "-cp", f"{folder}:{jars}", "Client"]  # fmt: skip
+    return [
+        "java",
+        "-XX:TieredStopAtLevel=1",
+        "-XX:+UseSerialGC",
+        "-Xmx128m",
+        "-cp",
+        f"{folder}:{jars}",
+        "Client",
+    ]
 
 
 def start(case: Case, bootstrap: str, java: Sequence[str]) -> subprocess.Popen[str]:
@@ -71,8 +78,16 @@ def start(case: Case, bootstrap: str, java: Sequence[str]) -> subprocess.Popen[s
         command = [*java, case.role, bootstrap, TOPIC, str(PARTITIONS), *case.settings]
     else:
         module = "tests.compatibility.vanished.python_clients"
-        command = [sys.executable, "-m", module, case.client, case.role, bootstrap, TOPIC,
-                   *case.settings]  # fmt: skip
+        command = [
+            sys.executable,
+            "-m",
+            module,
+            case.client,
+            case.role,
+            bootstrap,
+            TOPIC,
+            *case.settings,
+        ]
     return subprocess.Popen(
         command, cwd=_ROOT, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True
     )
@@ -124,8 +139,11 @@ def main() -> None:
                     out, _ = process.communicate("over\n", timeout=60)
                     longest, failed = out.split()[-2:]
                     settings = ", ".join(case.settings) or "defaults"
-                    print(f"{case.client:11} {case.role:6} {settings:26} {float(longest):6.1f} s"
-                          f"  {failed} failed", flush=True)  # fmt: skip
+                    print(
+                        f"{case.client:11} {case.role:6} {settings:26} {float(longest):6.1f} s"
+                        f"  {failed} failed",
+                        flush=True,
+                    )
             finally:
                 for process in running:
                     if process.poll() is None:

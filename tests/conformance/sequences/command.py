@@ -117,8 +117,9 @@ class _Report:
             print(
                 f"{conversation.name}, step {first.step} of {len(conversation.steps)}, "
                 f"{first.where}: {first.kafka!s:.100} / {first.pegel!s:.100}",
-                file=sys.stderr, flush=True,
-            )  # fmt: skip
+                file=sys.stderr,
+                flush=True,
+            )
         self._noticed = len(self.found.unshrunk)
         differences = self.found.differences
         for compared in differences[self._shown :]:

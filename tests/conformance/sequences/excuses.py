@@ -92,9 +92,11 @@ def _future_epoch(steps: Sequence[Step], difference: Difference) -> bool:
     """Written outside the transaction, so its marker has an epoch that has ended."""
     written = any(
         step.api in {"Produce", "WriteTxnMarkers"}
-        and "'$e" in str(step.data) and "+" in str(step.data) and not _is_transactional(step)
+        and "'$e" in str(step.data)
+        and "+" in str(step.data)
+        and not _is_transactional(step)
         for step in steps
-    )  # fmt: skip
+    )
     waits = str(difference.kafka) in {"PrepareCommit", "PrepareAbort", "CONCURRENT_TRANSACTIONS"}
     marked = steps[-1].api == "DescribeTransactions" and difference.path.endswith(".partitions")
     return written and (waits or marked)

@@ -83,11 +83,13 @@ class Lots:
         """The result of each step of each conversation; they are numbered from ``first``."""
         names = [
             Names(
-                f"{self.run}-{number:07}-", Clock(self.time.wall_ms()),
-                self.cluster.brokers, self._ordinary,
+                f"{self.run}-{number:07}-",
+                Clock(self.time.wall_ms()),
+                self.cluster.brokers,
+                self._ordinary,
             )
             for number, _ in enumerate(conversations, first)
-        ]  # fmt: skip
+        ]
         created = await self._create_topics(conversations, names)
         breaking = sum(STORIES[c.section].together for c in conversations)
         assert breaking in {0, len(conversations)}, "the others would notice"

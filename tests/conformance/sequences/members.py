@@ -129,10 +129,13 @@ class Members:
         at_once: bool = False,
     ) -> None:
         data = {
-            "group_id": "$g", "protocols": member.protocols,
-            "group_instance_id": member.instance_id, "session_timeout_ms": _PATIENT_MS,
-            "rebalance_timeout_ms": _REBALANCE_MS if self._lagging else _PATIENT_MS, **who,
-        }  # fmt: skip
+            "group_id": "$g",
+            "protocols": member.protocols,
+            "group_instance_id": member.instance_id,
+            "session_timeout_ms": _PATIENT_MS,
+            "rebalance_timeout_ms": _REBALANCE_MS if self._lagging else _PATIENT_MS,
+            **who,
+        }
         keep = {"gen": "generation_id", **(keep or {})}
         member.waits = not at_once
         if at_once:
@@ -169,10 +172,13 @@ class Members:
 
     def _again(self, member: _Member) -> None:
         data = {
-            "group_id": "$g", "member_id": member.member_id, "protocols": member.protocols,
-            "group_instance_id": member.instance_id, "session_timeout_ms": _PATIENT_MS,
+            "group_id": "$g",
+            "member_id": member.member_id,
+            "protocols": member.protocols,
+            "group_instance_id": member.instance_id,
+            "session_timeout_ms": _PATIENT_MS,
             "rebalance_timeout_ms": _REBALANCE_MS if self._lagging else _PATIENT_MS,
-        }  # fmt: skip
+        }
         self._say("JoinGroup", 9, data, who=member.name, later=True)
         member.waits = True
 
@@ -183,9 +189,12 @@ class Members:
         self._random.shuffle(asked)
         for member in asked:
             data = {
-                "group_id": "$g", "member_id": member.member_id, "generation_id": "$gen",
-                "group_instance_id": member.instance_id, "assignments": shares,
-            }  # fmt: skip
+                "group_id": "$g",
+                "member_id": member.member_id,
+                "generation_id": "$gen",
+                "group_instance_id": member.instance_id,
+                "assignments": shares,
+            }
             self._say("SyncGroup", 5, data, who=member.name, later=True)
         for member in asked:
             self._answer(member)
@@ -202,21 +211,25 @@ class Members:
 
     def _beat(self, member: _Member) -> None:
         data = {
-            "group_id": "$g", "member_id": member.member_id, "generation_id": self._generation(),
+            "group_id": "$g",
+            "member_id": member.member_id,
+            "generation_id": self._generation(),
             "group_instance_id": member.instance_id,
-        }  # fmt: skip
+        }
         self._say("Heartbeat", 4, data)
 
     def _commit(self, member: _Member | None) -> None:
         self._offset += 1
         data: dict[str, Any] = {
-            "group_id": "$g", "topics": {"$a": {"partitions": {0: self._offset}}},
-        }  # fmt: skip
+            "group_id": "$g",
+            "topics": {"$a": {"partitions": {0: self._offset}}},
+        }
         if member is not None and self._chance(0.9):
             data |= {
-                "member_id": member.member_id, "generation_id_or_member_epoch": self._generation(),
+                "member_id": member.member_id,
+                "generation_id_or_member_epoch": self._generation(),
                 "group_instance_id": member.instance_id,
-            }  # fmt: skip
+            }
         self._say("OffsetCommit", 9, data)
 
     def _tell(self, _member: _Member) -> None:

@@ -107,10 +107,16 @@ class Producers:
             choices = {self._write: 8, self._again: 2, self._read: 0.5}
         else:
             choices = {
-                self._write: 9, self._finish: 4, self._join: 3 if writer.old else 0.5,
-                self._again: 1, self._offsets: 1.5, self._go_on: 1, self._read: 0.5,
-                self._ask: 0.3, self._trim: 0.2,
-            }  # fmt: skip
+                self._write: 9,
+                self._finish: 4,
+                self._join: 3 if writer.old else 0.5,
+                self._again: 1,
+                self._offsets: 1.5,
+                self._go_on: 1,
+                self._read: 0.5,
+                self._ask: 0.3,
+                self._trim: 0.2,
+            }
         if self._markers:
             choices[self._mark] = 2
         if self._changes:
@@ -187,9 +193,11 @@ class Producers:
             self._values += 1
             values.append(str(self._values))
         batch = {
-            "records": values, "producer_id": self._id(writer), "producer_epoch": epoch,
+            "records": values,
+            "producer_id": self._id(writer),
+            "producer_epoch": epoch,
             "base_sequence": sequence,
-        }  # fmt: skip
+        }
         data: dict[str, Any] = {}
         if transactional:
             batch["transactional"] = True
@@ -203,9 +211,11 @@ class Producers:
     def _finish(self, writer: _Writer) -> None:
         old = writer.old if self._chance(0.95) else not writer.old
         data = {
-            "transactional_id": writer.transactional_id, "producer_id": self._id(writer),
-            "producer_epoch": self._epoch(writer), "committed": self._chance(0.7),
-        }  # fmt: skip
+            "transactional_id": writer.transactional_id,
+            "producer_id": self._id(writer),
+            "producer_epoch": self._epoch(writer),
+            "committed": self._chance(0.7),
+        }
         version = self._random.choice((3, 4, 4)) if old else 5
         self._say("EndTxn", version, data, keep={} if old else writer.keep)
         self._settle(writer)
@@ -215,9 +225,11 @@ class Producers:
 
     def _offsets(self, writer: _Writer) -> None:
         who = {
-            "transactional_id": writer.transactional_id, "group_id": "$g",
-            "producer_id": self._id(writer), "producer_epoch": self._epoch(writer),
-        }  # fmt: skip
+            "transactional_id": writer.transactional_id,
+            "group_id": "$g",
+            "producer_id": self._id(writer),
+            "producer_epoch": self._epoch(writer),
+        }
         if writer.old or self._chance(0.1):
             self._say("AddOffsetsToTxn", self._random.choice((3, 4)), who)
             if self._chance(0.2):
@@ -233,18 +245,23 @@ class Producers:
     def _ask(self, writer: _Writer) -> None:
         """Like a broker that verifies a transaction."""
         transaction = {
-            "transactional_id": writer.transactional_id, "producer_id": self._id(writer),
-            "producer_epoch": self._epoch(writer), "verify_only": True, "topics": {"$a": [0, 1]},
-        }  # fmt: skip
+            "transactional_id": writer.transactional_id,
+            "producer_id": self._id(writer),
+            "producer_epoch": self._epoch(writer),
+            "verify_only": True,
+            "topics": {"$a": [0, 1]},
+        }
         self._say("AddPartitionsToTxn", 5, {"transactions": [transaction]})
 
     def _mark(self, writer: _Writer) -> None:
         """Like a coordinator, or an administrator who ends a transaction."""
         marker = {
-            "producer_id": self._id(writer), "producer_epoch": self._epoch(writer),
-            "transaction_result": self._chance(0.5), "topics": {"$a": [self._random.randrange(2)]},
+            "producer_id": self._id(writer),
+            "producer_epoch": self._epoch(writer),
+            "transaction_result": self._chance(0.5),
+            "topics": {"$a": [self._random.randrange(2)]},
             "coordinator_epoch": self._random.choice((-1, 0, 0, 1)),
-        }  # fmt: skip
+        }
         version = self._random.choice((1, 2))
         if version == 2:
             marker["transaction_version"] = self._random.choice((0, 1, 2, 2))
@@ -320,10 +337,12 @@ class Producers:
     def _told(self, transactional_id: str) -> None:
         self._steps.append(
             Step(
-                "DescribeTransactions", {"transactional_ids": [transactional_id]}, 0,
+                "DescribeTransactions",
+                {"transactional_ids": [transactional_id]},
+                0,
                 without=["transaction_start_time_ms"],
             )
-        )  # fmt: skip
+        )
 
     # -- random choices
 

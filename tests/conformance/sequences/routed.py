@@ -32,12 +32,18 @@ _NUMBERS = "index", "partition", "partition_index"
 # The fields that name a group or a transaction; some are lists of names, or of structs with one.
 _GROUPS = "group_id", "groups", "groups_names"
 _TRANSACTIONS = (
-    "transactional_id", "v3_and_below_transactional_id", "transactions", "transactional_ids",
-)  # fmt: skip
+    "transactional_id",
+    "v3_and_below_transactional_id",
+    "transactions",
+    "transactional_ids",
+)
 _OF_TRANSACTIONS = {
-    ApiKey.INIT_PRODUCER_ID, ApiKey.ADD_PARTITIONS_TO_TXN, ApiKey.ADD_OFFSETS_TO_TXN,
-    ApiKey.END_TXN, ApiKey.DESCRIBE_TRANSACTIONS,
-}  # fmt: skip
+    ApiKey.INIT_PRODUCER_ID,
+    ApiKey.ADD_PARTITIONS_TO_TXN,
+    ApiKey.ADD_OFFSETS_TO_TXN,
+    ApiKey.END_TXN,
+    ApiKey.DESCRIBE_TRANSACTIONS,
+}
 
 
 class RoutedConnections(Connections):

@@ -15,17 +15,28 @@ _LITERAL, _PREFIXED = 3, 4
 _NAMES = {_TOPIC: "$a", _GROUP: "$g", _TRANSACTIONAL_ID: "$t"}
 _OPERATIONS = {
     _TOPIC: (
-        _ALL, _READ, _READ, _WRITE, _WRITE, _DESCRIBE, _CREATE, _DELETE, _ALTER,
-        _DESCRIBE_CONFIGS, _ALTER_CONFIGS,
+        _ALL,
+        _READ,
+        _READ,
+        _WRITE,
+        _WRITE,
+        _DESCRIBE,
+        _CREATE,
+        _DELETE,
+        _ALTER,
+        _DESCRIBE_CONFIGS,
+        _ALTER_CONFIGS,
     ),
     _GROUP: (_ALL, _READ, _DESCRIBE, _DELETE),
     _TRANSACTIONAL_ID: (_ALL, _WRITE, _DESCRIBE),
-}  # fmt: skip
+}
 _ANYBODY = "User:ANONYMOUS"  # whoever asks here
 _QUOTAS: Mapping[str, tuple[float, ...]] = {
-    "producer_byte_rate": (1e9, 5e4), "consumer_byte_rate": (1e9, 5e4),
-    "request_percentage": (200.0,), "controller_mutation_rate": (1e3,),
-}  # fmt: skip
+    "producer_byte_rate": (1e9, 5e4),
+    "consumer_byte_rate": (1e9, 5e4),
+    "request_percentage": (200.0,),
+    "controller_mutation_rate": (1e3,),
+}
 CLIENT = "$client"  # the client id of a sequence with quotas
 
 
@@ -35,13 +46,14 @@ def change_rights(random: Random) -> list[Step]:
         return [take_back_rights()]
     kind = random.choice((_TOPIC, _TOPIC, _GROUP, _TRANSACTIONAL_ID))
     rule = {
-        "resource_type": kind, "resource_name": _NAMES[kind],
+        "resource_type": kind,
+        "resource_name": _NAMES[kind],
         "resource_pattern_type": random.choice((_LITERAL, _LITERAL, _LITERAL, _PREFIXED)),
         "principal": random.choice((_ANYBODY, _ANYBODY, _ANYBODY, "User:*", "User:ann")),
         "host": random.choice(("*", "*", "*", "192.0.2.1")),
         "operation": random.choice(_OPERATIONS[kind]),
         "permission_type": random.choice((_ALLOW, _ALLOW, _ALLOW, _DENY)),
-    }  # fmt: skip
+    }
     return [Step("CreateAcls", {"creations": [rule]}, 3)]
 
 
@@ -49,12 +61,16 @@ def take_back_rights() -> Step:
     """Deletes all ACLs: afterwards everything is allowed again."""
     filters = [
         {
-            "resource_type_filter": kind, "resource_name_filter": name, "pattern_type_filter": _ANY,
-            "principal_filter": None, "host_filter": None, "operation": _ANY,
+            "resource_type_filter": kind,
+            "resource_name_filter": name,
+            "pattern_type_filter": _ANY,
+            "principal_filter": None,
+            "host_filter": None,
+            "operation": _ANY,
             "permission_type": _ANY,
         }
         for kind, name in _NAMES.items()
-    ]  # fmt: skip
+    ]
     # They are listed in any order.
     return Step("DeleteAcls", {"filters": filters}, 3, without=["matching_acls"])
 

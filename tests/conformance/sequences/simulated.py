@@ -102,9 +102,14 @@ def hold(
         if nodes > 1:
             connections = RoutedConnections(network, machines.image)
         cluster = _Simulated(
-            "Pegel", [(f"n{node}", CLIENT_PORT) for node in machines.nodes], list(machines.nodes),
-            prompt=True, connections=connections, run=run, machines=machines,
-        )  # fmt: skip
+            "Pegel",
+            [(f"n{node}", CLIENT_PORT) for node in machines.nodes],
+            list(machines.nodes),
+            prompt=True,
+            connections=connections,
+            run=run,
+            machines=machines,
+        )
 
         async def talk() -> list[list[Any]]:
             await cluster.healthy()

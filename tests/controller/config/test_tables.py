@@ -73,9 +73,11 @@ def test_every_supported_setting_has_a_test() -> None:
     unseen = {
         key.name
         for key in [*TOPIC_CONFIGS.values(), *BROKER_CONFIGS.values()]
-        if key.effect is Effect.WORKS and key.name not in defaults
-        and key.name not in text and key.name.replace(".", "_") not in text
-    }  # fmt: skip
+        if key.effect is Effect.WORKS
+        and key.name not in defaults
+        and key.name not in text
+        and key.name.replace(".", "_") not in text
+    }
     assert unseen == set()
 
 

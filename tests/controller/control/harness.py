@@ -77,10 +77,17 @@ class Harness:
         self.incarnation += 1
         self.features[broker] = features
         request = m.RegisterBrokerRequest(
-            broker, UUID(int=self.incarnation), "h", 9000 + broker, rack, boot, clean,
-            log_dirs=(UUID(int=disk),), features=features,
+            broker,
+            UUID(int=self.incarnation),
+            "h",
+            9000 + broker,
+            rack,
+            boot,
+            clean,
+            log_dirs=(UUID(int=disk),),
+            features=features,
             known_incarnations=tuple(UUID(int=i) for i in known),
-        )  # fmt: skip
+        )
         response = self.commit(self.controller.register_broker(self.now, request)).response
         assert isinstance(response, m.RegisterBrokerResponse)
         if not response.error:
@@ -191,9 +198,12 @@ class Harness:
         records."""
         topic_id = self.image.topics_by_name[topic].topic_id
         request = m.UpdateOfflineReplicasRequest(
-            broker, self.epochs[broker], (), tuple((topic_id, n) for n in numbers),
+            broker,
+            self.epochs[broker],
+            (),
+            tuple((topic_id, n) for n in numbers),
             tuple(why for _ in numbers),
-        )  # fmt: skip
+        )
         result = self.commit(self.controller.update_offline_replicas(self.now, request))
         assert not result.response.error
         return list(result.records)
@@ -242,9 +252,12 @@ class Harness:
         old = self.partition(topic, number)
         sender = old.leader if sender is None else sender
         item = m.AlterPartitionItem(
-            self.image.topics_by_name[topic].topic_id, number, old.leader_epoch,
-            old.partition_epoch, tuple(m.IsrMember(b, self.epochs[b]) for b in isr),
-        )  # fmt: skip
+            self.image.topics_by_name[topic].topic_id,
+            number,
+            old.leader_epoch,
+            old.partition_epoch,
+            tuple(m.IsrMember(b, self.epochs[b]) for b in isr),
+        )
         request = m.AlterPartitionRequest(sender, self.epochs[sender], (replace(item, **wrong),))
         response = self.commit(self.controller.alter_partition(self.now, request)).response
         return response.error or response.partitions[0].error

@@ -131,9 +131,11 @@ def test_limits_of_groups_are_those_of_the_properties_file(name: str) -> None:
 def test_a_resource_listed_twice_is_not_changed() -> None:
     h = _one_broker()
     found = _alter(
-        h, (TOPIC, "t", [(RETENTION, SET, "1")]), (TOPIC, "u", [(RETENTION, SET, "2")]),
+        h,
+        (TOPIC, "t", [(RETENTION, SET, "1")]),
+        (TOPIC, "u", [(RETENTION, SET, "2")]),
         (TOPIC, "t", [("segment.ms", SET, "3")]),
-    )  # fmt: skip
+    )
     assert [error for error, _ in found] == [42, 0, 42]
     assert (_set(h), _set(h, TOPIC, "u")) == ({}, {RETENTION: "2"})
 

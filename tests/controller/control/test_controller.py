@@ -421,8 +421,12 @@ def test_topics_of_a_request_are_created_and_deleted_in_one_entry(
     answer = h.commit(h.controller.create_topics(h.now, creation)).response
     twice, collides = ErrorCode.INVALID_REQUEST, ErrorCode.INVALID_TOPIC_EXCEPTION
     assert {t.name: t.error for t in answer.topics} == {
-        "a": 0, "b": 0, "c": twice, "a.b": 0, "a_b": collides,
-    }  # fmt: skip
+        "a": 0,
+        "b": 0,
+        "c": twice,
+        "a.b": 0,
+        "a_b": collides,
+    }
     assert len(answer.topics) == 5
     h.create("c", 1, 1)
     h.delete("a.b")
@@ -430,9 +434,13 @@ def test_topics_of_a_request_are_created_and_deleted_in_one_entry(
     assert set(ids) == {"a", "b", "c"}
     assert len(applied) == 3
     applied.clear()
-    request = m.DeleteTopicsRequest((
-        m.DeletableTopic("a"), m.DeletableTopic("b"), m.DeletableTopic(None, ids["c"]),
-    ))  # fmt: skip
+    request = m.DeleteTopicsRequest(
+        (
+            m.DeletableTopic("a"),
+            m.DeletableTopic("b"),
+            m.DeletableTopic(None, ids["c"]),
+        )
+    )
     answer = h.commit(h.controller.delete_topics(h.now, request)).response
     assert [t.error for t in answer.topics] == [0, 0, 0]
     assert not h.image.topics_by_name
@@ -465,8 +473,9 @@ def test_an_ambiguous_topic_is_not_deleted() -> None:
     gone = m.DeleteTopicsRequest((Topic("nobody"), Topic(None, UUID(int=7))))
     answer = h.controller.delete_topics(h.now, gone).response
     assert [t.error for t in answer.topics] == [
-        ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, ErrorCode.UNKNOWN_TOPIC_ID,
-    ]  # fmt: skip
+        ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
+        ErrorCode.UNKNOWN_TOPIC_ID,
+    ]
 
 
 def test_a_topic_listed_twice_in_a_request_does_not_grow_twice() -> None:
@@ -552,10 +561,12 @@ def test_requests_and_fetches_of_an_earlier_incarnation_are_ignored() -> None:
     h.kill(other)
     h.start(other)
     item = m.AlterPartitionItem(
-        h.image.topics_by_name["t"].topic_id, 0, h.partition().leader_epoch,
+        h.image.topics_by_name["t"].topic_id,
+        0,
+        h.partition().leader_epoch,
         h.partition().partition_epoch,
         (m.IsrMember(leader, h.epochs[leader]), m.IsrMember(other, before)),
-    )  # fmt: skip
+    )
     request = m.AlterPartitionRequest(leader, h.epochs[leader], (item,))
     response = h.commit(h.controller.alter_partition(h.now, request)).response
     assert response.partitions[0].error == ErrorCode.INELIGIBLE_REPLICA

@@ -27,8 +27,11 @@ SALT = b"a salt of some length"
 def change(user: str = "alice", mechanism: int = 1, **more: object) -> CredentialChange:
     size = 64 if mechanism == 2 else 32
     values = {
-        "iterations": 4096, "salt": SALT, "stored_key": b"s" * size, "server_key": b"v" * size
-    }  # fmt: skip
+        "iterations": 4096,
+        "salt": SALT,
+        "stored_key": b"s" * size,
+        "server_key": b"v" * size,
+    }
     return CredentialChange(user, mechanism, **{**values, **more})  # type: ignore[arg-type]
 
 
@@ -142,9 +145,10 @@ def test_initial_users_are_created_together_or_not_at_all() -> None:
     h = Harness()
     results = {
         r.user: r.error
-        for r in alter(h, change("alice"), change("__bob"), first_users=True,
-                       inter_broker_secret=b"one")
-    }  # fmt: skip
+        for r in alter(
+            h, change("alice"), change("__bob"), first_users=True, inter_broker_secret=b"one"
+        )
+    }
     assert results == {"alice": 0, "__bob": ErrorCode.UNACCEPTABLE_CREDENTIAL}
     assert not h.image.credentials
     alter(h, change("alice"), change("bob"), first_users=True, inter_broker_secret=b"two")

@@ -149,9 +149,12 @@ class World:
         assert isinstance(state, Leader)
         members = tuple(m.IsrMember(*member) for member in node.core.propose(wanted))
         error = self.harness.alter(
-            wanted, sender=node.node_id, new_isr=members,
-            leader_epoch=state.epoch, partition_epoch=state.partition_epoch,
-        )  # fmt: skip
+            wanted,
+            sender=node.node_id,
+            new_isr=members,
+            leader_epoch=state.epoch,
+            partition_epoch=state.partition_epoch,
+        )
         if error:
             definite = error == ErrorCode.INELIGIBLE_REPLICA
             node.core.on_isr_refused(state.epoch, definite=definite)

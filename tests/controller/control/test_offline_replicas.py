@@ -87,8 +87,11 @@ def test_the_history_names_the_replica_and_its_error() -> None:
     found, _ = history.after(0, topic="t", partition=0)
     failed, change = found
     assert (failed.kind, failed.broker, failed.topic, failed.partition) == (
-        "replica failed", first, "t", 0,
-    )  # fmt: skip
+        "replica failed",
+        first,
+        "t",
+        0,
+    )
     assert failed.detail.startswith("/data/t-0/0.log: damaged at byte 61")
     assert len(failed.detail) == FAILURE_LENGTH_MAX
     assert (change.kind, change.detail) == ("partition changed", failed.detail)

@@ -49,9 +49,10 @@ def test_quotas_are_added_changed_and_deleted() -> None:
     h = Harness()
     both = (("client-id", "an=app, or:so/<default>"), ("user", None))
     made = alter(
-        h, change(*ALICE, producer_byte_rate=1e6, request_percentage=12.5),
+        h,
+        change(*ALICE, producer_byte_rate=1e6, request_percentage=12.5),
         change(*both, consumer_byte_rate=5.0),
-    )  # fmt: skip
+    )
     assert made == (QuotaResult(ALICE), QuotaResult(both))
     assert quotas(h.image) == {
         ALICE: {RATE: 1e6, "request_percentage": 12.5},
@@ -144,10 +145,11 @@ def test_the_most_specific_quota_applies() -> None:
 def test_quotas_of_an_address_and_the_default() -> None:
     h = Harness()
     alter(
-        h, change(("ip", None), connection_creation_rate=5.0),
+        h,
+        change(("ip", None), connection_creation_rate=5.0),
         change(("ip", "0:0::1"), connection_creation_rate=7.0),
         change(("ip", "::ffff:10.1.2.3"), connection_creation_rate=9.0),
-    )  # fmt: skip
+    )
     assert connection_rate_of(kept(h.image), "::1") == 7
     assert connection_rate_of(kept(h.image), "10.1.2.3") == 9
     assert connection_rate_of(kept(h.image), "127.0.0.1") == 5

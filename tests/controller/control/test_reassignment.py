@@ -231,8 +231,9 @@ def test_a_partition_without_known_replicas_stays_offline_and_blocks_no_broker()
     """Earlier releases could forget all of them."""
     h = only_an_added_replica_is_eligible()
     topic = h.image.topics_by_name["t"]
-    forgotten = replace(topic.partitions[0], replicas=(1, 2), elr=(), adding=(), removing=(),
-                        original=())  # fmt: skip
+    forgotten = replace(
+        topic.partitions[0], replicas=(1, 2), elr=(), adding=(), removing=(), original=()
+    )
     topic = replace(topic, partitions=(forgotten,))
     image = replace(h.image, topics_by_name={"t": topic}, topics_by_id={topic.topic_id: topic})
     h.controller = Controller(Random(7))
@@ -254,7 +255,7 @@ def test_a_partition_without_known_replicas_stays_offline_and_blocks_no_broker()
         ((1, 9), "no such broker is registered; registered are 1, 2, 3, 4, 5"),
         ((1, 5), "5 is fenced and cannot take a new replica; live brokers without a replica are 4"),
     ],
-)  # fmt: skip
+)
 def test_an_impossible_plan_is_rejected_with_one_that_would_work(
     target: tuple[int, ...], says: str
 ) -> None:
@@ -273,8 +274,10 @@ def test_a_request_may_list_only_existing_partitions_and_each_once() -> None:
     request = AlterReassignmentsRequest((item, item, nowhere))
     response = h.commit(h.controller.alter_reassignments(h.now, request)).response
     assert [p.error for p in response.partitions] == [
-        ErrorCode.INVALID_REQUEST, ErrorCode.INVALID_REQUEST, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
-    ]  # fmt: skip
+        ErrorCode.INVALID_REQUEST,
+        ErrorCode.INVALID_REQUEST,
+        ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
+    ]
     assert not h.partition().reassigning
 
 
@@ -313,11 +316,13 @@ def _steps(target: tuple[int, ...]) -> list[Step]:
 
     return [
         lambda h: h.move(target),
-        catch_up, catch_up, catch_up,
+        catch_up,
+        catch_up,
+        catch_up,
         advance,
         lambda h: h.drain_handovers(),
         advance,
-    ]  # fmt: skip
+    ]
 
 
 TARGETS = [

@@ -69,9 +69,11 @@ def test_acl_keys_are_readable_and_can_be_parsed() -> None:
 def test_an_invalid_acl_does_not_affect_the_others() -> None:
     h = Harness()
     wrong = [
-        READ._replace(principal="alice"), READ._replace(host="10.0.0.0/64"),
-        READ._replace(operation=99), READ._replace(name="x" * rights.MAX_RULE_BYTES),
-    ]  # fmt: skip
+        READ._replace(principal="alice"),
+        READ._replace(host="10.0.0.0/64"),
+        READ._replace(operation=99),
+        READ._replace(name="x" * rights.MAX_RULE_BYTES),
+    ]
     answer = alter(h, *wrong, READ, remove=(Filter(resource=99), Filter()))
     assert [r.error for r in answer.added] == [ErrorCode.INVALID_REQUEST] * 4 + [0]
     assert all(r.message for r in answer.added[:4])

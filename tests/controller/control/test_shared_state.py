@@ -109,9 +109,12 @@ def test_each_comparison_decides_as_in_etcd() -> None:
                 assert change(h, compares=[one]).succeeded == holds, (target, operator, number)
     equal, greater = CompareOperator.EQUAL, CompareOperator.GREATER
     for key, operator, value, holds in (
-        ("k", equal, b"b", True), ("k", greater, b"a", True), ("k", greater, b"b", False),
-        ("none", equal, b"", False), ("none", CompareOperator.NOT_EQUAL, b"", False),
-    ):  # fmt: skip
+        ("k", equal, b"b", True),
+        ("k", greater, b"a", True),
+        ("k", greater, b"b", False),
+        ("none", equal, b"", False),
+        ("none", CompareOperator.NOT_EQUAL, b"", False),
+    ):
         one = StateCompare(key, CompareTarget.VALUE, operator, value=value)
         assert change(h, compares=[one]).succeeded == holds
     assert change(h, compares=[StateCompare("none", CompareTarget.VERSION, equal)]).succeeded
@@ -122,9 +125,13 @@ def test_a_transaction_is_one_revision_and_sees_its_own_changes() -> None:
     before = change(h, put("a"), put("b"), put("c")).revision
     exists = StateCompare("a", CompareTarget.VERSION, CompareOperator.GREATER)
     response = change(
-        h, delete("a", "c"), put("d", b"new"), get("", EVERYTHING), compares=[exists],
+        h,
+        delete("a", "c"),
+        put("d", b"new"),
+        get("", EVERYTHING),
+        compares=[exists],
         failure=[put("never")],
-    )  # fmt: skip
+    )
     assert found(response) == [["a", "b"], [], ["c", "d"]]
     assert response.revision == before + 1
     assert response.results[2].entries[1][1:] == (b"new", before + 1, before + 1, 1, 0)
@@ -135,8 +142,10 @@ def test_a_transaction_is_one_revision_and_sees_its_own_changes() -> None:
     assert found(change(h, replace(newest, created_before=before + 1))) == [["c"]]
     events = dict(h.image.state.events(before + 1))
     assert [(e.key, e.entry is None, e.previous is None) for e in events[before + 1]] == [
-        ("a", True, False), ("b", True, False), ("d", False, True)
-    ]  # fmt: skip
+        ("a", True, False),
+        ("b", True, False),
+        ("d", False, True),
+    ]
 
 
 def test_what_makes_no_sense_or_is_too_large_is_refused_with_the_limit() -> None:

@@ -65,10 +65,15 @@ def test_sending_to_one_peer_pings_all_once_a_second() -> None:
         now = 10.0
         clock = SimpleNamespace(monotonic=lambda: now)
         links = RaftLinks(
-            cast(World, SimpleNamespace(clock=clock)), 1, {n: ("host", n) for n in (1, 2, 3, 4)},
-            cluster_id=str, on_connected=lambda _: None, on_refused=lambda _: None,
-            incoming=lambda _: None, on_message=lambda *_: None,
-        )  # fmt: skip
+            cast(World, SimpleNamespace(clock=clock)),
+            1,
+            {n: ("host", n) for n in (1, 2, 3, 4)},
+            cluster_id=str,
+            on_connected=lambda _: None,
+            on_refused=lambda _: None,
+            incoming=lambda _: None,
+            on_message=lambda *_: None,
+        )
         wires = {2: Wire(), 3: Wire()}
         for peer, wire in wires.items():
             links._take(peer, cast(RpcConnection, wire))

@@ -30,10 +30,14 @@ async def start_joining(cluster: Cluster, node_id: int, port: int) -> Controller
     """A controller that the running ones do not know yet."""
     told: list[Controllers] = []
     node = ControllerNode(
-        real_world(node_id), node_id, str(cluster.path / str(node_id)), cluster.voters,
+        real_world(node_id),
+        node_id,
+        str(cluster.path / str(node_id)),
+        cluster.voters,
         raft_options=cluster.options,
-        address=("127.0.0.1", port), on_controllers=told.append,
-    )  # fmt: skip
+        address=("127.0.0.1", port),
+        on_controllers=told.append,
+    )
     node.told = told  # type: ignore[attr-defined]
     cluster.nodes[node_id] = node
     await node.start()

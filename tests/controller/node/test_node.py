@@ -59,9 +59,13 @@ class FakeBroker:
         self.channel.start()
         host, port = self.listener.address
         request = m.RegisterBrokerRequest(
-            self.node_id, uuid.UUID(int=self.world.random.getrandbits(128)), host, port,
-            boot_id="boot", features=features,
-        )  # fmt: skip
+            self.node_id,
+            uuid.UUID(int=self.world.random.getrandbits(128)),
+            host,
+            port,
+            boot_id="boot",
+            features=features,
+        )
         self.features = features
         response = await self.channel.call("register_broker", request, 60)
         assert isinstance(response, m.RegisterBrokerResponse)
@@ -111,9 +115,12 @@ class Cluster:
 
     async def start(self, node_id: int) -> ControllerNode:
         node = ControllerNode(
-            real_world(node_id), node_id, str(self.path / str(node_id)), self.voters,
+            real_world(node_id),
+            node_id,
+            str(self.path / str(node_id)),
+            self.voters,
             raft_options=self.options,
-        )  # fmt: skip
+        )
         self.nodes[node_id] = node
         await node.start()
         return node

@@ -28,9 +28,15 @@ def _server(
 ) -> RaftNode:
     hard = HardState(1 if vote or entries else 0, vote, 0, directory, is_new=not entries)
     return RaftNode(
-        2, (1, 2, 3), Random(1), RaftOptions(), 0.0,
-        hard_state=hard, entries=entries, may_form=may_form,
-    )  # fmt: skip
+        2,
+        (1, 2, 3),
+        Random(1),
+        RaftOptions(),
+        0.0,
+        hard_state=hard,
+        entries=entries,
+        may_form=may_form,
+    )
 
 
 def _is_voted_for(node: RaftNode, request: VoteRequest) -> bool:
@@ -67,9 +73,7 @@ def test_an_empty_directory_that_knew_of_a_cluster_remembers_it_after_a_restart(
     assert ready is not None
     assert ready.hard_state is not None
     assert ready.must_sync
-    again = RaftNode(
-        2, (1, 2, 3), Random(1), RaftOptions(), 0.0, hard_state=ready.hard_state
-    )  # fmt: skip
+    again = RaftNode(2, (1, 2, 3), Random(1), RaftOptions(), 0.0, hard_state=ready.hard_state)
     again.tick(LATER)
     assert again.role == "follower"
     forming = VoteRequest(12, 0, 0, pre_vote=False, transfer=False, directory=b"", is_formed=False)

@@ -41,9 +41,15 @@ def test_it_leads_at_once_with_its_whole_log(
     found = WriteAheadLog(RealDisk(), str(tmp_path), 1 << 20).recover()
     assert log_end(found) == LogEnd(5, 4, (1,))
     node = RaftNode(
-        1, voters, Random(0), RaftOptions(), 0.0,
-        hard_state=found.hard_state, snapshot=found.snapshot, entries=found.entries,
-    )  # fmt: skip
+        1,
+        voters,
+        Random(0),
+        RaftOptions(),
+        0.0,
+        hard_state=found.hard_state,
+        snapshot=found.snapshot,
+        entries=found.entries,
+    )
     assert (node.role, node.term, node.log.commit_index) == ("leader", 6, 4)
     assert node.membership.log_id == members.log_id
     assert node.membership.directory_of(1) == bytes([1]) * 16

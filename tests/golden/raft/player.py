@@ -312,9 +312,15 @@ class Player:
         self.waiting[n] = []
         self.applied[n] = snapshot.data.decode().split() if snapshot else []
         self.nodes[n] = RaftNode(
-            n, voters, _Evenly(n), self.options, self.now,
-            hard_state=hard, snapshot=snapshot, entries=log,
-        )  # fmt: skip
+            n,
+            voters,
+            _Evenly(n),
+            self.options,
+            self.now,
+            hard_state=hard,
+            snapshot=snapshot,
+            entries=log,
+        )
         self.roles[n] = "follower"
         self._pump(n)
 

@@ -17,14 +17,16 @@ pytestmark = MARKS
     look={
         "pegel cluster health": r"^degraded\n.*\n +broker \d .*is (down|fenced)",
         "pegel cluster events --last 20": r"broker \d was fenced \(its process had exited",
-        "pegel explain TOPIC PARTITION":
-            r"^Broker \d leads .*because broker \d, the previous leader",
+        "pegel explain TOPIC PARTITION": (
+            r"^Broker \d leads .*because broker \d, the previous leader"
+        ),
         "systemctl status pegel": '"ready": true',
         "journalctl -u pegel -p warning": "",
-        "journalctl -u pegel | grep 'partition=TOPIC-PARTITION '":
-            r"elected partition=orders-0 .*reason=killed",
+        "journalctl -u pegel | grep 'partition=TOPIC-PARTITION '": (
+            r"elected partition=orders-0 .*reason=killed"
+        ),
     },
-)  # fmt: skip
+)
 def test_the_first_six_commands(trial: Trial, stage: Scene) -> None:
     trial.on(stage)
     victim = stage.cluster.leader_of(TOPIC, 0)

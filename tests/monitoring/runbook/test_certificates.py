@@ -18,8 +18,9 @@ def test_a_certificate_is_replaced(trial: Trial, tmp_path: Path) -> None:
     certificate = tmp_path / "node.pem"
     certificate.write_bytes(Path(NODE).read_bytes())
     settings = SETTINGS | {
-        "ssl.keystore.location": str(certificate), "ssl.truststore.location": AUTHORITY,
-    }  # fmt: skip
+        "ssl.keystore.location": str(certificate),
+        "ssl.truststore.location": AUTHORITY,
+    }
     cluster = LocalCluster(brokers=3, settings=settings)
     with scene(tmp_path / "prometheus", cluster=cluster, alertmanager=False) as staged:
         trial.on(staged)

@@ -47,11 +47,12 @@ def again_and_again(work: Callable[[], object]) -> Iterator[None]:
 @tries(
     "PegelSlowRequests",
     look={
-        "journalctl -u pegel | grep slow_request":
+        "journalctl -u pegel | grep slow_request": (
             r"api=Produce took_ms=\d{4,} .*phase=remote reason=it waited for replicas, "
-            r"broker {SLOW} was last",
+            r"broker {SLOW} was last"
+        ),
     },
-)  # fmt: skip
+)
 def test_a_follower_delays_writes(trial: Trial, stage: Scene) -> None:
     trial.on(stage)
     leader = stage.cluster.leader_of(TOPIC, 0)
@@ -73,11 +74,12 @@ def test_a_follower_delays_writes(trial: Trial, stage: Scene) -> None:
 @tries(
     "PegelRequestErrors",
     look={
-        "topk(5, sum by (api, error) (rate(pegel_request_errors_total[5m])))":
-            r'error="UNKNOWN_TOPIC_OR_PARTITION"} 0*[.1-9]',
+        "topk(5, sum by (api, error) (rate(pegel_request_errors_total[5m])))": (
+            r'error="UNKNOWN_TOPIC_OR_PARTITION"} 0*[.1-9]'
+        ),
         "panel Errors, by API and code of Cluster overview": r"UNKNOWN_TOPIC_OR_PARTITION",
     },
-)  # fmt: skip
+)
 def test_a_client_requests_a_topic_that_does_not_exist(trial: Trial, stage: Scene) -> None:
     trial.on(stage)
 
@@ -146,9 +148,15 @@ def test_clients_send_more_requests_than_a_broker_can_answer(trial: Trial, stage
     trial.clears()
 
 
-@tries("PegelStalledConsumer", look={EXPLAIN: "committed nothing new", DESCRIBE: "Stable"}, do={
-    "pegel consume TOPIC --partition PARTITION --offset OFFSET --max-records 1 --json": r'"offset"',
-})  # fmt: skip
+@tries(
+    "PegelStalledConsumer",
+    look={EXPLAIN: "committed nothing new", DESCRIBE: "Stable"},
+    do={
+        "pegel consume TOPIC --partition PARTITION --offset OFFSET --max-records 1 --json": (
+            r'"offset"'
+        ),
+    },
+)
 def test_a_consumer_hangs(trial: Trial, stage: Scene) -> None:
     trial.on(stage)
     trial.names(1, TOPIC=TOPIC, GROUP=GROUP, PARTITION=0, OFFSET=-1)

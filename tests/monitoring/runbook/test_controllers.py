@@ -80,10 +80,13 @@ def test_no_controller_can_reach_another(trial: Trial, cuttable: Scene) -> None:
     trial.clears()
 
 
-@tries("PegelFencedBrokers", look={
-    "journalctl -u pegel | grep 'fenced '": r" fenced broker={BROKER} reason=hung ",
-    "journalctl -u pegel | grep 'heartbeat failed'": "no active controller answered",
-})  # fmt: skip
+@tries(
+    "PegelFencedBrokers",
+    look={
+        "journalctl -u pegel | grep 'fenced '": r" fenced broker={BROKER} reason=hung ",
+        "journalctl -u pegel | grep 'heartbeat failed'": "no active controller answered",
+    },
+)
 def test_a_broker_cannot_reach_the_controllers(trial: Trial, cuttable: Scene) -> None:
     trial.on(cuttable)
     cut_off = cuttable.another()
@@ -101,11 +104,12 @@ def test_a_broker_cannot_reach_the_controllers(trial: Trial, cuttable: Scene) ->
 @tries(
     "PegelRaftLeaderFlapping",
     look={
-        "journalctl -u pegel | grep active_controller":
-            r" active_controller controller=(.*\n)+.*inactive_controller term=.*leader=",
+        "journalctl -u pegel | grep active_controller": (
+            r" active_controller controller=(.*\n)+.*inactive_controller term=.*leader="
+        ),
         "instance:pegel_event_loop_lag_seconds:p99_5m": r"} \d",
     },
-)  # fmt: skip
+)
 def test_leaders_hang_repeatedly(trial: Trial, stage: Scene, tmp_path: Path) -> None:
     with slower(stage, tmp_path, speed=10) as watched:
         trial.on(watched)

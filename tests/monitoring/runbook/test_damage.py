@@ -65,11 +65,14 @@ def test_one_replica_is_corrupt(trial: Trial, stage: Scene) -> None:
     trial.sees("pegel topics describe TOPIC", r"^ +0 +\d +\d+ +\S+ +\S*{N}", seconds=20)
 
 
-@tries("PegelMetadataErrors", look={
-    "journalctl -u pegel | grep 'cannot host'": (
-        r"cannot host unhosted-0: .*/unhosted-0/0+\.log.*byte \d+"
-    ),
-})  # fmt: skip
+@tries(
+    "PegelMetadataErrors",
+    look={
+        "journalctl -u pegel | grep 'cannot host'": (
+            r"cannot host unhosted-0: .*/unhosted-0/0+\.log.*byte \d+"
+        ),
+    },
+)
 def test_a_replica_cannot_be_opened(trial: Trial, stage: Scene) -> None:
     trial.on(stage)
     _leader, follower = _two_replicas(stage, "unhosted")

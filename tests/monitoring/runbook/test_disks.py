@@ -18,9 +18,10 @@ from tests.monitoring.theatre import MARKS, SETTINGS, Scene, disk_of, scene, sma
 pytestmark = MARKS
 # Like a disk a thousand times as large, on which five minutes are enough as well.
 SMALL = SETTINGS | {
-    "log.retention.check.interval.ms": "1000", "log.segment.delete.delay.ms": "1000",
+    "log.retention.check.interval.ms": "1000",
+    "log.segment.delete.delay.ms": "1000",
     "log.segment.bytes": str(2 << 20),
-}  # fmt: skip
+}
 RETENTION = "pegel topics alter TOPIC --set retention.bytes=BYTE"
 
 
@@ -111,11 +112,12 @@ def test_a_full_disk_rejects_records(trial: Trial, tmp_path: Path) -> None:
 @tries(
     "PegelDiskFillsIn4Hours",
     look={
-        "topk(5, sum by (topic) (deriv(pegel_partition_size_bytes[1h])))":
-            r'^{topic="growing"} [1-9]\d{3}',
+        "topk(5, sum by (topic) (deriv(pegel_partition_size_bytes[1h])))": (
+            r'^{topic="growing"} [1-9]\d{3}'
+        ),
     },
     do={RETENTION: "^altered topic"},
-)  # fmt: skip
+)
 def test_a_topic_grows_quickly(trial: Trial, tmp_path: Path) -> None:
     with small_disk(tmp_path / "disk", 256) as disk:
         cluster = LocalCluster(brokers=3, settings=SMALL, data_dir=disk.directory / "data")

@@ -166,7 +166,7 @@ def test_a_replica_required_for_writes_hangs(trial: Trial, stage: Scene) -> None
     "PegelUnderReplicated",
     look={DESCRIBE: r"^ +0 +\d +\d+ +(?=\S*{N})\S+ +(?!\S*{N})\S+ "},
     do={SERVE: "ready", "pegel_replica_fetch_lag_max_records": r"} \d{1,2}$"},
-)  # fmt: skip
+)
 def test_a_replica_is_out_of_sync(trial: Trial, stage: Scene) -> None:
     trial.on(stage)
     victim = stage.another()

@@ -67,9 +67,11 @@ def _section(alert: str, body: str) -> Section:
     parts = dict(zip(split[::2], split[1::2], strict=True))
     assert tuple(parts) == PARTS, f"{alert}: {tuple(parts)}"
     return Section(
-        alert, parts,
-        tuple(dict.fromkeys(items(parts["Look"]))), tuple(dict.fromkeys(items(parts["Do"]))),
-    )  # fmt: skip
+        alert,
+        parts,
+        tuple(dict.fromkeys(items(parts["Look"]))),
+        tuple(dict.fromkeys(items(parts["Do"]))),
+    )
 
 
 def panel_queries(item: str) -> list[str]:

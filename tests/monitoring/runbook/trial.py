@@ -23,7 +23,7 @@ from tests.monitoring.theatre import Scene
 F = TypeVar("F", bound=Callable[..., None])
 _PLACEHOLDER = re.compile(
     r"HOST:9644|:9092|\b(?:BACKUP|DATA_DIR|TOPIC|PARTITION|GROUP|FILE|LIMIT|BYTE|OFFSET|PID|ID|N)\b"
-)  # fmt: skip
+)
 READY_SECONDS = 60.0
 # The runbook's command that restarts a node.
 SERVE = "systemctl start pegel"
@@ -110,10 +110,13 @@ class Trial:
         """The values of placeholders; commands run in the directory of ``node``."""
         self._node = self.scene.cluster.nodes[node]
         self._names = {
-            "HOST:9644": self._node.http, ":9092": f":{self._node.client.rpartition(':')[2]}",
+            "HOST:9644": self._node.http,
+            ":9092": f":{self._node.client.rpartition(':')[2]}",
             "DATA_DIR": str(self.scene.cluster.data_dir),
-            "N": str(node), "ID": str(node), "PID": str(self._node.pid),
-        } | {name: str(value) for name, value in names.items()}  # fmt: skip
+            "N": str(node),
+            "ID": str(node),
+            "PID": str(self._node.pid),
+        } | {name: str(value) for name, value in names.items()}
 
     def fires(self, seconds: float = 90) -> None:
         """Waits until the expression is true in a real Prometheus for as long as the rule
@@ -181,9 +184,15 @@ class Trial:
     def _shell(self, command: str) -> tuple[int, str]:
         """The exit code and whole output of a command in the node's directory."""
         done = subprocess.run(
-            ["sh", "-c", command], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
-            env=self._environment(), cwd=self._node.data_dir, timeout=120, check=False,
-        )  # fmt: skip
+            ["sh", "-c", command],
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+            text=True,
+            env=self._environment(),
+            cwd=self._node.data_dir,
+            timeout=120,
+            check=False,
+        )
         return done.returncode, done.stdout
 
     def gone(self) -> None:
@@ -207,9 +216,14 @@ class Trial:
         node = self._node
         node.process = subprocess.Popen(
             ["sh", "-c", f"exec {command} --json --until-eof"],
-            stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True,
-            start_new_session=True, env=self._environment(), cwd=node.data_dir.parent,
-        )  # fmt: skip
+            stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.PIPE,
+            text=True,
+            start_new_session=True,
+            env=self._environment(),
+            cwd=node.data_dir.parent,
+        )
         node.pid, node.alive, node.paused = node.process.pid, True, False
 
         def ready() -> bool:

@@ -426,10 +426,21 @@ def _facts(n: int, node: Node, replica: LocalReplica) -> Facts:
     if isinstance(state, Leader):
         led = (state.isr, state.proposed, state.partition_epoch)
     return (
-        n, node, replica, type(state), state.epoch, led, core.high_watermark, log,
-        log.stable_offset, log.offline, log.deleted, len(buffers), tail._head,
+        n,
+        node,
+        replica,
+        type(state),
+        state.epoch,
+        led,
+        core.high_watermark,
+        log,
+        log.stable_offset,
+        log.offline,
+        log.deleted,
+        len(buffers),
+        tail._head,
         buffers[-1] if buffers else None,
-    )  # fmt: skip
+    )
 
 
 def _name(there: list[tuple[int, LocalReplica]]) -> str:

@@ -132,14 +132,19 @@ class Member:
         for topic_id, partition in sorted(self.reading):
             listed.setdefault(topic_id, []).append(partition)
         request = ConsumerGroupHeartbeatRequest(
-            group_id=GROUP, member_id=self.name, member_epoch=epoch, rebalance_timeout_ms=10_000,
+            group_id=GROUP,
+            member_id=self.name,
+            member_epoch=epoch,
+            rebalance_timeout_ms=10_000,
             subscribed_topic_names=[MAIN],
             topic_partitions=[TopicPartitions(topic_id=t, partitions=p) for t, p in listed.items()],
-        )  # fmt: skip
+        )
         return await self.coordinator.ask(
-            request, ConsumerGroupHeartbeatResponse, lambda answer: answer.error_code,
+            request,
+            ConsumerGroupHeartbeatResponse,
+            lambda answer: answer.error_code,
             timeout=within,
-        )  # fmt: skip
+        )
 
     async def end(self, *, leaves: bool) -> None:
         self.read(set())

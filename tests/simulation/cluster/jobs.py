@@ -195,10 +195,16 @@ class Worker:
             topic_id=topic_id, partitions=[f.FetchPartition(partition_index=self.partition)]
         )
         request = f.ShareFetchRequest(
-            group_id=GROUP, member_id=self.name, share_session_epoch=self.epoch, max_wait_ms=500,
-            min_bytes=1, max_records=5, batch_size=5, share_acquire_mode=1,
+            group_id=GROUP,
+            member_id=self.name,
+            share_session_epoch=self.epoch,
+            max_wait_ms=500,
+            min_bytes=1,
+            max_records=5,
+            batch_size=5,
+            share_acquire_mode=1,
             topics=[] if self.epoch else [topic],
-        )  # fmt: skip
+        )
         asked = self.jobs.cluster.now
         try:
             response = await self._ask(leader, request, f.ShareFetchResponse)
@@ -226,9 +232,11 @@ class Worker:
             partition_index=self.partition, acknowledgement_batches=[said]
         )
         request = a.ShareAcknowledgeRequest(
-            group_id=GROUP, member_id=self.name, share_session_epoch=self.epoch,
+            group_id=GROUP,
+            member_id=self.name,
+            share_session_epoch=self.epoch,
             topics=[a.AcknowledgeTopic(topic_id=topic_id, partitions=[partition])],
-        )  # fmt: skip
+        )
         about = {(self.partition, offset) for offset in range(first, last + 1)}
         if kind == REJECT:
             self.jobs.rejected |= about

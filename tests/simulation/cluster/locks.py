@@ -144,9 +144,11 @@ class Locks:
         (found,) = (await caller.sure([t.StateOperation(key=key)])).results
         before = found.entries[0] if found.entries else None
         same = t.StateComparison(
-            key=key, target=CompareTarget.MOD_REVISION, operator=CompareOperator.EQUAL,
+            key=key,
+            target=CompareTarget.MOD_REVISION,
+            operator=CompareOperator.EQUAL,
             number=before.mod_revision if before else 0,
-        )  # fmt: skip
+        )
         put = t.StateOperation(kind=OperationKind.PUT, key=key, value=value)
         response = await caller.sure([put], [same], [t.StateOperation(key=key)])
         (found,) = response.results
@@ -181,9 +183,13 @@ class Locks:
     async def _wait_for_turn(self, caller: Caller, session: Session, key: str, token: int) -> None:
         prefix = queue_prefix(LOCKS, LOCK)
         before = t.StateOperation(
-            key=prefix, range_end=prefix_end(prefix), created_before=token, limit=1,
-            order=Order.NEWEST_FIRST, keys_only=True,
-        )  # fmt: skip
+            key=prefix,
+            range_end=prefix_end(prefix),
+            created_before=token,
+            limit=1,
+            order=Order.NEWEST_FIRST,
+            keys_only=True,
+        )
         look = [before, t.StateOperation(key=key)]
         response: t.StateTransactionResponse | w.WatchStateResponse | None = None
         while True:
@@ -279,9 +285,11 @@ class Session:
     async def open(self) -> None:
         sent_at = self._cluster.now
         request = s.StateSessionRequest(
-            kind=SessionRequestKind.OPEN, ttl_ms=round(TTL * 1000), name=self._caller.name,
+            kind=SessionRequestKind.OPEN,
+            ttl_ms=round(TTL * 1000),
+            name=self._caller.name,
             request_id=self._caller.new_id(),
-        )  # fmt: skip
+        )
         self.session_id = (
             await self._caller.until_answered(request, s.StateSessionResponse)
         ).session_id
@@ -306,9 +314,10 @@ class Session:
     async def close(self) -> None:
         self.stop()
         request = s.StateSessionRequest(
-            kind=SessionRequestKind.CLOSE, session_id=self.session_id,
+            kind=SessionRequestKind.CLOSE,
+            session_id=self.session_id,
             request_id=self._caller.new_id(),
-        )  # fmt: skip
+        )
         await self._caller.ask(request, s.StateSessionResponse)
 
     def stop(self) -> None:
@@ -339,9 +348,12 @@ class Caller:
         endpoint = self.random.choice([at for _, at in sorted(metadata.view.brokers.items())])
         try:
             return await self.client._cluster.pool.ask(
-                endpoint, request, response_type, purpose=f"{self.name}{purpose}",
+                endpoint,
+                request,
+                response_type,
+                purpose=f"{self.name}{purpose}",
                 timeout=ANSWER_WITHIN + more,
-            )  # fmt: skip
+            )
         except (PegelError, TimeoutError):
             metadata.request_refresh()
             await asyncio.sleep(0.05)
@@ -376,9 +388,12 @@ class Caller:
     ) -> t.StateTransactionResponse:
         """Raises NoAnswerError."""
         request = t.StateTransactionRequest(
-            request_id=self.new_id(), compares=[*compares], success=success, failure=[*failure],
+            request_id=self.new_id(),
+            compares=[*compares],
+            success=success,
+            failure=[*failure],
             everywhere=everywhere,
-        )  # fmt: skip
+        )
         return await self.until_answered(request, t.StateTransactionResponse)
 
     async def watch(
@@ -389,8 +404,10 @@ class Caller:
         reads: Sequence[t.StateOperation] = (),
     ) -> w.WatchStateResponse | None:
         request = w.WatchStateRequest(
-            ranges=ranges, from_revision=from_revision, max_wait_ms=round(seconds * 1000),
+            ranges=ranges,
+            from_revision=from_revision,
+            max_wait_ms=round(seconds * 1000),
             reads=[*reads],
-        )  # fmt: skip
+        )
         response = await self.ask(request, w.WatchStateResponse, seconds, "-watch")
         return None if response is None or response.error_code else response

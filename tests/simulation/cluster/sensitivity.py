@@ -81,13 +81,28 @@ def notice(name: str, first: int, seeds: int) -> Notice:
 def notice_by_suites(name: str, *paths: str) -> str | None:
     """The first test that fails without the safeguard; None if all pass."""
     command = [
-        sys.executable, "-m", "pytest", "-x", "-q", "-p", "no:cacheprovider", "-p", "no:xdist",
-        "-p", "tests.simulation.cluster.mutant", *(paths or _suites(SAFEGUARDS[name])),
-    ]  # fmt: skip
+        sys.executable,
+        "-m",
+        "pytest",
+        "-x",
+        "-q",
+        "-p",
+        "no:cacheprovider",
+        "-p",
+        "no:xdist",
+        "-p",
+        "tests.simulation.cluster.mutant",
+        *(paths or _suites(SAFEGUARDS[name])),
+    ]
     done = subprocess.run(
-        command, cwd=ROOT, env={**os.environ, VARIABLE: name}, capture_output=True, text=True,
-        check=False, timeout=600,
-    )  # fmt: skip
+        command,
+        cwd=ROOT,
+        env={**os.environ, VARIABLE: name},
+        capture_output=True,
+        text=True,
+        check=False,
+        timeout=600,
+    )
     failed = [line for line in done.stdout.splitlines() if line.startswith("FAILED ")]
     return failed[0].removeprefix("FAILED ").split(" - ")[0] if failed else None
 

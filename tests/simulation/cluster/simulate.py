@@ -214,9 +214,10 @@ class _Run:
         lost = out_of_reach(cluster, self.broken)
         ends, groups = readable_ends(cluster, lost), coordinator_of(GROUP) not in lost
         self._gets_on(
-            "a reader does not get on", READ_WITHIN,
+            "a reader does not get on",
+            READ_WITHIN,
             lambda: readers_behind(cluster, ends, groups=groups),
-        )  # fmt: skip
+        )
         epochs = self.epochs
         if epochs is not None and coordinator_of(epochs.name) not in lost:
             self._gets_on("a group with epochs does not get on", READ_WITHIN, epochs.behind)
@@ -351,12 +352,19 @@ def _simulate(seed: int, only: Sequence[int] | None, trace: Trace) -> Report:
         cluster.violations += [f"unhandled: {problem}" for problem in cluster.problems()]
         cluster.close()
     return Report(
-        seed, run.chosen, cluster.violations, cluster.trace.digest, cluster.now,
-        0.0, cluster.trace.events, run.observer.appends,
+        seed,
+        run.chosen,
+        cluster.violations,
+        cluster.trace.digest,
+        cluster.now,
+        0.0,
+        cluster.trace.events,
+        run.observer.appends,
         sum(sent.acknowledged for sent in cluster.history.sent.values()),
         sum(len(part) for parts in cluster.history.reads.values() for part in parts),
-        run.healed_in, cluster.trace.lines,
-    )  # fmt: skip
+        run.healed_in,
+        cluster.trace.lines,
+    )
 
 
 def shrink(seed: int, faults: int, fails: Sequence[int] | None = None) -> list[int]:

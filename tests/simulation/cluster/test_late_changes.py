@@ -20,9 +20,10 @@ def test_a_broker_that_stood_still_does_not_make_changes_for_clients_that_are_go
             operation = t.StateOperation(kind=OperationKind.PUT, key=key, value=b"v")
             await client._cluster.pool.ask(
                 brokers[paused],
-                t.StateTransactionRequest(success=[operation]), t.StateTransactionResponse,
+                t.StateTransactionRequest(success=[operation]),
+                t.StateTransactionResponse,
                 timeout=3.0,
-            )  # fmt: skip
+            )
 
         async def keys() -> list[str]:
             return [*(await client.state.entries()).entries]

@@ -112,7 +112,12 @@ def test_a_seed_always_gives_the_same_history() -> None:
         command += ["--seed", str(seed)]
     for hash_seed in ("1", "2024"):
         there = subprocess.run(
-            command, cwd=ROOT, env={**os.environ, "PYTHONHASHSEED": hash_seed},
-            capture_output=True, text=True, check=True, timeout=300,
-        )  # fmt: skip
+            command,
+            cwd=ROOT,
+            env={**os.environ, "PYTHONHASHSEED": hash_seed},
+            capture_output=True,
+            text=True,
+            check=True,
+            timeout=300,
+        )
         assert there.stdout.split() == here

@@ -79,9 +79,13 @@ def test_the_code_of_each_safeguard_exists(name: str) -> None:
     with without(safeguard):
         pass
     gone = safeguard.__class__(
-        safeguard.name, safeguard.module, safeguard.owner, safeguard.function,
-        "no such text", "",
-    )  # fmt: skip
+        safeguard.name,
+        safeguard.module,
+        safeguard.owner,
+        safeguard.function,
+        "no such text",
+        "",
+    )
     with pytest.raises(SafeguardMovedError), without(gone):
         pass
 

@@ -34,9 +34,12 @@ FIRST = 4
 
 def _open_client(cluster: Cluster, machine: Machine, loop: SimLoop) -> AsyncClient:
     return AsyncClient(
-        cluster.bootstrap, options=ClientOptions(client_id=machine.name), clock=machine.clock,
-        network=cluster.network.for_process(loop, machine.name), rng=Random(machine.name),
-    )  # fmt: skip
+        cluster.bootstrap,
+        options=ClientOptions(client_id=machine.name),
+        clock=machine.clock,
+        network=cluster.network.for_process(loop, machine.name),
+        rng=Random(machine.name),
+    )
 
 
 class Screen:
@@ -216,8 +219,11 @@ def test_the_first_screen_describes_failures_correctly(failure: Callable[[Story]
                 assert screen.says(cause) if cause else not screen.lines, (second, screen.lines)
         told.pass_time(1.5)
         for second, claims in shown:
-            lately = [found for at, found in producers.seen
-                      if second - TRUE_AFTER <= at - began < second + 0.5]  # fmt: skip
+            lately = [
+                found
+                for at, found in producers.seen
+                if second - TRUE_AFTER <= at - began < second + 0.5
+            ]
             assert claims in lately, second
 
 

@@ -74,15 +74,21 @@ class Copying:
             try:
                 async with (
                     client.consumer(
-                        MAIN, group=COPIERS, offset_reset="earliest", commit="manual",
-                        isolation="read_committed", max_wait=1.0, session_timeout=6.0,
+                        MAIN,
+                        group=COPIERS,
+                        offset_reset="earliest",
+                        commit="manual",
+                        isolation="read_committed",
+                        max_wait=1.0,
+                        session_timeout=6.0,
                         heartbeat_interval=0.5,
                     ) as consumer,
                     client.producer(
-                        transactional_id=transactional_id, transaction_timeout=TIMEOUT,
+                        transactional_id=transactional_id,
+                        transaction_timeout=TIMEOUT,
                         delivery_timeout=8.0,
                     ) as producer,
-                ):  # fmt: skip
+                ):
                     self._begin(producer)
                     number = 0
                     while loop.time() < until and not cluster.work_ends:
@@ -146,9 +152,11 @@ class Copying:
                 self.ledger.reads[name, place].append(part)
             try:
                 async with client.consumer(
-                    partitions=places, offset_reset="earliest", isolation="read_committed",
+                    partitions=places,
+                    offset_reset="earliest",
+                    isolation="read_committed",
                     max_wait=1.0,
-                ) as reader:  # fmt: skip
+                ) as reader:
                     while loop.time() < until and not cluster.work_ends:
                         batch = await reader.next_batch(timeout=1.0)
                         if batch is not None:

@@ -105,9 +105,10 @@ class Pipe:
                 receiver = self._receiver
                 if trace.hashed:
                     trace.add(
-                        now, f"{self.source}>{self.target} #{receiver.number} "
+                        now,
+                        f"{self.source}>{self.target} #{receiver.number} "
                         f"{len(data)} {zlib.crc32(data):08x}",
-                    )  # fmt: skip
+                    )
                 else:
                     trace.events += 1
                 receiver.on_data(data)

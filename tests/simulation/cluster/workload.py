@@ -195,9 +195,14 @@ async def _join(cluster: Cluster, client: pegel.AsyncClient, name: str, r: Rando
         done: dict[TopicPartition, int] = {}
         try:
             async with client.consumer(
-                MAIN, group=GROUP, offset_reset="earliest", commit="manual", max_wait=1.0,
-                session_timeout=6.0, heartbeat_interval=0.5,
-            ) as member:  # fmt: skip
+                MAIN,
+                group=GROUP,
+                offset_reset="earliest",
+                commit="manual",
+                max_wait=1.0,
+                session_timeout=6.0,
+                heartbeat_interval=0.5,
+            ) as member:
                 while loop.time() < until and not cluster.work_ends:
                     batch = await member.next_batch(timeout=1.0)
                     if batch is not None:

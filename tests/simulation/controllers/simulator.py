@@ -195,9 +195,11 @@ class Simulation:
     async def _follow(self, broker: Broker, channel: ControllerChannel) -> None:
         while True:
             request = m.MetadataFetchRequest(
-                broker.node_id, broker.image.index, max_wait_ms=500,
+                broker.node_id,
+                broker.image.index,
+                max_wait_ms=500,
                 applied_index=broker.image.index,
-            )  # fmt: skip
+            )
             try:
                 response = await channel.call("metadata_fetch", request, 60)
             except RpcError:
@@ -300,9 +302,12 @@ class Simulation:
             return None
         isr = (leader.node_id,) if len(state.isr) > 1 else BROKERS
         item = m.AlterPartitionItem(
-            found.topic_id, 0, state.leader_epoch, state.partition_epoch,
+            found.topic_id,
+            0,
+            state.leader_epoch,
+            state.partition_epoch,
             tuple(m.IsrMember(member) for member in isr),
-        )  # fmt: skip
+        )
         request = m.AlterPartitionRequest(leader.node_id, leader.epoch, (item,))
         return "change ISR", (found.topic_id, state.partition_epoch), "alter_partition", request
 
@@ -406,9 +411,12 @@ def _output(name: str, body: list[object]) -> Any:
             return error == 0
     altered = m.AlterPartitionResponse.from_wire(body).partitions[0]
     _expect(
-        altered.error, 0, ErrorCode.INVALID_UPDATE_VERSION, ErrorCode.UNKNOWN_TOPIC_ID,
+        altered.error,
+        0,
+        ErrorCode.INVALID_UPDATE_VERSION,
+        ErrorCode.UNKNOWN_TOPIC_ID,
         ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
-    )  # fmt: skip
+    )
     if altered.error == 0:
         return altered.partition_epoch
     return "conflict" if altered.error == ErrorCode.INVALID_UPDATE_VERSION else "gone"

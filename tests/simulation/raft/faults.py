@@ -56,13 +56,24 @@ STORIES: dict[str, dict[str, float]] = {
     # A leadership transfer takes effect long after the leader has abandoned it.
     "late hand-over": {"transfer": 0.03, "slow_message": 0.3, "slow_message_max": 1.5},
     # A leader commits entries before its own disk has them, and dies.
-    "slow leader": {"slow_leader": 0.7, "slow_sync_max": 0.5, "strike": 0.3, "cut": 0.01,
-                    "lost": 0.1, "propose": 0.2},
+    "slow leader": {
+        "slow_leader": 0.7,
+        "slow_sync_max": 0.5,
+        "strike": 0.3,
+        "cut": 0.01,
+        "lost": 0.1,
+        "propose": 0.2,
+    },
     # With an even number of voters, leaders make membership changes without knowing of each
     # other's.
-    "rival memberships": {"membership": 0.4, "eager": 1.0, "cut_new_leader": 0.3, "strike": 0.2,
-                          "cut": 0.01},
-}  # fmt: skip
+    "rival memberships": {
+        "membership": 0.4,
+        "eager": 1.0,
+        "cut_new_leader": 0.3,
+        "strike": 0.2,
+        "cut": 0.01,
+    },
+}
 
 
 class Faults:

@@ -106,9 +106,15 @@ class Simulator:
     def _node_from_disk(self, n: int, randomness: random.Random) -> RaftNode:
         hard, snapshot, log = self.disk[n]
         return RaftNode(
-            n, self.voters, randomness, self.options, self.now,
-            hard_state=hard, snapshot=snapshot, entries=log,
-        )  # fmt: skip
+            n,
+            self.voters,
+            randomness,
+            self.options,
+            self.now,
+            hard_state=hard,
+            snapshot=snapshot,
+            entries=log,
+        )
 
     def crash(self, n: int) -> None:
         """Any prefix of the waiting writes may have reached the disk; nobody was notified."""
@@ -206,8 +212,10 @@ class Simulator:
             self._cut({n})
         elif r.random() < faults.part_leaders:
             deposed = [m for m, v in self.nodes.items() if m != n and isinstance(v.state, Leader)]
-            self._cut(set(), [pair for m in deposed for other in self.servers
-                              for pair in ((n, m), (m, other))])  # fmt: skip
+            self._cut(
+                set(),
+                [pair for m in deposed for other in self.servers for pair in ((n, m), (m, other))],
+            )
         if r.random() < faults.slow_leader:
             self.slow = [n]
         if r.random() < faults.eager:

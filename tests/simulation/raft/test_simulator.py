@@ -31,11 +31,16 @@ def test_a_seed_always_gives_the_same_history_whatever_the_hash_seed() -> None:
     command = [sys.executable, "-m", "tests.simulation.raft", "--seeds", "12", "--digest"]
     digests = {
         subprocess.run(
-            command, cwd=ROOT, env=os.environ | {"PYTHONHASHSEED": hash_seed},
-            check=True, capture_output=True, text=True, timeout=300,
+            command,
+            cwd=ROOT,
+            env=os.environ | {"PYTHONHASHSEED": hash_seed},
+            check=True,
+            capture_output=True,
+            text=True,
+            timeout=300,
         ).stdout
         for hash_seed in ("1", "2")
-    }  # fmt: skip
+    }
     assert len(digests) == 1
     assert len(set(digests.pop().split())) == 12, "each seed is a history of its own"
 

@@ -59,9 +59,11 @@ async def _consumer(spec: LoadSpec) -> AsyncIterator[Any]:
 
     _check_plain()
     async with AIOKafkaConsumer(
-        spec.topic, bootstrap_servers=spec.bootstrap, group_id=spec.group or None,
+        spec.topic,
+        bootstrap_servers=spec.bootstrap,
+        group_id=spec.group or None,
         auto_offset_reset="earliest",
-    ) as consumer:  # fmt: skip
+    ) as consumer:
         yield consumer
 
 

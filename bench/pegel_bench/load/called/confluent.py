@@ -17,11 +17,16 @@ def _producer(spec: LoadSpec, meter: Meter, linger_ms: int) -> Iterator[Any]:
     """A producer that has already written something; idempotent with acks=all, like ours."""
     from confluent_kafka import Producer
 
-    producer = Producer({
-        "bootstrap.servers": spec.bootstrap, **of_librdkafka(), "enable.idempotence": True,
-        "linger.ms": linger_ms, "queue.buffering.max.messages": 2_000_000,
-        "queue.buffering.max.kbytes": 1_000_000,
-    })  # fmt: skip
+    producer = Producer(
+        {
+            "bootstrap.servers": spec.bootstrap,
+            **of_librdkafka(),
+            "enable.idempotence": True,
+            "linger.ms": linger_ms,
+            "queue.buffering.max.messages": 2_000_000,
+            "queue.buffering.max.kbytes": 1_000_000,
+        }
+    )
     for key, value in meter.each(CALL):
         producer.produce(spec.topic, value, key=key)
     producer.flush()
@@ -62,11 +67,16 @@ def _produce_and_flush(spec: LoadSpec, meter: Meter) -> None:
 def _consumer(spec: LoadSpec) -> Iterator[Any]:
     from confluent_kafka import OFFSET_BEGINNING, Consumer, TopicPartition
 
-    consumer = Consumer({
-        "bootstrap.servers": spec.bootstrap, **of_librdkafka(),
-        "group.id": spec.group or "unused", "enable.auto.commit": bool(spec.group),
-        "auto.offset.reset": "earliest", **spec.client_settings,
-    })  # fmt: skip
+    consumer = Consumer(
+        {
+            "bootstrap.servers": spec.bootstrap,
+            **of_librdkafka(),
+            "group.id": spec.group or "unused",
+            "enable.auto.commit": bool(spec.group),
+            "auto.offset.reset": "earliest",
+            **spec.client_settings,
+        }
+    )
     if spec.group:
         consumer.subscribe([spec.topic])
     else:

@@ -34,9 +34,14 @@ class CommittedOffset(NamedTuple):
     @classmethod
     def from_value(cls, value: OffsetCommitValue) -> CommittedOffset:
         return cls(
-            value.offset, value.leader_epoch, value.metadata, value.commit_timestamp,
-            value.expire_timestamp, value.topic_id, value.commit_timestamp,
-        )  # fmt: skip
+            value.offset,
+            value.leader_epoch,
+            value.metadata,
+            value.commit_timestamp,
+            value.expire_timestamp,
+            value.topic_id,
+            value.commit_timestamp,
+        )
 
 
 @lru_cache(maxsize=4_096)

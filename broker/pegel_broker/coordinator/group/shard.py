@@ -126,9 +126,15 @@ class GroupShard:
             self.groups, self._order, topics, share_options, self._timers, counters
         )
         self.consumers = ConsumerGroups(
-            self.groups, self._order, topics, consumer_options, self._timers, random,
-            counters, self._new_classic,
-        )  # fmt: skip
+            self.groups,
+            self._order,
+            topics,
+            consumer_options,
+            self._timers,
+            random,
+            counters,
+            self._new_classic,
+        )
         self._cleanup = Cleanup(
             self.groups, self._order, self._timers, options, counters, self._forget_if_vacant
         )
@@ -143,9 +149,13 @@ class GroupShard:
 
     def _new_classic(self, group_id: str) -> ClassicGroup:
         return ClassicGroup(
-            group_id, self.options, self._initial_rebalance_delay, self._timers, self._random,
+            group_id,
+            self.options,
+            self._initial_rebalance_delay,
+            self._timers,
+            self._random,
             self._counters,
-        )  # fmt: skip
+        )
 
     def _make_classic(self, group_id: str) -> ClassicGroup:
         """An empty group, which takes over the offsets of the one with its name."""
@@ -494,9 +504,12 @@ class GroupShard:
             error = ErrorCode.GROUP_ID_NOT_FOUND
         elif isinstance(group, ConsumerGroup):
             error = may_commit(
-                group, request.member_id, request.generation_id_or_member_epoch,
-                _partitions(offsets), version,
-            )  # fmt: skip
+                group,
+                request.member_id,
+                request.generation_id_or_member_epoch,
+                _partitions(offsets),
+                version,
+            )
         elif isinstance(group, ClassicGroup):
             error = requests.may_commit(group, now, request)
         elif request.generation_id_or_member_epoch >= 0:
@@ -518,9 +531,12 @@ class GroupShard:
             error = ErrorCode.GROUP_ID_NOT_FOUND
         elif isinstance(group, ConsumerGroup):
             error = may_commit_in_transaction(
-                group, request.member_id, request.group_instance_id, request.generation_id,
+                group,
+                request.member_id,
+                request.group_instance_id,
+                request.generation_id,
                 _partitions(offsets),
-            )  # fmt: skip
+            )
         elif isinstance(group, ClassicGroup):
             error = requests.may_commit_in_transaction(group, request)
         elif request.generation_id >= 0:

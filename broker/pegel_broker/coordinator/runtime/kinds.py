@@ -22,22 +22,31 @@ class CoordinatorKind:
 
 
 GROUPS = CoordinatorKind(
-    0, "__consumer_offsets", "offsets.topic.num.partitions", "offsets.topic.replication.factor",
+    0,
+    "__consumer_offsets",
+    "offsets.topic.num.partitions",
+    "offsets.topic.replication.factor",
     "offsets.topic.segment.bytes",
-)  # fmt: skip
+)
 TRANSACTIONS = CoordinatorKind(
-    1, "__transaction_state", "transaction.state.log.num.partitions",
-    "transaction.state.log.replication.factor", "transaction.state.log.segment.bytes",
+    1,
+    "__transaction_state",
+    "transaction.state.log.num.partitions",
+    "transaction.state.log.replication.factor",
+    "transaction.state.log.segment.bytes",
     "transaction.state.log.min.isr",
     (("compression.type", "uncompressed"), ("unclean.leader.election.enable", "false")),
-)  # fmt: skip
+)
 # Its records build on each other, so they are deleted and not compacted.
 SHARE_STATES = CoordinatorKind(
-    2, "__share_group_state", "share.coordinator.state.topic.num.partitions",
+    2,
+    "__share_group_state",
+    "share.coordinator.state.topic.num.partitions",
     "share.coordinator.state.topic.replication.factor",
-    "share.coordinator.state.topic.segment.bytes", "share.coordinator.state.topic.min.isr",
+    "share.coordinator.state.topic.segment.bytes",
+    "share.coordinator.state.topic.min.isr",
     (("cleanup.policy", "delete"), ("retention.ms", "-1"), ("compression.type", "producer")),
-)  # fmt: skip
+)
 BY_TOPIC = {kind.topic: kind for kind in (GROUPS, TRANSACTIONS, SHARE_STATES)}
 # Those that clients look up with FindCoordinator; only brokers use the others.
 FOR_CLIENTS = {kind.key_type: kind for kind in (GROUPS, TRANSACTIONS)}

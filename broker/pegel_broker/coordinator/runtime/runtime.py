@@ -256,8 +256,11 @@ class CoordinatorRuntime(Generic[S]):
         if count:
             _log.info(
                 "coordinator of %s-%d: %s replayed in %.3f s",
-                self.topic, partition, counted(count, "record"), took,
-            )  # fmt: skip
+                self.topic,
+                partition,
+                counted(count, "record"),
+                took,
+            )
         self._perform(shard, shard.machine.on_loaded(self._now()))
         if self._on_loaded is not None:
             self._on_loaded(partition)

@@ -115,10 +115,13 @@ class ShareGroups:
         if leader is None or core is None:
             return found
         return found._replace(
-            in_flight=core.in_flight, held=core.held(), acquired_at=core.acquired_at,
-            most_failed=core.most_failed(), archiving=core.archiving,
+            in_flight=core.in_flight,
+            held=core.held(),
+            acquired_at=core.acquired_at,
+            most_failed=core.most_failed(),
+            archiving=core.archiving,
             archiving_problem=leader.archiver.problem,
-        )  # fmt: skip
+        )
 
     def _held_back(self, key: SharePartitionKey) -> int:
         replica = self._replica(key)
@@ -174,9 +177,14 @@ class ShareGroups:
     ) -> tuple[asyncio.Future[dict[SharePartitionKey, Delivery]], dict[Place, ErrorCode]]:
         """Records for a member, as soon as there are any, and why some partitions have none."""
         fetch = ShareFetch(
-            self._replicas.purgatory, self._replicas.clock.monotonic() + max_wait, member,
-            max_records=max_records, max_bytes=max_bytes, whole=whole, waiting_from=waiting_from,
-        )  # fmt: skip
+            self._replicas.purgatory,
+            self._replicas.clock.monotonic() + max_wait,
+            member,
+            max_records=max_records,
+            max_bytes=max_bytes,
+            whole=whole,
+            waiting_from=waiting_from,
+        )
         errors = {}
         for place in places:
             # Also if the fetch is full: a new group begins where the partition ends now.
@@ -219,9 +227,15 @@ class ShareGroups:
         if isinstance(replica, ErrorCode):
             return replica
         leader = self._leaders[key] = ShareLeader(
-            key, replica, self._replicas, self.persister, self._dead_letters,
-            partial(self.options, key.group_id), self.counters, lambda: self._forget(key),
-        )  # fmt: skip
+            key,
+            replica,
+            self._replicas,
+            self.persister,
+            self._dead_letters,
+            partial(self.options, key.group_id),
+            self.counters,
+            lambda: self._forget(key),
+        )
         return leader
 
     def _read_again(self, leader: ShareLeader) -> ShareLeader | ErrorCode:

@@ -176,9 +176,12 @@ class ShareLeader:
             return
         self.state_epoch, self.is_first = persisted.state_epoch, persisted.start < 0
         self.core = SharePartition(
-            self._options().limits, start, persisted.batches,
-            is_new=self.is_first, counters=self._counters,
-        )  # fmt: skip
+            self._options().limits,
+            start,
+            persisted.batches,
+            is_new=self.is_first,
+            counters=self._counters,
+        )
         if self.is_first and self._options().begin_ms == LATEST:
             self.core.failures = Failures(skipped=start - self._replica.log.log_start_offset)
         self.serve()

@@ -120,9 +120,12 @@ class Persister:
         assert isinstance(response, s.ReadShareGroupStateSummaryResponse)
         found = response.results[0].partitions[0]
         return Summary(
-            ErrorCode(found.error_code), found.state_epoch, found.leader_epoch, found.start_offset,
+            ErrorCode(found.error_code),
+            found.state_epoch,
+            found.leader_epoch,
+            found.start_offset,
             found.delivery_complete_count,
-        )  # fmt: skip
+        )
 
     async def initialize(self, key: SharePartitionKey, start: int) -> ErrorCode:
         """Let the group begin at ``start``; leaders that know another state have to read again."""

@@ -205,9 +205,11 @@ class ShareStateShard:
             value.snapshot_epoch = known.snapshot_epoch
         elif not self._pending[key]:
             first = ShareSnapshotValue(
-                leader_epoch=value.leader_epoch, start_offset=UNCHANGED,
-                create_timestamp=now.wall_ms, write_timestamp=now.wall_ms,
-            )  # fmt: skip
+                leader_epoch=value.leader_epoch,
+                start_offset=UNCHANGED,
+                create_timestamp=now.wall_ms,
+                write_timestamp=now.wall_ms,
+            )
             records.append(snapshot_record(key, first))
         records.append(update_record(key, value))
         self._append(records, asked, effects)
@@ -258,9 +260,12 @@ class ShareStateShard:
         if known is None:
             return None
         return Stored(
-            known.state_epoch, known.leader_epoch, known.runs.start, known.completed,
+            known.state_epoch,
+            known.leader_epoch,
+            known.runs.start,
+            known.completed,
             _batches(known.runs),
-        )  # fmt: skip
+        )
 
     # -- the state machine
 
@@ -352,9 +357,13 @@ def _from_snapshot(value: ShareSnapshotValue) -> _Known:
     runs = Runs(value.start_offset)
     runs.apply(value.start_offset, decoded_batches(value.state_batches))
     return _Known(
-        value.snapshot_epoch, value.state_epoch, value.leader_epoch, value.create_timestamp,
-        value.delivery_complete_count, runs,
-    )  # fmt: skip
+        value.snapshot_epoch,
+        value.state_epoch,
+        value.leader_epoch,
+        value.create_timestamp,
+        value.delivery_complete_count,
+        runs,
+    )
 
 
 def _update(known: _Known, value: ShareUpdateValue) -> None:

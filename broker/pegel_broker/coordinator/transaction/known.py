@@ -99,20 +99,25 @@ class TransactionMetadata(NamedTuple):
 
     def _began(self, timeout_ms: int, now_ms: int, **changes: Any) -> TransactionMetadata:
         return self._change(
-            State.EMPTY, now_ms,
-            timeout_ms=timeout_ms, partitions=frozenset(), started_ms=-1, **changes,
-        )  # fmt: skip
+            State.EMPTY,
+            now_ms,
+            timeout_ms=timeout_ms,
+            partitions=frozenset(),
+            started_ms=-1,
+            **changes,
+        )
 
     def joined(
         self, partitions: Collection[TopicPartition], version: int, now_ms: int
     ) -> TransactionMetadata:
         """Add partitions to the open transaction, or begin one with them."""
         return self._change(
-            State.ONGOING, now_ms,
+            State.ONGOING,
+            now_ms,
             partitions=self.partitions.union(partitions),
             started_ms=self.started_ms if self.state is State.ONGOING else now_ms,
             version=version,
-        )  # fmt: skip
+        )
 
     def prepared(
         self, state: State, version: int, fresh_id: int | None, now_ms: int, *, fence: bool = False
@@ -141,6 +146,9 @@ class TransactionMetadata(NamedTuple):
         if self.version >= EPOCH_PER_TRANSACTION and self.next_id != NO_ID:
             changes = {"producer_id": self.next_id, "producer_epoch": 0}
         return self._change(
-            State.COMPLETE_COMMIT if committed else State.COMPLETE_ABORT, now_ms,
-            partitions=frozenset(), next_id=NO_ID, **changes,
-        )  # fmt: skip
+            State.COMPLETE_COMMIT if committed else State.COMPLETE_ABORT,
+            now_ms,
+            partitions=frozenset(),
+            next_id=NO_ID,
+            **changes,
+        )

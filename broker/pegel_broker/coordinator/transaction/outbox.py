@@ -29,8 +29,10 @@ MAX_MARKERS = 1_000
 # The partition does not need this transaction's marker (any more): a later transaction has begun
 # there, or nothing can have been written.
 _DONE = {
-    ErrorCode.NONE, ErrorCode.INVALID_PRODUCER_EPOCH, ErrorCode.UNSUPPORTED_FOR_MESSAGE_FORMAT,
-}  # fmt: skip
+    ErrorCode.NONE,
+    ErrorCode.INVALID_PRODUCER_EPOCH,
+    ErrorCode.UNSUPPORTED_FOR_MESSAGE_FORMAT,
+}
 
 
 class Ending(NamedTuple):

@@ -55,9 +55,13 @@ class AuthorizedRequest:
     # -- rights
 
     def may(
-        self, operation: Operation, resource: Resource, name: str = CLUSTER_NAME, *,
+        self,
+        operation: Operation,
+        resource: Resource,
+        name: str = CLUSTER_NAME,
+        *,
         quietly: bool = False,
-    ) -> bool:  # fmt: skip
+    ) -> bool:
         """Whether the client has this right, or a wider one if this API accepts that.
 
         ``quietly``: if not, that is not an error, and is not logged.

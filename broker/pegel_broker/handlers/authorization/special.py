@@ -44,9 +44,10 @@ def metadata(asking: AuthorizedRequest) -> Answer:
     if not wants_all:
         refused = {id(t): t for t in message.topics if not _may_describe(asking, t)}
         missing = [
-            t for t in message.topics
+            t
+            for t in message.topics
             if t.name and t.name not in asking.image.topics_by_name and id(t) not in refused
-        ]  # fmt: skip
+        ]
         if missing and _creates_topics(asking):
             refused |= {id(t): t for t in missing if not asking.may(_O.CREATE, _R.TOPIC, t.name)}
         told = asking.without("topics", refused.values(), _TOPIC_REFUSED)
@@ -110,9 +111,10 @@ def describe_topic_partitions(asking: AuthorizedRequest) -> Answer:
     else:
         first = "" if message.cursor is None else message.cursor.topic_name
         seen = [
-            name for name in asking.image.topics_by_name
+            name
+            for name in asking.image.topics_by_name
             if name >= first and asking.may(_O.DESCRIBE, _R.TOPIC, name, quietly=True)
-        ]  # fmt: skip
+        ]
         message.topics = [TopicRequest(name=name) for name in seen]
         if first not in seen:
             message.cursor = None  # that topic does not exist any more: continue with the next one
@@ -131,16 +133,18 @@ def list_groups(asking: AuthorizedRequest) -> Answer:
     if asking.may(_O.DESCRIBE, _R.CLUSTER, quietly=True):
         return asking.go_on()
     return _only(
-        asking, "groups",
+        asking,
+        "groups",
         lambda group: asking.may(_O.DESCRIBE, _R.GROUP, group.group_id, quietly=True),
-    )  # fmt: skip
+    )
 
 
 def list_transactions(asking: AuthorizedRequest) -> Answer:
     return _only(
-        asking, "transaction_states",
+        asking,
+        "transaction_states",
         lambda t: asking.may(_O.DESCRIBE, _R.TRANSACTIONAL_ID, t.transactional_id, quietly=True),
-    )  # fmt: skip
+    )
 
 
 def _only(asking: AuthorizedRequest, field: str, is_seen: Callable[[Any], bool]) -> Answer:
@@ -473,9 +477,11 @@ def describe_share_offsets(asking: AuthorizedRequest) -> Answer:
     def finish(answer: Any) -> Message:
         for group in answer.groups:
             quietly = group.group_id not in named
-            seen = [t for t in group.topics if asking.may(
-                _O.DESCRIBE, _R.TOPIC, t.topic_name, quietly=quietly
-            )]  # fmt: skip
+            seen = [
+                t
+                for t in group.topics
+                if asking.may(_O.DESCRIBE, _R.TOPIC, t.topic_name, quietly=quietly)
+            ]
             for topic in () if quietly else [t for t in group.topics if t not in seen]:
                 for partition in topic.partitions:
                     partition.start_offset = partition.lag = -1

@@ -128,9 +128,10 @@ class Load:
                                 found[int(number)] = 1
         marks, there = int.from_bytes(acknowledged), int.from_bytes(found)
         return Count(
-            acknowledged=marks.bit_count(), found=(marks & there).bit_count(),
+            acknowledged=marks.bit_count(),
+            found=(marks & there).bit_count(),
             lost=(marks & ~there).bit_count(),
-        )  # fmt: skip
+        )
 
     async def close(self) -> None:
         await self.stop()

@@ -67,10 +67,12 @@ class Owner:
             return SecretTest(sha256(said.encode()).digest(), sha256(right.encode()).digest())
 
         return Visitors(
-            world.clock.monotonic, world.random.randbytes(32), passwords=test,
+            world.clock.monotonic,
+            world.random.randbytes(32),
+            passwords=test,
             login=f"the name {self._user} and the password in {self._file} "
             f"(with curl: -u {self._user}:PASSWORD)",
-        )  # fmt: skip
+        )
 
     def _password(self) -> str:
         """Raises OSError, or ValueError if there is no password."""

@@ -101,12 +101,16 @@ class FaultPage:
             story = {"at_ms": at, "node": node, "act": act, "steps": steps}
         since = given.number("since", 0)
         return {
-            "nodes": reply["nodes"], "can_cut": IS_POSSIBLE, "story": story, "topic": TOPIC,
+            "nodes": reply["nodes"],
+            "can_cut": IS_POSSIBLE,
+            "story": story,
+            "topic": TOPIC,
             "load": {
-                "on": self._load.is_on, "acks": self._load.acks,
+                "on": self._load.is_on,
+                "acks": self._load.acks,
                 "points": [point for point in self._load.points if point[0] >= since],
             },
-        }  # fmt: skip
+        }
 
     async def _order(self, _client: AsyncClient, given: Arguments) -> Mapping[str, object]:
         act, node = given.text("act"), given.number("node")
@@ -162,17 +166,20 @@ async def _serve(
     networks = NodeNetworks(world, encryptions)
     counters = ListenerCounters()
     to_brokers = networks.of_broker(
-        config.listeners[0].name, lambda _host, _port: config.encrypts_clients, lambda: counters,
+        config.listeners[0].name,
+        lambda _host, _port: config.encrypts_clients,
+        lambda: counters,
         encrypted=False,
-    ).network  # fmt: skip
+    ).network
 
     def open_client() -> AsyncClient:
         """Raises PegelError."""
         return AsyncClient(
-            bootstrap, network=to_brokers,
+            bootstrap,
+            network=to_brokers,
             credentials=None if owner is None else owner.credentials(config),
             options=ClientOptions(client_id="page", request_timeout=_REQUEST_TIMEOUT),
-        )  # fmt: skip
+        )
 
     reader, writer = await asyncio.open_connection(sock=orders)
     live = Live(open_client, clock, shows_groups=True)
@@ -180,15 +187,22 @@ async def _serve(
     foreman = NodeControl(reader, writer)
     workshop = FaultPage(foreman, load, live, clock)
     site = PageSite(
-        live, Desk(open_client), lambda: (Access.CHANGE, ()), {"workshop": True},
+        live,
+        Desk(open_client),
+        lambda: (Access.CHANGE, ()),
+        {"workshop": True},
         {**answers(schemas_of(config, clock)), **workshop.answers()},
-    )  # fmt: skip
+    )
     about = text_page("the live page of a cluster: open it in a browser\n")
     server = HttpServer(
-        networks.of_pages(counters, encrypted=False).network, ThreadDiskQueue,
-        {"/": lambda _request: about}, {}, counters,
-        None if owner is None else owner.visitors(world), site=site,
-    )  # fmt: skip
+        networks.of_pages(counters, encrypted=False).network,
+        ThreadDiskQueue,
+        {"/": lambda _request: about},
+        {},
+        counters,
+        None if owner is None else owner.visitors(world),
+        site=site,
+    )
     await server.start("", 0)
     # When the password changes, exit; the next browser starts a new process with new clients.
     ends = [foreman.listen()] if owner is None else [foreman.listen(), owner.until_replaced()]

@@ -36,16 +36,16 @@ def tell_story(
     """
     steps = [Step(what="pressed", ms=0, node=node)]
     since = [item for item in news if item["at_ms"] >= pressed_ms]
-    fenced = next(
-        (i for i in since if i["kind"] == BROKER_FENCED and i["broker"] == node), None
-    )  # fmt: skip
+    fenced = next((i for i in since if i["kind"] == BROKER_FENCED and i["broker"] == node), None)
     if fenced is not None:
         steps.append(Step(what="fenced", ms=_effective_ms(fenced) - pressed_ms, node=node))
     elected = [
-        item for item in since
+        item
+        for item in since
         if item["kind"] == PARTITION_CHANGED
-        and item["old_leader"] == node and item["leader"] not in {node, -1}
-    ]  # fmt: skip
+        and item["old_leader"] == node
+        and item["leader"] not in {node, -1}
+    ]
     ours = next((item for item in elected if _names(item, topic)), None) or next(
         (item for item in elected if _may_mean(item)), None
     )

@@ -243,8 +243,12 @@ class Cleaner:
             keys.release()
         _log.info(
             "compacted %s-%d up to offset %d: %d bytes of %d are left",
-            log.topic, log.partition, log.cleaned_offset, log.size_bytes, before,
-        )  # fmt: skip
+            log.topic,
+            log.partition,
+            log.cleaned_offset,
+            log.size_bytes,
+            before,
+        )
         return True
 
     def _rules(self, log: PartitionLog) -> decisions.Rules:

@@ -270,9 +270,14 @@ def _compact_batch(
         return whole if keep_empty else None
     try:
         return retain_records(
-            chunk, position, header, keep,
-            delete_horizon_ms=horizon_ms, renews_horizon=is_dirty, keep_empty=keep_empty,
-        )  # fmt: skip
+            chunk,
+            position,
+            header,
+            keep,
+            delete_horizon_ms=horizon_ms,
+            renews_horizon=is_dirty,
+            keep_empty=keep_empty,
+        )
     except CorruptBatchError:
         # Brokers do not parse records when they accept them, so a client may have written invalid
         # ones. The batch is kept as it is: that is no reason to take the replica offline.
@@ -319,9 +324,13 @@ def _compact_marker(
         return whole
     _check_crc(chunk, position, header)
     return retain_records(
-        chunk, position, header, lambda *_: True, delete_horizon_ms=rules.horizon_ms,
+        chunk,
+        position,
+        header,
+        lambda *_: True,
+        delete_horizon_ms=rules.horizon_ms,
         renews_horizon=True,
-    )  # fmt: skip
+    )
 
 
 def _check_crc(buffer: Buffer, position: int, header: BatchHeader) -> None:

@@ -437,12 +437,19 @@ class LogDirectory:
         if full != self._was_full:
             self._was_full = full
             level = logging.ERROR if full else logging.INFO
-            _log.log(level, Event(
-                "disk_full" if full else "disk_has_room", dir=self.path, free_bytes=int(room.free),
-                reserve_bytes=room.reserve,
-                advice="writes are refused until you delete topics or records, or enlarge the disk"
-                if full else "writes are accepted again",
-            ))  # fmt: skip
+            _log.log(
+                level,
+                Event(
+                    "disk_full" if full else "disk_has_room",
+                    dir=self.path,
+                    free_bytes=int(room.free),
+                    reserve_bytes=room.reserve,
+                    advice="writes are refused until you delete topics or records, "
+                    "or enlarge the disk"
+                    if full
+                    else "writes are accepted again",
+                ),
+            )
         if full and self._look_timer is None and not self._closed:
             self._look_timer = self._loop.call_later(LOOK_INTERVAL_FULL, self._look_again)
 

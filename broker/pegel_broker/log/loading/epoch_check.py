@@ -92,9 +92,14 @@ def epochs_of_log(disk: Disk, segments: Sequence[Segment], progress: LoadProgres
         file = disk.open(segment.path())
         try:
             end = recovery.scan_batches(
-                progress.counting(file.read), segment.size, 0, segment.base_offset, on_batch,
-                gaps=True, checksums=False,
-            )  # fmt: skip
+                progress.counting(file.read),
+                segment.size,
+                0,
+                segment.base_offset,
+                on_batch,
+                gaps=True,
+                checksums=False,
+            )
         finally:
             file.close()
         if end.problem is not None:

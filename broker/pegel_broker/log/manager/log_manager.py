@@ -106,9 +106,12 @@ class LogManager:
                 progress=self._progress[directory.path],
             )
             call = partial(
-                open_directory.open_with_held_room, directory.held_room,
-                directory.disk, directory.path, options,
-            )  # fmt: skip
+                open_directory.open_with_held_room,
+                directory.held_room,
+                directory.disk,
+                directory.path,
+                options,
+            )
             jobs.append(directory.writes.submit(call))
         results = await asyncio.gather(*jobs, return_exceptions=True)
         self._opened = [r for r in results if isinstance(r, open_directory.OpenedDirectory)]

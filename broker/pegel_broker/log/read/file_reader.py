@@ -67,9 +67,16 @@ class FileReader:
                 pick = partial(find_batches, window=_WINDOW_BYTES, known=known)
             try:
                 found = pick(
-                    _nowait(segment.reader), position, end, offset, limit_offset, max_bytes,
-                    min_one=min_one, slack=slack, end_offset=self._end_offset(number),
-                )  # fmt: skip
+                    _nowait(segment.reader),
+                    position,
+                    end,
+                    offset,
+                    limit_offset,
+                    max_bytes,
+                    min_one=min_one,
+                    slack=slack,
+                    end_offset=self._end_offset(number),
+                )
             except WouldBlockError:
                 pass
             except MisreadError as error:

@@ -24,8 +24,14 @@ class FileSlice:
     """
 
     __slots__ = (
-        "_closed", "_directory", "_end_offset", "_file", "_position", "_segment", "_size",
-    )  # fmt: skip
+        "_closed",
+        "_directory",
+        "_end_offset",
+        "_file",
+        "_position",
+        "_segment",
+        "_size",
+    )
 
     def __init__(
         self, directory: LogDirectory, segment: Segment, position: int, size: int, end_offset: int

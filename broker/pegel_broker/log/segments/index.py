@@ -134,8 +134,15 @@ class SegmentIndex:
     are the sizes in bytes of what is already in the files.
     """
 
-    __slots__ = ("bytes_since_entry", "max_timestamp", "max_timestamp_offset", "offsets",
-                 "saved_offsets", "saved_times", "times")  # fmt: skip
+    __slots__ = (
+        "bytes_since_entry",
+        "max_timestamp",
+        "max_timestamp_offset",
+        "offsets",
+        "saved_offsets",
+        "saved_times",
+        "times",
+    )
 
     def __init__(self, offsets: bytearray | None = None, times: bytearray | None = None) -> None:
         self.offsets = bytearray() if offsets is None else offsets

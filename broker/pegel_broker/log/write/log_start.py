@@ -94,8 +94,9 @@ class LogStart:
         if count == 0:
             return 0
         oldest = now_ms - config.retention_ms
-        by_time = sum(config.retention_ms >= 0 and f.largest_timestamp < oldest
-                      for f in facts[:count])  # fmt: skip
+        by_time = sum(
+            config.retention_ms >= 0 and f.largest_timestamp < oldest for f in facts[:count]
+        )
         deleted = self._directory.stats.deleted
         deleted["retention_time"] += by_time
         deleted["retention_size"] += count - by_time
@@ -201,10 +202,11 @@ class LogStart:
 
         state.removals += 1
         directory.run(
-            "write", release,
+            "write",
+            release,
             lambda _result: directory.run("background", remove, removed, makes_room=True),
             makes_room=True,
-        )  # fmt: skip
+        )
 
 
 def _facts(segments: Sequence[Segment], log_end_offset: int, now_ms: int) -> list[SegmentFacts]:

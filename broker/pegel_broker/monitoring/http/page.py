@@ -55,9 +55,10 @@ def new_page(world: World, networks: NodeNetworks, look: Callable[[], Parts]) ->
         return AsyncClient(
             ",".join(write_address(b.host, b.port) for b in brokers),
             options=ClientOptions(client_id="page", credentials=credentials),
-            network=encrypted.network, clock=world.clock,
+            network=encrypted.network,
+            clock=world.clock,
             rng=random.Random(world.random.getrandbits(64)),
-        )  # fmt: skip
+        )
 
     def open_own() -> AsyncClient:
         return open_client(BrokerCredentials.of(_image(look())))

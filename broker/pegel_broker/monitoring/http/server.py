@@ -25,9 +25,14 @@ if TYPE_CHECKING:
 # Modules that ``prometheus_client`` imports, at some milliseconds each; importing them all at once
 # would block the event loop for too long.
 _NEEDED = (
-    "html", "http.client", "http.server", "urllib.request", "wsgiref.simple_server", "ssl",
+    "html",
+    "http.client",
+    "http.server",
+    "urllib.request",
+    "wsgiref.simple_server",
+    "ssl",
     "prometheus_client",
-)  # fmt: skip
+)
 
 # Used by probes, which have no credentials.
 OPEN_PATHS = ("/healthz", "/readyz")

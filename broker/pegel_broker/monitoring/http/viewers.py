@@ -27,8 +27,10 @@ from pegel_broker.monitoring.http.access import asks_who
 
 USERS_MAX = 16
 _WAYS: dict[str, Callable[[str, str], Credentials]] = {
-    "SCRAM-SHA-512": Scram512, "SCRAM-SHA-256": Scram256, "PLAIN": Plain
-}  # fmt: skip
+    "SCRAM-SHA-512": Scram512,
+    "SCRAM-SHA-256": Scram256,
+    "PLAIN": Plain,
+}
 _LOG_IN = (
     "this cluster asks who reads and writes: set http.authentication=basic, and log in to this "
     "page with a user's name and password"

@@ -199,16 +199,20 @@ def _group_entries(lag: GroupLag, now: float) -> Iterator[Entry]:
     topics: dict[str, dict[str, Entry]] = {}
     for (group_id, topic), found in lag.lags.items():
         topics.setdefault(group_id, {})[topic] = {
-            "lag_records": found.records, "lag_seconds": found.seconds(now),
+            "lag_records": found.records,
+            "lag_seconds": found.seconds(now),
             "catch_up_seconds": found.catch_up,
-        }  # fmt: skip
+        }
     for group in sorted(lag.groups(), key=lambda one: one.group_id):
         yield {
-            "group": group.group_id, "type": type_of(group), "state": state_of(group),
-            "generation": group.generation, "protocol": group.protocol_name,
+            "group": group.group_id,
+            "type": type_of(group),
+            "state": state_of(group),
+            "generation": group.generation,
+            "protocol": group.protocol_name,
             "members": len(group.members),
             "topics": topics.get(group.group_id, {}),
-        }  # fmt: skip
+        }
 
 
 def quorum_view(node: Parts) -> Page:
@@ -228,23 +232,33 @@ def quorum_view(node: Parts) -> Page:
         "follower_lag": {str(k): v for k, v in controller.raft.follower_lag().items()},
         "brokers": [
             {
-                "id": b.node_id, "host": b.host, "port": b.port, "rack": b.rack,
-                "fenced": b.fenced, "shutting_down": b.shutting_down, "epoch": b.broker_epoch,
+                "id": b.node_id,
+                "host": b.host,
+                "port": b.port,
+                "rack": b.rack,
+                "fenced": b.fenced,
+                "shutting_down": b.shutting_down,
+                "epoch": b.broker_epoch,
             }
             for _, b in sorted(controller.image.brokers.items())
         ],
-    }  # fmt: skip
+    }
     return json_page(view)
 
 
 def _controller(controller: ControllerNode) -> Entry:
     status = controller.status()
     return {
-        "active": controller.active, "role": status.role, "term": status.term,
-        "leader_id": status.leader_id, "commit_index": status.commit_index,
-        "applied_index": status.applied_index, "snapshot_index": status.snapshot_index,
-        "last_index": status.last_index, "voters": list(status.voters),
-    }  # fmt: skip
+        "active": controller.active,
+        "role": status.role,
+        "term": status.term,
+        "leader_id": status.leader_id,
+        "commit_index": status.commit_index,
+        "applied_index": status.applied_index,
+        "snapshot_index": status.snapshot_index,
+        "last_index": status.last_index,
+        "voters": list(status.voters),
+    }
 
 
 def _directories(node: Parts) -> list[Entry]:
@@ -253,11 +267,17 @@ def _directories(node: Parts) -> list[Entry]:
     found: list[Entry] = []
     for directory in node.logs.directories:
         total, free = node.vitals.disk_usage.get(directory.path, (-1, -1))
-        found.append({
-            "path": directory.path, "offline": directory.offline, "total_bytes": total,
-            "free_bytes": free, "unwritten_bytes": directory.unwritten_bytes,
-            "full": directory.room.refuses_clients, "reserved_bytes": directory.room.reserve,
-        })  # fmt: skip
+        found.append(
+            {
+                "path": directory.path,
+                "offline": directory.offline,
+                "total_bytes": total,
+                "free_bytes": free,
+                "unwritten_bytes": directory.unwritten_bytes,
+                "full": directory.room.refuses_clients,
+                "reserved_bytes": directory.room.reserve,
+            }
+        )
     return found
 
 
@@ -284,9 +304,12 @@ def _entry(replica: LocalReplica) -> Entry:
     if isinstance(state, Leader):
         ends = {str(i): p.log_end_offset for i, p in list(state.followers.items())}
         return entry | {
-            "role": "leader", "isr": list(state.isr), "replicas": list(state.replicas),
-            "follower_end_offsets": ends, "open_transactions": found.transactions,
-        }  # fmt: skip
+            "role": "leader",
+            "isr": list(state.isr),
+            "replicas": list(state.replicas),
+            "follower_end_offsets": ends,
+            "open_transactions": found.transactions,
+        }
     if isinstance(state, Follower):
         return entry | {"role": "follower", "leader": state.leader_id}
     return entry | {"role": "none"}

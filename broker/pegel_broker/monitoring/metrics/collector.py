@@ -273,9 +273,11 @@ def _requests(listener: ClientListener, node: Parts) -> Iterator[Reading]:
 # A counter that first appears with its first event hides that event from increase(). These are the
 # resource types, as named in metrics.
 _REFUSED = (
-    (Resource.TOPIC, "topic"), (Resource.GROUP, "group"),
-    (Resource.TRANSACTIONAL_ID, "transaction"), (Resource.CLUSTER, "cluster"),
-)  # fmt: skip
+    (Resource.TOPIC, "topic"),
+    (Resource.GROUP, "group"),
+    (Resource.TRANSACTIONAL_ID, "transaction"),
+    (Resource.CLUSTER, "cluster"),
+)
 _ALWAYS = {"Produce", "Fetch", "FetchFollower", "Metadata", "ListOffsets", "OffsetCommit"}
 
 

@@ -26,9 +26,14 @@ ELECTION_TYPES = ("clean", "preferred", "eligible", "unclean", "offline")
 ACKS = ("0", "1", "all")
 PURGATORIES = ("produce", "fetch", "share_fetch", "delete_records")
 GROUP_STATES = (
-    "Empty", "PreparingRebalance", "CompletingRebalance", "Assigning", "Reconciling", "Stable",
+    "Empty",
+    "PreparingRebalance",
+    "CompletingRebalance",
+    "Assigning",
+    "Reconciling",
+    "Stable",
     "Dead",
-)  # fmt: skip
+)
 ACKNOWLEDGEMENTS = ("gap", "accept", "release", "reject", "renew")
 DELIVERIES = ("first", "repeated")
 DELETE_REASONS = ("retention_time", "retention_size", "log_start")
@@ -103,13 +108,15 @@ certificate_expiry = BROKER.gauge(
     "When the node's certificate expires (Unix time); absent without encryption.",
 )
 logins = BROKER.counter(
-    "authentications_total", "Authentications of clients: successful, failed.",
+    "authentications_total",
+    "Authentications of clients: successful, failed.",
     "outcome",
-)  # fmt: skip
+)
 visits = BROKER.counter(
     "http_authentications_total",
-    "Requests with credentials for pages that require them: successful, failed.", "outcome",
-)  # fmt: skip
+    "Requests with credentials for pages that require them: successful, failed.",
+    "outcome",
+)
 refusals = BROKER.counter(
     "authorization_refused_total",
     "Requests, or parts of them, denied because the client lacks a right: to a topic, a group, a "
@@ -118,20 +125,24 @@ refusals = BROKER.counter(
 )
 api_counters = BROKER.counters(ApiStats, "api")
 request_errors = BROKER.counter(
-    "request_errors_total", "Error codes in responses, one for each partition or item.",
-    "api", "error",
-)  # fmt: skip
+    "request_errors_total",
+    "Error codes in responses, one for each partition or item.",
+    "api",
+    "error",
+)
 request_duration = BROKER.histogram(
     "request_duration_seconds",
     "From a request's last byte to its response's first byte. Includes a Fetch's wait for data.",
-    SECONDS, "api",
-)  # fmt: skip
+    SECONDS,
+    "api",
+)
 request_phase = BROKER.counter(
     "request_phase_seconds_total",
     "Where requests spend their time: queue (behind others), local (work on this broker), remote "
     "(waiting for replicas, disk or data), throttle (quotas), send (encoding, order, slow client).",
-    "api", "phase",
-)  # fmt: skip
+    "api",
+    "phase",
+)
 in_flight = BROKER.gauge("requests_in_flight", "Requests whose response has not been written yet.")
 purgatory = BROKER.gauge("purgatory_size", f"Delayed operations: {', '.join(PURGATORIES)}.", "type")
 
@@ -139,8 +150,9 @@ BROKER.begin("quota")
 quota_counters = BROKER.counters(ThrottleCounters, "quota")
 throttled_clients = BROKER.gauge(
     "quota_throttled_clients",
-    "Quotas that are exceeded now; `pegel quotas list` shows by whom.", "quota",
-)  # fmt: skip
+    "Quotas that are exceeded now; `pegel quotas list` shows by whom.",
+    "quota",
+)
 delayed_connections = BROKER.counter(
     "connections_delayed_total",
     "Client connections that max.connection.creation.rate delayed.",
@@ -284,14 +296,16 @@ group_lag = BROKER.gauge(
     "group_lag_records",
     "Records that a group has not read yet, or a share group has not completed; exported by its "
     "coordinator. Partitions whose leader does not answer are left out; 0 only if all answer.",
-    "group", "topic",
-)  # fmt: skip
+    "group",
+    "topic",
+)
 group_lag_seconds = BROKER.gauge(
     "group_lag_seconds",
     "Age of the oldest unread record, if known; 0 only if there are none. For share groups, an "
     "estimate, as if they completed records in order.",
-    "group", "topic",
-)  # fmt: skip
+    "group",
+    "topic",
+)
 group_partition_lag_max = BROKER.gauge(
     "group_partition_lag_max_records",
     "The largest lag of a group in a single partition of a topic.",
@@ -308,8 +322,9 @@ group_members = BROKER.gauge("group_members", "Members of a group that has offse
 group_catch_up = BROKER.gauge(
     "group_catch_up_seconds",
     "Time until the group has caught up at its present speed; absent if its lag does not shrink.",
-    "group", "topic",
-)  # fmt: skip
+    "group",
+    "topic",
+)
 
 BROKER.begin("Raft")
 raft_state = BROKER.gauge(
@@ -334,8 +349,9 @@ raft_follower_lag = BROKER.gauge(
 raft_follower_behind = BROKER.gauge(
     "raft_follower_behind_seconds",
     "How long a controller has lacked part of the metadata log, or its vote because its directory "
-    "is not the one that has the vote; as seen by the leader.", "follower",
-)  # fmt: skip
+    "is not the one that has the vote; as seen by the leader.",
+    "follower",
+)
 
 BROKER.begin("controller")
 controller_active = BROKER.gauge("controller_active", "1 on the active controller.")

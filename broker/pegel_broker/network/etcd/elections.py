@@ -34,18 +34,23 @@ async def campaign(caller: Caller, asked: Fields) -> Json:
     asked.finish()
     own = await Turn(caller, Queue(ELECTIONS, name), lease, value).wait()
     leader = {
-        "name": encoded(name), "key": encoded(own.key), "rev": str(own.create_revision),
+        "name": encoded(name),
+        "key": encoded(own.key),
+        "rev": str(own.create_revision),
         "lease": str(own.session_id),
-    }  # fmt: skip
+    }
     return {"header": caller.header(), "leader": leader}
 
 
 async def proclaim(caller: Caller, asked: Fields) -> Json:
     key, is_leader, lease = _leadership(asked)
     put = StateOperation(
-        kind=OperationKind.PUT, key=key, value=asked.data("value"), session_id=lease,
+        kind=OperationKind.PUT,
+        key=key,
+        value=asked.data("value"),
+        session_id=lease,
         keys_only=True,
-    )  # fmt: skip
+    )
     asked.finish()
     response = await caller.transact(put, compares=[is_leader])
     if not response.succeeded:
@@ -102,9 +107,12 @@ async def _look(
     """The leader is the first result. Raises EtcdError if the client has no right to know."""
     prefix = queue_prefix(ELECTIONS, name)
     oldest = StateOperation(
-        kind=OperationKind.GET, key=prefix, range_end=prefix_end(prefix), limit=1,
+        kind=OperationKind.GET,
+        key=prefix,
+        range_end=prefix_end(prefix),
+        limit=1,
         order=Order.OLDEST_FIRST,
-    )  # fmt: skip
+    )
     # Ranges only leave out what the client may not see; a single key needs the right.
     return await ask(oldest, StateOperation(kind=OperationKind.GET, key=prefix))
 

@@ -71,10 +71,12 @@ def read_range(asked: Fields) -> tuple[StateOperation, Tell]:
     is_sorted = bool(target) or order == _ORDERS.index("DESCEND")
     is_plain = not is_sorted and not any(low or high for _, low, high in bounds)
     operation = StateOperation(
-        kind=OperationKind.GET, key=key, range_end=end,
+        kind=OperationKind.GET,
+        key=key,
+        range_end=end,
         keys_only=(keys_only and _SORT_FIELDS[target] != "value") or count_only,
         limit=1 if count_only else max(0, min(limit, 2**31 - 1)) if is_plain else 0,
-    )  # fmt: skip
+    )
 
     def tell(result: StateResult) -> Json:
         if count_only:
@@ -104,9 +106,12 @@ def read_range(asked: Fields) -> tuple[StateOperation, Tell]:
 def read_put(asked: Fields) -> tuple[StateOperation, Tell]:
     wants_previous = asked.flag("prev_kv")
     operation = StateOperation(
-        kind=OperationKind.PUT, key=text_of(asked.data("key")), value=asked.data("value"),
-        session_id=asked.number("lease"), created_before=0 if wants_previous else 1,
-    )  # fmt: skip
+        kind=OperationKind.PUT,
+        key=text_of(asked.data("key")),
+        value=asked.data("value"),
+        session_id=asked.number("lease"),
+        created_before=0 if wants_previous else 1,
+    )
     asked.finish()
 
     def tell(result: StateResult) -> Json:
@@ -186,10 +191,12 @@ def _comparison(asked: Fields) -> StateComparison:
     field = _COMPARED[target]
     is_value = target == CompareTarget.VALUE
     comparison = StateComparison(
-        key=text_of(asked.data("key")), target=target, operator=asked.choice("result", _RESULTS),
+        key=text_of(asked.data("key")),
+        target=target,
+        operator=asked.choice("result", _RESULTS),
         number=0 if is_value else asked.number(field),
         value=asked.data(field) if is_value else None,
-    )  # fmt: skip
+    )
     asked.finish()
     return comparison
 

@@ -15,9 +15,11 @@ async def grant(caller: Caller, asked: Fields) -> Json:
     seconds, session_id = asked.number("TTL"), asked.number("ID")
     asked.finish()
     opened = await caller.session(
-        SessionRequestKind.OPEN, session_id=session_id, name=f"HTTP client {caller.peer}",
+        SessionRequestKind.OPEN,
+        session_id=session_id,
+        name=f"HTTP client {caller.peer}",
         ttl_ms=max(0, min(seconds, _SECONDS_MAX)) * 1000,
-    )  # fmt: skip
+    )
     return _lease(caller, opened.session_id, opened.ttl_ms)
 
 

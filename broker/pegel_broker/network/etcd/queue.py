@@ -92,9 +92,14 @@ class Turn:
         """For a lock, also until no topic accepts the token of an earlier owner any more."""
         prefix = queue_prefix(*self._queue)
         get_previous = StateOperation(
-            kind=OperationKind.GET, key=prefix, range_end=prefix_end(prefix), limit=1,
-            created_before=created, order=Order.NEWEST_FIRST, keys_only=True,
-        )  # fmt: skip
+            kind=OperationKind.GET,
+            key=prefix,
+            range_end=prefix_end(prefix),
+            limit=1,
+            created_before=created,
+            order=Order.NEWEST_FIRST,
+            keys_only=True,
+        )
         look = [self._get_own(), get_previous]
         found: StateTransactionResponse | WatchStateResponse | None = None
         while True:
@@ -113,8 +118,10 @@ class Turn:
         """Wait for a change that decides about this turn, or until it is time to look again."""
         request = WatchStateRequest(
             ranges=[StateRange(key=previous), StateRange(key=self._key)],
-            from_revision=from_revision, max_wait_ms=_WAIT_MS, reads=look,
-        )  # fmt: skip
+            from_revision=from_revision,
+            max_wait_ms=_WAIT_MS,
+            reads=look,
+        )
         found = await self._caller.changed(request)
         if self._opens_session:
             try:

@@ -355,10 +355,14 @@ class ReplicaFetcher:
         if broker is None:
             return None
         self._connection = await Connection.open(
-            self._world.network, self._clock, broker.host, broker.port,
-            client_id=f"broker-{self._metadata.node_id}-fetcher", timeout=CONNECT_TIMEOUT,
+            self._world.network,
+            self._clock,
+            broker.host,
+            broker.port,
+            client_id=f"broker-{self._metadata.node_id}-fetcher",
+            timeout=CONNECT_TIMEOUT,
             credentials=BrokerCredentials.of(self._metadata.image),
-        )  # fmt: skip
+        )
         return self._connection
 
     def _disconnect(self) -> None:
@@ -571,10 +575,15 @@ class ReplicaFetcher:
         if data.error_code == ErrorCode.OFFSET_OUT_OF_RANGE and data.log_start_offset >= 0:
             # The leader has deleted records that this replica lacks: start again at the leader's
             # log start offset.
-            _log.info(Event(
-                "restarted", partition=replica.name, epoch=following.epoch,
-                offset=data.log_start_offset, reason="the leader has deleted the next records",
-            ))  # fmt: skip
+            _log.info(
+                Event(
+                    "restarted",
+                    partition=replica.name,
+                    epoch=following.epoch,
+                    offset=data.log_start_offset,
+                    reason="the leader has deleted the next records",
+                )
+            )
             self._truncate(key, following, data.log_start_offset, restart=True)
             return
         _log.debug("following %s-%d: error %d", *replica.key, data.error_code)
@@ -620,10 +629,15 @@ class ReplicaFetcher:
         if not restart and offset < core.high_watermark:
             # Only an unclean leader election may lose committed records.
             self._stats.high_watermark_backwards += 1
-            _log.warning(Event(
-                "truncated_committed", partition=replica.name, epoch=core.state.epoch,
-                offset=offset, high_watermark=core.high_watermark,
-            ))  # fmt: skip
+            _log.warning(
+                Event(
+                    "truncated_committed",
+                    partition=replica.name,
+                    epoch=core.state.epoch,
+                    offset=offset,
+                    high_watermark=core.high_watermark,
+                )
+            )
         following.truncating = True
         self._followed.leave_out(key)
         self._touch(key)

@@ -50,9 +50,14 @@ class FetcherSession:
     """
 
     __slots__ = (
-        "_forgotten", "_max_bytes", "_refused", "dirty", "partitions", "session_epoch",
+        "_forgotten",
+        "_max_bytes",
+        "_refused",
+        "dirty",
+        "partitions",
+        "session_epoch",
         "session_id",
-    )  # fmt: skip
+    )
 
     def __init__(self, max_bytes: int) -> None:
         self._max_bytes = max_bytes

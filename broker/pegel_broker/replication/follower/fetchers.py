@@ -74,9 +74,15 @@ class ReplicaFetchers:
         fetcher = self._fetchers.get(key)
         if fetcher is None:
             fetcher = self._fetchers[key] = ReplicaFetcher(
-                key[0], self._world, self._options, self._metadata, self._pending_replicas,
-                self._stats, self._throttled if replica.throttled else None, self._has_room,
-            )  # fmt: skip
+                key[0],
+                self._world,
+                self._options,
+                self._metadata,
+                self._pending_replicas,
+                self._stats,
+                self._throttled if replica.throttled else None,
+                self._has_room,
+            )
         fetcher.add(replica)
 
     def change_throttling(self, replica: LocalReplica) -> None:

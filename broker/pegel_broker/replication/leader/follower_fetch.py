@@ -407,10 +407,14 @@ class FollowerFetch(FetchWaiter):
         """The full read found a change that should have been marked."""
         self._stats.missed_wakeups += 1
         name = f"{item.topic or item.topic_id}-{item.partition}"
-        _log.warning(Event(
-            "missed_wakeup", partition=name if replica is None else replica.name,
-            follower=self.follower, offset=item.fetch_offset,
-        ))  # fmt: skip
+        _log.warning(
+            Event(
+                "missed_wakeup",
+                partition=name if replica is None else replica.name,
+                follower=self.follower,
+                offset=item.fetch_offset,
+            )
+        )
 
     def _hold(self, size: int, fresh: dict[int, PartitionFetchResult]) -> bool:
         """Hold these records back for later ones, if they may wait and are all there are."""

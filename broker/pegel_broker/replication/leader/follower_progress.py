@@ -21,9 +21,13 @@ class FollowerProgress:
     def on_fetch(self, replica: LocalReplica, plan: FetchPlan, item: FetchItem) -> None:
         """The follower has everything below its fetch offset."""
         error = replica.core.on_fetch(
-            self._clock.monotonic(), plan.replica_id, plan.replica_epoch, item.fetch_offset,
-            item.log_start_offset, replica.log.state.log_end_offset,
-        )  # fmt: skip
+            self._clock.monotonic(),
+            plan.replica_id,
+            plan.replica_epoch,
+            item.fetch_offset,
+            item.log_start_offset,
+            replica.log.state.log_end_offset,
+        )
         if error is ErrorCode.NONE:
             replica.advance()
             if replica.core.is_outside(plan.replica_id):

@@ -127,6 +127,7 @@ class ProduceRequests:
         if state is None:
             return PartitionProduceResult(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
         return PartitionProduceResult(
-            ErrorCode.NOT_LEADER_OR_FOLLOWER, leader_id=state.leader,
+            ErrorCode.NOT_LEADER_OR_FOLLOWER,
+            leader_id=state.leader,
             leader_epoch=state.leader_epoch,
-        )  # fmt: skip
+        )

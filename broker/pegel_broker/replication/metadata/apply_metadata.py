@@ -195,9 +195,11 @@ class MetadataApplier:
         image = metadata.image
         log = open_log(self._logs, image, node_id, (topic, number), topic_id, state, config)
         core = Partition(
-            topic, number, node_id,
+            topic,
+            number,
+            node_id,
             lambda broker, epoch: may_be_in_sync(metadata.image, (topic_id, number), broker, epoch),
-        )  # fmt: skip
+        )
         stats = self._partitions.topic_stats.setdefault(topic, TopicStats(topic))
         replica = LocalReplica(core, log, topic_id, self._purgatory, stats)
         replica.min_insync_replicas = metadata.min_insync_replicas(topic)

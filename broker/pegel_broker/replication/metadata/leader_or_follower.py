@@ -69,14 +69,22 @@ class ReplicaRoles:
         state, at_ms = replica.core.state, self._clock.wall_ms()
         if isinstance(state, Leader):
             return Event(
-                "leads", partition=replica.name, epoch=state.epoch, isr=list(state.isr),
-                offset=state.epoch_start_offset, at_ms=at_ms,
-            )  # fmt: skip
+                "leads",
+                partition=replica.name,
+                epoch=state.epoch,
+                isr=list(state.isr),
+                offset=state.epoch_start_offset,
+                at_ms=at_ms,
+            )
         if isinstance(state, Follower):
             return Event(
-                "follows", partition=replica.name, epoch=state.epoch, leader=state.leader_id,
-                offset=replica.log.log_end_offset, at_ms=at_ms,
-            )  # fmt: skip
+                "follows",
+                partition=replica.name,
+                epoch=state.epoch,
+                leader=state.leader_id,
+                offset=replica.log.log_end_offset,
+                at_ms=at_ms,
+            )
         return Event("leaderless", partition=replica.name, epoch=state.epoch, at_ms=at_ms)
 
     def on_stable(self, replica: LocalReplica) -> None:

@@ -33,8 +33,10 @@ def drop_log(logs: LogManager, image: MetadataImage, log: PartitionLog) -> None:
         _log.error(
             "%s is set aside as %s-%d.ID-stray: the metadata do not know its topic. Are they older "
             "than these files? `pegel backup salvage` brings the records back",
-            log.folder, log.topic, log.partition,
-        )  # fmt: skip
+            log.folder,
+            log.topic,
+            log.partition,
+        )
     logs.delete(log.topic, log.partition, keeps_files=keeps_files)
 
 

@@ -277,9 +277,13 @@ class AlterPartitionManager:
         ):
             self._consider_later(replica)
         wanted = core.wanted_isr(
-            now, end, self._lag_time_max, without_gone=in_use, links=self._links,
+            now,
+            end,
+            self._lag_time_max,
+            without_gone=in_use,
+            links=self._links,
             min_insync_replicas=replica.min_insync_replicas,
-        )  # fmt: skip
+        )
         if wanted is None:
             return None
         state = core.state
@@ -290,9 +294,13 @@ class AlterPartitionManager:
         detail = core.lag_of(now, end, wanted, self._links.full)
         members = tuple(IsrMember(broker, epoch) for broker, epoch in core.propose(wanted))
         return replica, AlterPartitionItem(
-            replica.topic_id, core.partition, state.epoch, state.partition_epoch, members,
+            replica.topic_id,
+            core.partition,
+            state.epoch,
+            state.partition_epoch,
+            members,
             detail=detail,
-        )  # fmt: skip
+        )
 
     def _take(self, replica: LocalReplica, result: AlterPartitionResult) -> None:
         core = replica.core
@@ -302,10 +310,14 @@ class AlterPartitionManager:
             replica.advance()
             self.consider(replica)
             return
-        _log.info(Event(
-            "isr_refused", partition=replica.name, epoch=core.state.epoch,
-            error=ErrorCode(result.error).name,
-        ))  # fmt: skip
+        _log.info(
+            Event(
+                "isr_refused",
+                partition=replica.name,
+                epoch=core.state.epoch,
+                error=ErrorCode(result.error).name,
+            )
+        )
         core.on_isr_refused(core.state.epoch, definite=result.error in _DEFINITE)
 
 
@@ -313,11 +325,16 @@ def _tell(asked: Sequence[tuple[LocalReplica, AlterPartitionItem]]) -> None:
     for replica, item in asked[:TOLD_MAX]:
         state = replica.core.state
         assert isinstance(state, Leader)
-        _log.info(Event(
-            "isr_asked", partition=replica.name, epoch=item.leader_epoch,
-            isr=[member.broker_id for member in item.new_isr], before=list(state.isr),
-            detail=item.detail,
-        ))  # fmt: skip
+        _log.info(
+            Event(
+                "isr_asked",
+                partition=replica.name,
+                epoch=item.leader_epoch,
+                isr=[member.broker_id for member in item.new_isr],
+                before=list(state.isr),
+                detail=item.detail,
+            )
+        )
     if len(asked) > TOLD_MAX:
         _log.info(Event("isr_asked_many", partitions=len(asked)))
 

@@ -122,10 +122,14 @@ class Partition:
                 return False
             self._high_watermark = max(self._high_watermark, high_watermark)
             leader = Leader(
-                epoch, metadata.partition_epoch, log_end_offset, metadata.replicas, metadata.isr,
+                epoch,
+                metadata.partition_epoch,
+                log_end_offset,
+                metadata.replicas,
+                metadata.isr,
                 replication_factor=metadata.replication_factor,
                 told_partition_epoch=metadata.partition_epoch,
-            )  # fmt: skip
+            )
             if isinstance(state, Leader):  # requests that waited in the old epoch keep waiting
                 leader.left_isr_at = state.left_isr_at
                 leader.left_isr_at.update((r, now) for r in state.isr if r not in metadata.isr)

@@ -245,10 +245,15 @@ class LocalReplica:
         """
         core, log = self.core, self.log
         if log.log_end_offset < before:
-            _log.info(Event(
-                "truncated", partition=self.name, epoch=core.state.epoch,
-                offset=log.log_end_offset, before=before,
-            ))  # fmt: skip
+            _log.info(
+                Event(
+                    "truncated",
+                    partition=self.name,
+                    epoch=core.state.epoch,
+                    offset=log.log_end_offset,
+                    before=before,
+                )
+            )
         core.on_truncated(log.log_end_offset, restarted=restarted)
         log.high_watermark = core.high_watermark
         if isinstance(core.state, Leader):  # elected in the meantime

@@ -54,7 +54,9 @@ class BearerConversation:
         if self._asked_for not in ("", proven.user):
             raise AuthenticationFailedError(
                 "Authentication failed: Client requested an authorization id that is different "
-                "from the token's principal name", proven.user, "another authorization id",
-            )  # fmt: skip
+                "from the token's principal name",
+                proven.user,
+                "another authorization id",
+            )
         self.user = proven.user
         return b""

@@ -163,9 +163,12 @@ class PasswordCheck:
     def run(self) -> bool:
         kept = self.credential
         return is_password(
-            Mechanism(kept.mechanism), self.password,
-            salt=kept.salt, iterations=kept.iterations, stored_key=kept.stored_key,
-        )  # fmt: skip
+            Mechanism(kept.mechanism),
+            self.password,
+            salt=kept.salt,
+            iterations=kept.iterations,
+            stored_key=kept.stored_key,
+        )
 
 
 class PlainConversation:
@@ -190,17 +193,20 @@ class PlainConversation:
         if authorization not in ("", user):
             raise AuthenticationFailedError(
                 "Authentication failed: Client requested an authorization id that is different "
-                "from username", user, "another authorization id",
-            )  # fmt: skip
+                "from username",
+                user,
+                "another authorization id",
+            )
         return PasswordCheck(user, password, self._users.any_of(user))
 
     def on_checked(self, check: PasswordCheck, fits: bool) -> bytes:
         """Raises AuthenticationFailedError."""
         if not fits:
             raise AuthenticationFailedError(
-                "Authentication failed: Invalid username or password", check.user,
+                "Authentication failed: Invalid username or password",
+                check.user,
                 "unknown user or wrong password",
-            )  # fmt: skip
+            )
         self.user = check.user
         return b""
 
@@ -246,8 +252,10 @@ class ScramConversation:
             reason = "unknown user or wrong password" if self._who else f"no SCRAM token: {error}"
             raise AuthenticationFailedError(
                 "Authentication failed during authentication due to invalid credentials with SASL "
-                f"mechanism {self._name}", self._who, reason,
-            ) from None  # fmt: skip
+                f"mechanism {self._name}",
+                self._who,
+                reason,
+            ) from None
         self.user = self._who
         return answer
 

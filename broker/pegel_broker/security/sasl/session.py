@@ -254,7 +254,13 @@ class SaslSession:
         if others is None:
             return
         more = {"others_before": others} if others else {}
-        _log.warning(Event(
-            "authentication_failed", peer=self._peer, user=repr(user[:_LOGGED_NAME_LENGTH]),
-            mechanism=repr(mechanism[:_LOGGED_NAME_LENGTH]), reason=reason, **more,
-        ))  # fmt: skip
+        _log.warning(
+            Event(
+                "authentication_failed",
+                peer=self._peer,
+                user=repr(user[:_LOGGED_NAME_LENGTH]),
+                mechanism=repr(mechanism[:_LOGGED_NAME_LENGTH]),
+                reason=reason,
+                **more,
+            )
+        )

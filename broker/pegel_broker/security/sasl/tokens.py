@@ -141,14 +141,20 @@ def _verified(token: str, key: IssuerKey, rules: TokenRules) -> Mapping[str, obj
     jwt = library()
     try:
         claims: Mapping[str, object] = jwt.decode(
-            token, key.key, algorithms=list(key.algorithms),
-            audience=list(rules.audiences) or None, issuer=rules.issuer or None,
+            token,
+            key.key,
+            algorithms=list(key.algorithms),
+            audience=list(rules.audiences) or None,
+            issuer=rules.issuer or None,
             # Times are compared with ``now`` below.
             options={
-                "verify_exp": False, "verify_nbf": False, "verify_iat": False, "verify_sub": False,
+                "verify_exp": False,
+                "verify_nbf": False,
+                "verify_iat": False,
+                "verify_sub": False,
                 "verify_jti": False,
             },
-        )  # fmt: skip
+        )
     except jwt.InvalidSignatureError:
         return None
     except jwt.InvalidAudienceError:

@@ -289,9 +289,13 @@ class ConnectionPool:
             wait = self._options.request_timeout if timeout is None else timeout
             connection, left = await self.reach(endpoint, purpose, timeout=wait)
             return await ask(
-                connection, request, response_type,
-                timeout=left, min_version=min_version, max_version=max_version,
-            )  # fmt: skip
+                connection,
+                request,
+                response_type,
+                timeout=left,
+                min_version=min_version,
+                max_version=max_version,
+            )
 
         self.name_user()  # here: the answer may be awaited by a task of its own
         return answer()

@@ -120,8 +120,9 @@ def _not_offered(where: str, credentials: Credentials, answer: SaslHandshakeResp
     if code == ErrorCode.ILLEGAL_SASL_STATE:
         return AuthenticationError(
             f"{where} does not use authentication, but was given {credentials}: leave the "
-            "credentials out, or use a port that requires them", code,
-        )  # fmt: skip
+            "credentials out, or use a port that requires them",
+            code,
+        )
     offered = ", ".join(answer.mechanisms) or "nothing"
     kinds: tuple[type[Credentials], ...] = (*MECHANISMS, OAuthBearer)
     ours = [kind for kind in kinds if kind.mechanism in answer.mechanisms]

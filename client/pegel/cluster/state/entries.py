@@ -64,10 +64,11 @@ def entry_of(data: StateEntryData) -> StateEntry:
 
 def change_of(data: StateEventData) -> StateChange:
     return StateChange(
-        data.revision, data.key,
+        data.revision,
+        data.key,
         None if data.entry is None else entry_of(data.entry),
         None if data.previous is None else entry_of(data.previous),
-    )  # fmt: skip
+    )
 
 
 def range_of(prefix: str) -> tuple[str, str]:
@@ -127,9 +128,11 @@ def transaction(
 def created_at(key: str, revision: int) -> StateComparison:
     """The entry is still the one created at ``revision``; 0: there is none."""
     return StateComparison(
-        key=key, target=CompareTarget.CREATE_REVISION, operator=CompareOperator.EQUAL,
+        key=key,
+        target=CompareTarget.CREATE_REVISION,
+        operator=CompareOperator.EQUAL,
         number=revision,
-    )  # fmt: skip
+    )
 
 
 def check_key(key: object) -> None:
@@ -150,9 +153,11 @@ def _comparison(key: str, expected: Expected) -> StateComparison:
     check_key(key)
     if expected is None or isinstance(expected, StateEntry):
         return StateComparison(
-            key=key, target=CompareTarget.MOD_REVISION, operator=CompareOperator.EQUAL,
+            key=key,
+            target=CompareTarget.MOD_REVISION,
+            operator=CompareOperator.EQUAL,
             number=0 if expected is None else expected.revision,
-        )  # fmt: skip
+        )
     _check_value(expected)
     return StateComparison(
         key=key, target=CompareTarget.VALUE, operator=CompareOperator.EQUAL, value=expected

@@ -85,9 +85,12 @@ def after_joining(key: str, response: StateTransactionResponse) -> Place | None:
 def tell_since(place: Place, session_id: int, since_ms: int) -> StateTransactionRequest:
     """Write into the lock since when it has its owner, if it still has."""
     put = StateOperation(
-        kind=OperationKind.PUT, key=place.key, value=b"%d" % since_ms, session_id=session_id,
+        kind=OperationKind.PUT,
+        key=place.key,
+        value=b"%d" % since_ms,
+        session_id=session_id,
         keys_only=True,
-    )  # fmt: skip
+    )
     return StateTransactionRequest(compares=[created_at(place.key, place.revision)], success=[put])
 
 
@@ -124,11 +127,14 @@ def members(kind: Kind, name: str, *, limit: int = 0) -> StateTransactionRequest
     return StateTransactionRequest(
         success=[
             StateOperation(
-                kind=OperationKind.GET, key=prefix, range_end=prefix_end(prefix),
-                order=Order.OLDEST_FIRST, limit=limit,
+                kind=OperationKind.GET,
+                key=prefix,
+                range_end=prefix_end(prefix),
+                order=Order.OLDEST_FIRST,
+                limit=limit,
             )
         ]
-    )  # fmt: skip
+    )
 
 
 def _place(
@@ -142,6 +148,11 @@ def _last(kind: Kind, name: str, before: int = 0) -> StateOperation:
     """The last one in the queue, or the last one before a revision."""
     prefix = queue_prefix(kind.value, name)
     return StateOperation(
-        kind=OperationKind.GET, key=prefix, range_end=prefix_end(prefix), limit=1, keys_only=True,
-        order=Order.NEWEST_FIRST, created_before=before,
-    )  # fmt: skip
+        kind=OperationKind.GET,
+        key=prefix,
+        range_end=prefix_end(prefix),
+        limit=1,
+        keys_only=True,
+        order=Order.NEWEST_FIRST,
+        created_before=before,
+    )

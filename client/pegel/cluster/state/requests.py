@@ -126,14 +126,21 @@ class StateRequests:
             try:
                 if first is not None:
                     response = await cluster.pool.ask(
-                        first, request, response_type, purpose=_PURPOSE,
+                        first,
+                        request,
+                        response_type,
+                        purpose=_PURPOSE,
                         timeout=min(max(_SHORTEST, wait), PATIENCE_WITH_CONTROLLER),
-                    )  # fmt: skip
+                    )
                 else:
                     response = await cluster.ask_any(
-                        request, response_type, purpose=purpose, patience=PATIENCE, last=avoided,
+                        request,
+                        response_type,
+                        purpose=purpose,
+                        patience=PATIENCE,
+                        last=avoided,
                         timeout=max(_SHORTEST, ends - clock.monotonic()),
-                    )  # fmt: skip
+                    )
             except UnsupportedVersionError:
                 raise UnsupportedFeatureError(NOT_OFFERED) from None
             except PegelError as failure:
@@ -195,6 +202,7 @@ def state_error(code: int, what: str, message: str | None) -> PegelError:
     else:
         error = broker_error(code, what, message)
         error.retriable = known in {
-            ErrorCode.THROTTLING_QUOTA_EXCEEDED, ErrorCode.CONCURRENT_TRANSACTIONS,
-        }  # fmt: skip
+            ErrorCode.THROTTLING_QUOTA_EXCEEDED,
+            ErrorCode.CONCURRENT_TRANSACTIONS,
+        }
     return error

@@ -125,9 +125,12 @@ class Session:
                 break
             try:
                 response = await cluster.ask_any(
-                    request, StateSessionResponse, purpose=_PURPOSE,
-                    timeout=clock.ttl * _ATTEMPT, patience=min(clock.ttl * _PATIENCE, PATIENCE),
-                )  # fmt: skip
+                    request,
+                    StateSessionResponse,
+                    purpose=_PURPOSE,
+                    timeout=clock.ttl * _ATTEMPT,
+                    patience=min(clock.ttl * _PATIENCE, PATIENCE),
+                )
                 problem = response.error_message or to_error_code(response.error_code).message
             except PegelError as error:
                 response, problem = None, str(error)
@@ -144,8 +147,10 @@ class Session:
                 left = max(0.0, clock.trusted_until - self._now())
                 _log.warning(
                     "%s: not renewed, and lost in %s unless the controllers confirm it: %s",
-                    self, span(left), problem,
-                )  # fmt: skip
+                    self,
+                    span(left),
+                    problem,
+                )
         with suppress(RuntimeError):  # that loop is closed, and the client with it
             self._loop.call_soon_threadsafe(self._look)
 
@@ -200,7 +205,7 @@ class Sessions:
             sent_at = self._cluster.clock.monotonic()
             request = StateSessionRequest(
                 kind=SessionRequestKind.OPEN, ttl_ms=ttl_ms, name=own_name()
-            )  # fmt: skip
+            )
             response = await self._requests.session(request, "opening a session")
             session_id = response.session_id
             clock = SessionClock(ttl_ms / 1000, sent_at)
@@ -256,9 +261,7 @@ class Sessions:
         await asyncio.gather(*map(self._end, sessions), *self._closing)
 
     async def _end(self, session: Session) -> None:
-        request = StateSessionRequest(
-            kind=SessionRequestKind.CLOSE, session_id=session.session_id
-        )  # fmt: skip
+        request = StateSessionRequest(kind=SessionRequestKind.CLOSE, session_id=session.session_id)
         try:
             await self._requests.session(request, "closing a session", _CLOSE_TIMEOUT)
         except PegelError as error:

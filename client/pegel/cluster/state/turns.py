@@ -188,8 +188,9 @@ class Turns:
             except PegelError as error:
                 if not error.retriable:
                     raise
-                _log.info("%s: waiting, although nobody can say whose turn it is: %s",
-                          contest, error)  # fmt: skip
+                _log.info(
+                    "%s: waiting, although nobody can say whose turn it is: %s", contest, error
+                )
         return None if session.is_over else current
 
     async def _look_again(self, contest: Contest, place: Place) -> Place | None:
@@ -253,9 +254,12 @@ class Turns:
                     _log.warning(
                         "%s is not released: %s. Others get it when session %x ends: that takes "
                         "%s, or `pegel locks end %x --execute`",
-                        contest, error, session.session_id, span(session.clock.ttl),
+                        contest,
+                        error,
                         session.session_id,
-                    )  # fmt: skip
+                        span(session.clock.ttl),
+                        session.session_id,
+                    )
                     break
         session.kept.pop(key, None)
 

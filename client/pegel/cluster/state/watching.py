@@ -122,16 +122,22 @@ class Watch:
         broker, pool, at_controller = self._choose(), self._cluster.pool, self._is_at_controller
         wait = _WAIT_AT_CONTROLLER if at_controller else _WAIT
         request = WatchStateRequest(
-            ranges=self._ranges, from_revision=from_revision, max_wait_ms=round(wait * 1000),
-            reads=self._reads, at_controller=at_controller,
-        )  # fmt: skip
+            ranges=self._ranges,
+            from_revision=from_revision,
+            max_wait_ms=round(wait * 1000),
+            reads=self._reads,
+            at_controller=at_controller,
+        )
         response: WatchStateResponse | None = None
         try:
             found = await pool.ask(
-                broker, request, WatchStateResponse, purpose=self._purpose,
+                broker,
+                request,
+                WatchStateResponse,
+                purpose=self._purpose,
                 timeout=wait + min(_GRACE * 2 ** min(self._failures, 8), _GRACE_MAX),
                 min_version=_AT_CONTROLLER_SINCE if at_controller else 0,
-            )  # fmt: skip
+            )
             if at_controller and found.error_code == ErrorCode.NOT_CONTROLLER:
                 self._watches.on_declined(broker.node_id)
                 self._cluster.metadata.request_refresh()

@@ -44,9 +44,12 @@ async def group_config(
     for result in response.results:
         if result.error_code:
             raise broker_error(
-                result.error_code, f"{name} of share group {group!r}", result.error_message,
-                needs="describe-configs", name=group,
-            )  # fmt: skip
+                result.error_code,
+                f"{name} of share group {group!r}",
+                result.error_message,
+                needs="describe-configs",
+                name=group,
+            )
     return next((config.value for result in response.results for config in result.configs), None)
 
 
@@ -84,8 +87,11 @@ async def attempts_within_limit(
         if wanted is not None and wanted > _ATTEMPTS:
             _log.warning(
                 "share group %r: attempts=%d may be too much, and failed jobs may miss the "
-                "dead letters: %s", group, wanted, error
-            )  # fmt: skip
+                "dead letters: %s",
+                group,
+                wanted,
+                error,
+            )
         told = None
     if told is None:
         return _ATTEMPTS if wanted is None else wanted
@@ -94,8 +100,12 @@ async def attempts_within_limit(
         _log.warning(
             "share group %r: attempts=%d counts as %d, as brokers give a job up after %d "
             "deliveries, and it would miss the dead letters. %s",
-            group, wanted, most, most + 1, _how_to_raise(group, most + 1, wanted + 1),
-        )  # fmt: skip
+            group,
+            wanted,
+            most,
+            most + 1,
+            _how_to_raise(group, most + 1, wanted + 1),
+        )
     return most if wanted is None else min(wanted, most)
 
 

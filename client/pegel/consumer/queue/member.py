@@ -107,9 +107,11 @@ class ShareMember:
 
     def _request(self, epoch: int, topics: list[str] | None) -> ShareGroupHeartbeatRequest:
         return ShareGroupHeartbeatRequest(
-            group_id=self.group, member_id=self.member_id, member_epoch=epoch,
+            group_id=self.group,
+            member_id=self.member_id,
+            member_epoch=epoch,
             subscribed_topic_names=topics,
-        )  # fmt: skip
+        )
 
     async def _ask(
         self,
@@ -119,9 +121,12 @@ class ShareMember:
     ) -> ShareGroupHeartbeatResponse:
         try:
             return await self._coordinator.ask(
-                request, ShareGroupHeartbeatResponse, lambda r: r.error_code,
-                timeout=timeout, again=again,
-            )  # fmt: skip
+                request,
+                ShareGroupHeartbeatResponse,
+                lambda r: r.error_code,
+                timeout=timeout,
+                again=again,
+            )
         except UnsupportedVersionError:
             raise _error(self.group, ErrorCode.UNSUPPORTED_VERSION, None) from None
 

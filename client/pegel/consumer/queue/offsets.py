@@ -59,8 +59,9 @@ async def share_positions(
         describe.DescribeShareGroupOffsetsRequest(groups=[asked]),
         describe.DescribeShareGroupOffsetsResponse,
         lambda answer: _refusal(_described(answer)).code,
-        timeout=timeout, every=True,
-    )  # fmt: skip
+        timeout=timeout,
+        every=True,
+    )
     _check(group, _refusal(_described(response)), needs="describe")
     return {
         TopicPartition(topic.topic_name, one.partition_index): SharePosition(
@@ -102,8 +103,9 @@ async def set_start_offsets(
         alter.AlterShareGroupOffsetsRequest(group_id=group, topics=list(topics.values())),
         alter.AlterShareGroupOffsetsResponse,
         lambda answer: _refusal(_altered(answer)).code,
-        timeout=timeout, every=True,
-    )  # fmt: skip
+        timeout=timeout,
+        every=True,
+    )
     _check(group, _refusal(_altered(response)), needs="read")
 
 

@@ -40,13 +40,17 @@ _MAX_BYTES = 50 << 20
 _RENEWS_FROM = 2
 _STRICT = 1  # never more records than asked for
 _LOST = (
-    ErrorCode.SHARE_SESSION_NOT_FOUND, ErrorCode.INVALID_SHARE_SESSION_EPOCH,
+    ErrorCode.SHARE_SESSION_NOT_FOUND,
+    ErrorCode.INVALID_SHARE_SESSION_EPOCH,
     ErrorCode.SHARE_SESSION_LIMIT_REACHED,
-)  # fmt: skip
+)
 _MOVED = (
-    ErrorCode.NOT_LEADER_OR_FOLLOWER, ErrorCode.FENCED_LEADER_EPOCH, ErrorCode.UNKNOWN_TOPIC_ID,
-    ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, ErrorCode.KAFKA_STORAGE_ERROR,
-)  # fmt: skip
+    ErrorCode.NOT_LEADER_OR_FOLLOWER,
+    ErrorCode.FENCED_LEADER_EPOCH,
+    ErrorCode.UNKNOWN_TOPIC_ID,
+    ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
+    ErrorCode.KAFKA_STORAGE_ERROR,
+)
 
 
 class Said(NamedTuple):
@@ -138,16 +142,22 @@ class ShareSession:
             # The broker adds partitions that have news.
             gone = frozenset() if first else (self._places | said.keys()) - places
             request = f.ShareFetchRequest(
-                group_id=self._group, member_id=self._member_id, share_session_epoch=self._epoch,
-                max_wait_ms=round(wait * 1000), min_bytes=1, max_bytes=_MAX_BYTES,
-                max_records=most, batch_size=most, share_acquire_mode=_STRICT,
+                group_id=self._group,
+                member_id=self._member_id,
+                share_session_epoch=self._epoch,
+                max_wait_ms=round(wait * 1000),
+                min_bytes=1,
+                max_bytes=_MAX_BYTES,
+                max_records=most,
+                batch_size=most,
+                share_acquire_mode=_STRICT,
                 waiting_from=waiting_from,
                 topics=_topics(f.FetchTopic, f.FetchPartition, f, added, said),
                 forgotten_topics_data=[
                     f.ForgottenTopic(topic_id=topic_id, partitions=[number])
                     for topic_id, number in sorted(gone)
                 ],
-            )  # fmt: skip
+            )
             response = await self._ask(request, f.ShareFetchResponse, wait)
             if response is None:
                 return [], False
@@ -175,10 +185,11 @@ class ShareSession:
             if self._epoch == _FIRST or not (said or final):
                 return
             request = a.ShareAcknowledgeRequest(
-                group_id=self._group, member_id=self._member_id,
+                group_id=self._group,
+                member_id=self._member_id,
                 share_session_epoch=_FINAL if final else self._epoch,
                 topics=_topics(a.AcknowledgeTopic, a.AcknowledgePartition, a, (), said),
-            )  # fmt: skip
+            )
             response = await self._ask(request, a.ShareAcknowledgeResponse, 0.0)
         for topic in () if response is None else response.responses:
             for data in topic.partitions:
@@ -203,16 +214,19 @@ class ShareSession:
             if self._epoch == _FIRST or not said or not self._renews:
                 return
             request = a.ShareAcknowledgeRequest(
-                group_id=self._group, member_id=self._member_id, share_session_epoch=self._epoch,
+                group_id=self._group,
+                member_id=self._member_id,
+                share_session_epoch=self._epoch,
                 is_renew_ack=True,
                 topics=_topics(a.AcknowledgeTopic, a.AcknowledgePartition, a, (), said),
-            )  # fmt: skip
+            )
             try:
                 response = await self._ask(request, a.ShareAcknowledgeResponse, 0.0, _RENEWS_FROM)
             except UnsupportedVersionError:
                 self._renews = False
-                _log.warning("%s cannot renew locks: work on a job ends in time or is repeated",
-                             self.node)  # fmt: skip
+                _log.warning(
+                    "%s cannot renew locks: work on a job ends in time or is repeated", self.node
+                )
                 return
         for topic in () if response is None else response.responses:
             for data in topic.partitions:
@@ -237,9 +251,13 @@ class ShareSession:
         epoch, self._epoch = self._epoch, _FIRST  # unless it succeeds
         try:
             response = await self._cluster.pool.ask(
-                self.node, request, response_type, purpose=self._purpose, timeout=timeout,
+                self.node,
+                request,
+                response_type,
+                purpose=self._purpose,
+                timeout=timeout,
                 min_version=min_version,
-            )  # fmt: skip
+            )
         except UnsupportedVersionError:
             self._epoch = epoch  # nothing was sent
             raise
@@ -253,18 +271,26 @@ class ShareSession:
             return None
         if code:
             raise broker_error(
-                code, f"share group {self._group!r}", response.error_message,
-                needs="read", name=self._group,
-            )  # fmt: skip
+                code,
+                f"share group {self._group!r}",
+                response.error_message,
+                needs="read",
+                name=self._group,
+            )
         self._epoch = 1 if epoch == _HIGHEST else epoch + 1
         return response
 
     def _report(self, place: Place, names: Mapping[Any, str], error: int) -> None:
         if error:
             what = f"{names.get(place[0], 'a queue')}-{place[1]}"
-            _log.warning("%s", broker_error(
-                error, what, "work came too late to count, and may be done again by somebody else"
-            ))  # fmt: skip
+            _log.warning(
+                "%s",
+                broker_error(
+                    error,
+                    what,
+                    "work came too late to count, and may be done again by somebody else",
+                ),
+            )
 
     def _jobs(self, place: Place, name: str, data: f.PartitionData) -> list[Job]:
         """The records that were acquired; offsets without one are reported as such."""
@@ -281,10 +307,18 @@ class ShareSession:
             for record in decode_batch(buffer, position).records():
                 count = deliveries.pop(record.offset, 0)
                 if count:
-                    jobs.append(Job(
-                        name, *place, record.offset, record.timestamp, record.key, record.value,
-                        record.headers, count,
-                    ))  # fmt: skip
+                    jobs.append(
+                        Job(
+                            name,
+                            *place,
+                            record.offset,
+                            record.timestamp,
+                            record.key,
+                            record.value,
+                            record.headers,
+                            count,
+                        )
+                    )
         for offset in deliveries:
             self.say(place, offset, Said(Outcome.GAP))
         return jobs
@@ -313,9 +347,12 @@ def _together(said: Mapping[int, Said]) -> list[tuple[int, int, Said]]:
 
 
 def _topics(
-    topic: Any, partition: Any, module: Any, places: Iterable[Place],
+    topic: Any,
+    partition: Any,
+    module: Any,
+    places: Iterable[Place],
     said: Mapping[Place, Mapping[int, Said]],
-) -> list[Any]:  # fmt: skip
+) -> list[Any]:
     """These partitions, and all that have news."""
     found: dict[uuid.UUID, list[Any]] = {}
     for place in sorted({*places, *said}):

@@ -22,9 +22,12 @@ _CREDENTIALS_AT_ONCE = 100
 async def restore_quotas(client: AsyncClient, moment: Moment, timeout: float) -> None:
     for quota in moment.quotas:
         await client.admin.set_quota(
-            quota.limits, user=quota.user, client_id=quota.client_id, address=quota.address,
+            quota.limits,
+            user=quota.user,
+            client_id=quota.client_id,
+            address=quota.address,
             timeout=timeout,
-        )  # fmt: skip
+        )
 
 
 async def restore_rules(client: AsyncClient, rules: Sequence[RuleBackup], timeout: float) -> int:
@@ -42,9 +45,14 @@ async def restore_rules(client: AsyncClient, rules: Sequence[RuleBackup], timeou
 def _rule(rule: RuleBackup) -> Rule:
     try:
         return Rule(
-            Resource[rule.resource], Pattern[rule.pattern], rule.name, rule.principal, rule.host,
-            Operation[rule.operation], Permission[rule.permission],
-        )  # fmt: skip
+            Resource[rule.resource],
+            Pattern[rule.pattern],
+            rule.name,
+            rule.principal,
+            rule.host,
+            Operation[rule.operation],
+            Permission[rule.permission],
+        )
     except KeyError as error:
         raise BackupError(f"this release does not know {error} in an ACL") from None
 
@@ -76,7 +84,10 @@ async def restore_users(
 
 def _credential(one: CredentialBackup) -> RestoredCredential:
     return RestoredCredential(
-        user=one.user, mechanism=Mechanism.of(one.mechanism), iterations=one.iterations,
-        salt=bytes.fromhex(one.salt), stored_key=bytes.fromhex(one.stored_key),
+        user=one.user,
+        mechanism=Mechanism.of(one.mechanism),
+        iterations=one.iterations,
+        salt=bytes.fromhex(one.salt),
+        stored_key=bytes.fromhex(one.stored_key),
         server_key=bytes.fromhex(one.server_key),
-    )  # fmt: skip
+    )

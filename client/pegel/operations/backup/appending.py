@@ -174,13 +174,18 @@ class SameOffsets:
 
     async def _ask(self, leader: Endpoint, portion: list[Batch]) -> RestoreRecordsResponse:
         request = RestoreRecordsRequest(
-            topic=self._tp.topic, partition=self._tp.partition,
-            timeout_ms=int(self._timeout * 800), records=[batch.data for batch in portion],
-        )  # fmt: skip
+            topic=self._tp.topic,
+            partition=self._tp.partition,
+            timeout_ms=int(self._timeout * 800),
+            records=[batch.data for batch in portion],
+        )
         asking = self._cluster.pool.ask(
-            leader, request, RestoreRecordsResponse, timeout=self._timeout,
+            leader,
+            request,
+            RestoreRecordsResponse,
+            timeout=self._timeout,
             purpose=f"restore-{self._tp}",
-        )  # fmt: skip
+        )
         return await self._cluster.while_leading(leader, [self._tp], asking)
 
     async def _committed(self, wanted: int) -> None:
@@ -281,9 +286,13 @@ class NewOffsets:
                 count += len(columns)
                 if len(missing):
                     await producer.send_many(
-                        tp.topic, missing.values, keys=missing.keys, partition=tp.partition,
-                        headers=missing.headers, timestamps=missing.timestamps,
-                    )  # fmt: skip
+                        tp.topic,
+                        missing.values,
+                        keys=missing.keys,
+                        partition=tp.partition,
+                        headers=missing.headers,
+                        timestamps=missing.timestamps,
+                    )
                 await told(portion[-1].header.next_offset, _size(portion) if len(missing) else 0)
         finally:
             await producer.close()

@@ -137,9 +137,20 @@ def _fill(start: int, end: int) -> Iterator[Batch]:
     while start < end:
         delta = min(end - start - 1, _DELTA_MAX)
         header = BatchHeader(
-            start, 0, -1, MAGIC, 0, 0, delta, NO_TIMESTAMP, NO_TIMESTAMP,
-            NO_PRODUCER_ID, -1, NO_SEQUENCE, 0,
-        )  # fmt: skip
+            start,
+            0,
+            -1,
+            MAGIC,
+            0,
+            0,
+            delta,
+            NO_TIMESTAMP,
+            NO_TIMESTAMP,
+            NO_PRODUCER_ID,
+            -1,
+            NO_SEQUENCE,
+            0,
+        )
         yield from split(empty_batch(header))
         start += delta + 1
 
@@ -148,9 +159,11 @@ def _without_producer(header: BatchHeader, data: memoryview) -> Batch:
     if not header.has_producer_id and not header.is_transactional:
         return Batch(header, data)
     plain = header._replace(
-        attributes=header.attributes & ~_TRANSACTIONAL, producer_id=NO_PRODUCER_ID,
-        producer_epoch=-1, base_sequence=NO_SEQUENCE,
-    )  # fmt: skip
+        attributes=header.attributes & ~_TRANSACTIONAL,
+        producer_id=NO_PRODUCER_ID,
+        producer_epoch=-1,
+        base_sequence=NO_SEQUENCE,
+    )
     changed = bytearray(data)
     write_header(changed, 0, plain)
     return next(split(changed))

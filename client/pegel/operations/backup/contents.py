@@ -35,9 +35,10 @@ def moments(store: Store, newest: int | None = None) -> Iterator[Moment]:
 def each_data_file(store: Store, after: int = 0) -> Iterator[DataFile]:
     """The descriptions of data files with a higher number, a few at a time. Raises BackupError."""
     paths = [
-        path for path in store.names(DATA)
+        path
+        for path in store.names(DATA)
         if path.endswith(_JSON) and (number_of(path) or 0) > after
-    ]  # fmt: skip
+    ]
     if not paths:
         return
     with ThreadPoolExecutor(_AT_ONCE) as threads:

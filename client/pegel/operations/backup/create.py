@@ -108,11 +108,19 @@ async def create(
     writer = DataWriter(store, number, file_bytes)
     await _copy(client, made, writer, Pace(limit), on_progress, timeout)
     moment = Moment(
-        cluster_id, began_ms, taken_ms,
+        cluster_id,
+        began_ms,
+        taken_ms,
         max(writer.last_file, last.last_file if last else 0, *(file.number for file in newer)),
-        made.described(), groups.committed, quotas, rules, users, groups.share, values,
+        made.described(),
+        groups.committed,
+        quotas,
+        rules,
+        users,
+        groups.share,
+        values,
         group_settings,
-    )  # fmt: skip
+    )
     await asyncio.to_thread(store.create, moment.path, [encode(moment)])
     done = Created(moment, made.progress.bytes_done, made.again, made.missed, held_back)
     if with_topics:

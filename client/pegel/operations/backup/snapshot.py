@@ -167,9 +167,11 @@ async def _extents(
     waiting, attempts = wanted, 0
     while waiting:
         found = await list_offsets(
-            cluster, dict.fromkeys(waiting, LATEST), timeout=timeout,
+            cluster,
+            dict.fromkeys(waiting, LATEST),
+            timeout=timeout,
             isolation_level=_READ_COMMITTED,
-        )  # fmt: skip
+        )
         ends |= {tp: answer.offset for tp, answer in found.items()}
         waiting = [tp for tp in waiting if ends[tp] < acknowledged[tp].offset]
         if cluster.clock.monotonic() >= deadline:
@@ -198,9 +200,14 @@ async def rules_of(client: AsyncClient, timeout: float) -> tuple[RuleBackup, ...
 
 def _named(rule: Rule) -> RuleBackup:
     return RuleBackup(
-        rule.principal, rule.host, Permission(rule.permission).name, Operation(rule.operation).name,
-        Resource(rule.resource).name, Pattern(rule.pattern).name, rule.name,
-    )  # fmt: skip
+        rule.principal,
+        rule.host,
+        Permission(rule.permission).name,
+        Operation(rule.operation).name,
+        Resource(rule.resource).name,
+        Pattern(rule.pattern).name,
+        rule.name,
+    )
 
 
 async def users_of(client: AsyncClient, timeout: float) -> tuple[CredentialBackup, ...]:
@@ -220,8 +227,12 @@ async def users_of(client: AsyncClient, timeout: float) -> tuple[CredentialBacku
         raise PegelError(response.error_message or "the users cannot be read")
     return tuple(
         CredentialBackup(
-            one.user, Mechanism(one.mechanism).sasl_name, one.iterations,
-            bytes(one.salt).hex(), bytes(one.stored_key).hex(), bytes(one.server_key).hex(),
+            one.user,
+            Mechanism(one.mechanism).sasl_name,
+            one.iterations,
+            bytes(one.salt).hex(),
+            bytes(one.stored_key).hex(),
+            bytes(one.server_key).hex(),
         )
         for one in response.credentials
-    )  # fmt: skip
+    )

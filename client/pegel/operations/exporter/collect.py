@@ -117,9 +117,10 @@ class ClusterWatch:
         found.brokers = {b.node_id: write_address(b.host, b.port) for b in metadata.brokers}
         brokers = {b.node_id: Endpoint(b.node_id, b.host, b.port) for b in metadata.brokers}
         topics = [
-            t for t in metadata.topics
+            t
+            for t in metadata.topics
             if t.name and not t.error_code and self._topics.fullmatch(t.name)
-        ]  # fmt: skip
+        ]
         leaders = {
             TopicPartition(t.name or "", p.partition_index): Leader(
                 brokers[p.leader_id], p.leader_epoch, t.topic_id
@@ -165,9 +166,12 @@ class ClusterWatch:
             for p in sorted(topic.partitions, key=lambda p: p.partition_index):
                 tp = TopicPartition(name, p.partition_index)
                 facts[p.partition_index] = PartitionFacts(
-                    p.leader_id, tuple(p.replica_nodes), tuple(p.isr_nodes),
-                    oldest.get(tp), newest.get(tp),
-                )  # fmt: skip
+                    p.leader_id,
+                    tuple(p.replica_nodes),
+                    tuple(p.isr_nodes),
+                    oldest.get(tp),
+                    newest.get(tp),
+                )
                 if tp in newest:
                     self._clock.note_end(name, p.partition_index, newest[tp], now)
 
@@ -191,14 +195,16 @@ class ClusterWatch:
 
     async def _look_at_lag(self, found: Snapshot, leaders: Mapping[TopicPartition, Leader]) -> None:
         groups = sorted(found.members)
-        answers = await asyncio.gather(*(
-            self._try(
-                self._look_at_shares(found, group, leaders)
-                if group in found.share_groups
-                else self._committed(group)
+        answers = await asyncio.gather(
+            *(
+                self._try(
+                    self._look_at_shares(found, group, leaders)
+                    if group in found.share_groups
+                    else self._committed(group)
+                )
+                for group in groups
             )
-            for group in groups
-        ))  # fmt: skip
+        )
         unknown: dict[tuple[str, TopicPartition], int] = {}
         for group, offsets in zip(groups, answers, strict=True):
             committed = offsets or {}

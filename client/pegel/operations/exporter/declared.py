@@ -40,14 +40,16 @@ group_offset = EXPORTER.gauge(
     "kafka_consumergroup_current_offset",
     "Committed offset; -1 if the group has none for a partition of a topic that it reads. For "
     "share groups, everything before it is completed.",
-    *_GROUP, "partition",
-)  # fmt: skip
+    *_GROUP,
+    "partition",
+)
 group_lag = EXPORTER.gauge(
     "kafka_consumergroup_lag",
     "Records from the committed offset to the end, if the leader answers; -1 if no offset is "
     "committed. For share groups, records that are not completed.",
-    *_GROUP, "partition",
-)  # fmt: skip
+    *_GROUP,
+    "partition",
+)
 group_offset_sum = EXPORTER.gauge(
     "kafka_consumergroup_current_offset_sum", "Sum of the committed offsets.", *_GROUP
 )
@@ -58,8 +60,9 @@ group_lag_seconds = EXPORTER.gauge(
     "kafka_consumergroup_lag_seconds",
     "Age of the oldest unread record; 0 if there is none. For share groups, an estimate, as if "
     "they completed records in order.",
-    *_GROUP, "partition",
-)  # fmt: skip
+    *_GROUP,
+    "partition",
+)
 group_lag_seconds_max = EXPORTER.gauge(
     "kafka_consumergroup_lag_seconds_max",
     "The largest known lag in seconds; 0 only if all are known.",
@@ -75,21 +78,24 @@ EXPORTER.begin("share groups, if Pegel's brokers lead the partitions")
 in_flight = EXPORTER.gauge(
     "kafka_sharegroup_in_flight_records",
     "Records that members have received and not completed.",
-    *_GROUP, "partition",
-)  # fmt: skip
+    *_GROUP,
+    "partition",
+)
 redelivered = EXPORTER.counter(
     "kafka_sharegroup_redelivered_records_total",
     "Repeated deliveries of records.",
-    *_GROUP, "partition",
-)  # fmt: skip
+    *_GROUP,
+    "partition",
+)
 rejected = EXPORTER.counter(
     "kafka_sharegroup_rejected_records_total", "Rejected records.", *_GROUP, "partition"
 )
 given_up = EXPORTER.counter(
     "kafka_sharegroup_given_up_records_total",
     "Records that no member completed within the delivery limit.",
-    *_GROUP, "partition",
-)  # fmt: skip
+    *_GROUP,
+    "partition",
+)
 
 EXPORTER.begin("exporter")
 refresh_seconds = EXPORTER.gauge(

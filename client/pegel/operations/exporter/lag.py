@@ -195,6 +195,7 @@ class LagClock:
         self._ends = {key: value for key, value in self._ends.items() if key in partitions}
         self._trends = {key: value for key, value in self._trends.items() if key[0] in groups}
         self._asked = {
-            key: value for key, value in self._asked.items()
+            key: value
+            for key, value in self._asked.items()
             if key[0] in groups and (key[1], key[2]) in partitions
-        }  # fmt: skip
+        }

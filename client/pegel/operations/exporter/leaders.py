@@ -67,14 +67,20 @@ class LeaderQuestions:
         for tp, leader in leaders.items():
             by_broker.setdefault(leader.broker, []).append(tp)
         epochs = {tp: leader.leader_epoch for tp, leader in leaders.items()}
-        answers = await asyncio.gather(*(
-            ask_leader(
-                self._pool, broker, dict.fromkeys(portion, time), epochs,
-                timeout=self._timeout, patience=self._timeout,
+        answers = await asyncio.gather(
+            *(
+                ask_leader(
+                    self._pool,
+                    broker,
+                    dict.fromkeys(portion, time),
+                    epochs,
+                    timeout=self._timeout,
+                    patience=self._timeout,
+                )
+                for broker, wanted in by_broker.items()
+                for portion in in_portions(wanted, _OFFSETS_AT_ONCE)
             )
-            for broker, wanted in by_broker.items()
-            for portion in in_portions(wanted, _OFFSETS_AT_ONCE)
-        ))  # fmt: skip
+        )
         found: dict[TopicPartition, int] = {}
         for answered, failed in answers:
             found |= {tp: at.offset for tp, at in answered.items()}
@@ -119,9 +125,11 @@ class LeaderQuestions:
         (topic, partition), offset = record
         wanted = FetchPartition(partition=partition, fetch_offset=offset, partition_max_bytes=1)
         request = FetchRequest(
-            max_wait_ms=0, min_bytes=0, max_bytes=1,
+            max_wait_ms=0,
+            min_bytes=0,
+            max_bytes=1,
             topics=[FetchTopic(topic=topic, topic_id=leader.topic_id, partitions=[wanted])],
-        )  # fmt: skip
+        )
         by_name = _NAMES_UP_TO if leader.topic_id == NULL_UUID else None
         response = await self._pool.ask(
             leader.broker, request, FetchResponse, timeout=self._timeout, max_version=by_name

@@ -42,9 +42,13 @@ class Exporter:
         self._looked_at = 0.0
         self._writer = Writer(pause=give_way)
         self._server = HttpServer(
-            network, new_queue, {"/healthz": self._health, "/": self._index},
-            {"/metrics": self._metrics}, visitors=visitors, open_paths=("/healthz",),
-        )  # fmt: skip
+            network,
+            new_queue,
+            {"/healthz": self._health, "/": self._index},
+            {"/metrics": self._metrics},
+            visitors=visitors,
+            open_paths=("/healthz",),
+        )
 
     async def start(self, host: str, port: int) -> tuple[str, int]:
         """Listen; returns the bound address. Raises OSError."""

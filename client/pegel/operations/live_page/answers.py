@@ -79,11 +79,17 @@ async def _settings(
     entries = await client.admin.describe_config(kind, whose, documentation=True, timeout=TIMEOUT)
     return {
         "settings": [
-            {"name": e.name, "value": e.value, "own": e.source in own,
-             "secret": e.sensitive, "read_only": e.read_only, "about": e.documentation or ""}
+            {
+                "name": e.name,
+                "value": e.value,
+                "own": e.source in own,
+                "secret": e.sensitive,
+                "read_only": e.read_only,
+                "about": e.documentation or "",
+            }
             for e in sorted(entries, key=lambda e: (e.source not in own, e.name))
         ]
-    }  # fmt: skip
+    }
 
 
 # -- records
@@ -105,21 +111,31 @@ async def _records(schemas: Schemas | None, client: AsyncClient, given: Argument
     if starts == ends:
         await ask_to_read(client, partitions[0])
     at = given.text("at", "newest")
-    cursor = given.offsets("cursor") if given.has("cursor") else await _begin(
-        client, partitions, at, given, starts, ends
-    )  # fmt: skip
+    cursor = (
+        given.offsets("cursor")
+        if given.has("cursor")
+        else await _begin(client, partitions, at, given, starts, ends)
+    )
     cursor = {p: min(max(cursor.get(p, ends[p]), starts[p]), ends[p]) for p in chosen}
     decoding = None if known.is_internal else schemas
     wanted = Wanted(
-        given.text("key", "").encode(), given.text("text", "").encode().lower(),
-        given.text("field", ""), decodes=decoding is not None,
-    )  # fmt: skip
+        given.text("key", "").encode(),
+        given.text("text", "").encode().lower(),
+        given.text("field", ""),
+        decodes=decoding is not None,
+    )
     if wanted:
         bounds, backwards = (starts, True) if at == "newest" else (ends, False)
         found = await search(
-            client, topic, {p: bounds[p] for p in chosen}, cursor, limit, wanted, decoding,
+            client,
+            topic,
+            {p: bounds[p] for p in chosen},
+            cursor,
+            limit,
+            wanted,
+            decoding,
             backwards=backwards,
-        )  # fmt: skip
+        )
     elif at == "newest":
         found = await newest_first(client, topic, starts, cursor, limit)
     else:
@@ -129,9 +145,11 @@ async def _records(schemas: Schemas | None, client: AsyncClient, given: Argument
     readings = {} if schemas is None else await schemas.read(chain(*written))
     return {
         "records": [document(*each, readings) for each in zip(found.records, written, strict=True)],
-        "cursor": found.cursor, "scanned": found.scanned, "at_end": found.at_end,
+        "cursor": found.cursor,
+        "scanned": found.scanned,
+        "at_end": found.at_end,
         "left": found.left,
-    }  # fmt: skip
+    }
 
 
 async def _offsets(
@@ -184,10 +202,13 @@ async def _produce(client: AsyncClient, given: Arguments) -> Told:
     value = None if given.is_null("value") else given.text("value").encode()
     key = given.text("key").encode() if given.has("key") else None
     written = await client.send(
-        given.text("topic"), value, key=key,
+        given.text("topic"),
+        value,
+        key=key,
         partition=given.partition() if given.has("partition") else None,
-        headers=[(name, text.encode()) for name, text in given.pairs("headers")], timeout=TIMEOUT,
-    )  # fmt: skip
+        headers=[(name, text.encode()) for name, text in given.pairs("headers")],
+        timeout=TIMEOUT,
+    )
     return written._asdict()
 
 
@@ -211,13 +232,17 @@ async def _groups(client: AsyncClient, _given: Arguments) -> Told:
     lags = dict(zip(names, await asyncio.gather(*map(lag, names[:LAGS_MAX])), strict=False))
     return {
         "groups": [
-            {"group": g.group, "state": g.state, "type": g.type,
-             "lag": (lags.get(g.group) or (None,))[0],
-             "topics": (lags.get(g.group) or (None, []))[1],
-             "members": len(described[g.group].members) if g.group in described else None}
+            {
+                "group": g.group,
+                "state": g.state,
+                "type": g.type,
+                "lag": (lags.get(g.group) or (None,))[0],
+                "topics": (lags.get(g.group) or (None, []))[1],
+                "members": len(described[g.group].members) if g.group in described else None,
+            }
             for g in listed
         ]
-    }  # fmt: skip
+    }
 
 
 async def _group(client: AsyncClient, given: Arguments) -> Told:
@@ -229,24 +254,38 @@ async def _group(client: AsyncClient, given: Arguments) -> Told:
     names = found.member_names()
     owner = {tp: names[m.member_id] for m in found.members for tp in m.partitions}
     return {
-        "group": name, "state": found.state, "type": found.type, "epoch": found.epoch,
+        "group": name,
+        "state": found.state,
+        "type": found.type,
+        "epoch": found.epoch,
         "assignor": found.assignor,
         "coordinator": found.coordinator,
         "members": [
-            {"id": m.member_id, "client": m.instance_id or m.client_id, "host": m.host,
-             "type": m.type, "epoch": m.epoch, "partitions": [str(tp) for tp in m.partitions]}
+            {
+                "id": m.member_id,
+                "client": m.instance_id or m.client_id,
+                "host": m.host,
+                "type": m.type,
+                "epoch": m.epoch,
+                "partitions": [str(tp) for tp in m.partitions],
+            }
             for m in found.members
         ],
         "partitions": [
-            {"topic": lag.topic, "partition": lag.partition,
-             "committed": None if lag.committed is None else lag.committed.offset,
-             "start": lag.start_offset, "end": lag.end_offset, "lag": lag.records,
-             "seconds": lag.seconds,
-             "member": owner.get(TopicPartition(lag.topic, lag.partition), ""),
-             **progress_document(lag)}
+            {
+                "topic": lag.topic,
+                "partition": lag.partition,
+                "committed": None if lag.committed is None else lag.committed.offset,
+                "start": lag.start_offset,
+                "end": lag.end_offset,
+                "lag": lag.records,
+                "seconds": lag.seconds,
+                "member": owner.get(TopicPartition(lag.topic, lag.partition), ""),
+                **progress_document(lag),
+            }
             for lag in lags
         ],
-    }  # fmt: skip
+    }
 
 
 async def _reset(client: AsyncClient, given: Arguments) -> Told:
@@ -284,11 +323,15 @@ async def _reset(client: AsyncClient, given: Arguments) -> Told:
     return {
         "executed": execute,
         "offsets": [
-            {"topic": tp.topic, "partition": tp.partition, "after": offset,
-             "before": before[tp].offset if tp in before else None}
+            {
+                "topic": tp.topic,
+                "partition": tp.partition,
+                "after": offset,
+                "before": before[tp].offset if tp in before else None,
+            }
             for tp, offset in after.items()
         ],
-    }  # fmt: skip
+    }
 
 
 # -- the cluster
@@ -322,13 +365,23 @@ async def _cluster(client: AsyncClient, _given: Arguments) -> Told:
         "moves": [
             {"partition": str(m.partition), "adding": m.adding, "removing": m.removing}
             for m in moves
-        ] if isinstance(moves, list) else moves,
+        ]
+        if isinstance(moves, list)
+        else moves,
         "disks": [
-            {"broker": d.node_id, "path": d.path, "error": d.error, "total": d.total_bytes,
-             "free": d.usable_bytes, "held": sum(r.size_bytes for r in d.replicas)}
+            {
+                "broker": d.node_id,
+                "path": d.path,
+                "error": d.error,
+                "total": d.total_bytes,
+                "free": d.usable_bytes,
+                "held": sum(r.size_bytes for r in d.replicas),
+            }
             for d in disks
-        ] if isinstance(disks, list) else disks,
-    }  # fmt: skip
+        ]
+        if isinstance(disks, list)
+        else disks,
+    }
 
 
 async def _quorum(client: AsyncClient) -> Told:
@@ -344,19 +397,25 @@ async def _locks(client: AsyncClient, _given: Arguments) -> Told:
 
     def told(place: Place) -> Told:
         return {
-            "session": f"{place.session_id:x}", "name": place.me or place.name or place.principal,
-            "since_ms": place.since_ms, "token": str(place.token),
-        }  # fmt: skip
+            "session": f"{place.session_id:x}",
+            "name": place.me or place.name or place.principal,
+            "since_ms": place.since_ms,
+            "token": str(place.token),
+        }
 
     queues = await where_told(lock_queues(client, TIMEOUT), [])
     return {
         "locks": [
-            {"name": queue.name, "election": queue.kind == ELECTIONS,
-             "owner": told(queue.places[0]), "waiting": [*map(told, queue.places[1:WAITING_MAX])],
-             "more": max(0, len(queue.places) - WAITING_MAX)}
+            {
+                "name": queue.name,
+                "election": queue.kind == ELECTIONS,
+                "owner": told(queue.places[0]),
+                "waiting": [*map(told, queue.places[1:WAITING_MAX])],
+                "more": max(0, len(queue.places) - WAITING_MAX),
+            }
             for queue in queues[:LOCKS_MAX]
         ]
-    }  # fmt: skip
+    }
 
 
 async def _users(client: AsyncClient, _given: Arguments) -> Told:

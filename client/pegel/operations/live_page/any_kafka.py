@@ -66,13 +66,19 @@ class AnyKafka:
             return None
         return [
             PartitionLevel(
-                tp.topic, tp.partition, broker, p.leader_epoch, self._starts.get(tp, UNKNOWN),
-                found[tp].offset, found[tp].offset, self._sizes.get((broker, tp), UNKNOWN),
+                tp.topic,
+                tp.partition,
+                broker,
+                p.leader_epoch,
+                self._starts.get(tp, UNKNOWN),
+                found[tp].offset,
+                found[tp].offset,
+                self._sizes.get((broker, tp), UNKNOWN),
                 tuple((r, found[tp].offset) for r in p.isr if r != broker),
             )
             for tp, p in led.items()
             if tp in found
-        ]  # fmt: skip
+        ]
 
     async def _ask_starts(self, topics: Sequence[TopicDescription]) -> None:
         wanted = dict.fromkeys(_led(topics), EARLIEST)

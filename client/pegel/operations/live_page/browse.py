@@ -52,9 +52,12 @@ async def read_window(client: AsyncClient, window: Window) -> list[ConsumerRecor
     loop = asyncio.get_running_loop()
     ends = loop.time() + SECONDS_MAX
     async with client.consumer(
-        partitions=list(wanted), offset_reset="earliest",
-        partition_fetch_bytes=_FETCH_BYTES, prefetch_bytes=4 * _FETCH_BYTES, max_wait=0.1,
-    ) as consumer:  # fmt: skip
+        partitions=list(wanted),
+        offset_reset="earliest",
+        partition_fetch_bytes=_FETCH_BYTES,
+        prefetch_bytes=4 * _FETCH_BYTES,
+        max_wait=0.1,
+    ) as consumer:
         for tp, (begin, _) in wanted.items():
             consumer.seek(tp, begin)
         left = set(wanted)
@@ -98,9 +101,8 @@ async def newest_first(
     step = _each(limit, len(cursor))
     while True:
         window = {
-            TopicPartition(topic, p): (max(starts[p], end - step), end)
-            for p, end in cursor.items()
-        }  # fmt: skip
+            TopicPartition(topic, p): (max(starts[p], end - step), end) for p, end in cursor.items()
+        }
         read = await read_window(client, window)
         scanned += len(read)
         found = sorted(read, key=age, reverse=True)[:limit]
@@ -125,7 +127,7 @@ async def onwards(
         window = {
             TopicPartition(topic, p): (begin, min(ends_at[p], begin + step))
             for p, begin in cursor.items()
-        }  # fmt: skip
+        }
         read = await read_window(client, window)
         scanned += len(read)
         found = sorted(read, key=age)[:limit]

@@ -42,9 +42,13 @@ async def create_topic(client: AsyncClient, given: Arguments) -> Mapping[str, ob
     set_lines = [line for key, value in settings.items() for line in _set(key, None, value)]
     # This also finds out whether the topic can be created.
     await client.admin.create_topic(
-        name, partitions=partitions, replication=replicas, config=settings,
-        validate_only=not given.has("execute"), timeout=TIMEOUT,
-    )  # fmt: skip
+        name,
+        partitions=partitions,
+        replication=replicas,
+        config=settings,
+        validate_only=not given.has("execute"),
+        timeout=TIMEOUT,
+    )
     lines: list[Line] = [("topic", None, name)]
     lines += [
         (what, None, str(number) if number > 0 else "default")

@@ -130,11 +130,15 @@ class Checks:
             waiting, stalled = self._replication.look(view, self._clock.monotonic())
             facts = replace(facts, waiting=waiting, stalled=stalled)
         self._facts = replace(
-            facts, cluster=cluster, topics=self._look.topics, undecided=self._undecided,
+            facts,
+            cluster=cluster,
+            topics=self._look.topics,
+            undecided=self._undecided,
             silent={b.id for b in view.brokers if not b.fenced and not b.answers},
-            fenced_for=fence_reasons(self._past), damage=failed_replicas(self._past),
+            fenced_for=fence_reasons(self._past),
+            damage=failed_replicas(self._past),
             others=[_OUTDATED] if self._undecided is None and self._is_outdated() else [],
-        )  # fmt: skip
+        )
         told = verdict_document(judge(self._facts))
         if told != self._told:
             self._told = told
@@ -254,10 +258,11 @@ class Checks:
         now = self._clock.monotonic()
         self._slow_until |= {b: now + _SLOW_SECONDS for b, (_, is_slow) in found.items() if is_slow}
         return {
-            "log_dirs": log_dirs, "reserved": dict(self._reserved),
+            "log_dirs": log_dirs,
+            "reserved": dict(self._reserved),
             "stuck": {b for b, (disks, _) in found.items() if disks is None},
             "slow": {b for b, until in self._slow_until.items() if now < until},
-        }  # fmt: skip
+        }
 
     async def _nodes(self, client: AsyncClient) -> dict[str, Any]:
         nodes = await read_nodes(client, _TIMEOUT)

@@ -37,15 +37,22 @@ async def whole_lag(
     unread = [tp for tp in await all_partitions(client, topics, timeout=timeout) if tp not in told]
     if not unread:
         return known
-    starts, ends = await asyncio.gather(*(
-        client.admin.list_offsets(dict.fromkeys(unread, time), timeout=timeout)
-        for time in (EARLIEST, LATEST)
-    ))  # fmt: skip
+    starts, ends = await asyncio.gather(
+        *(
+            client.admin.list_offsets(dict.fromkeys(unread, time), timeout=timeout)
+            for time in (EARLIEST, LATEST)
+        )
+    )
     known += [
         PartitionLag(
-            tp.topic, tp.partition, None, starts[tp].offset, ends[tp].offset,
-            ends[tp].offset - starts[tp].offset, None,
+            tp.topic,
+            tp.partition,
+            None,
+            starts[tp].offset,
+            ends[tp].offset,
+            ends[tp].offset - starts[tp].offset,
+            None,
         )
         for tp in unread
-    ]  # fmt: skip
+    ]
     return sorted(known, key=lambda lag: (lag.topic, lag.partition))

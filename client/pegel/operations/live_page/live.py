@@ -166,9 +166,11 @@ class Live:
     def whole(self) -> bytes:
         if self._whole is None:
             self._whole = event(
-                view=document(self._view), news=list(self._news), history=self._told,
+                view=document(self._view),
+                news=list(self._news),
+                history=self._told,
                 verdict=self._verdict or None,
-            )  # fmt: skip
+            )
         return self._whole
 
     def _send(self, data: bytes) -> None:

@@ -63,12 +63,25 @@ def tell(events: Iterable[ClusterEvent], heard_ms: int = -1) -> list[News]:
                 group["partitions"].append(f"{e.topic}-{e.partition}")
             continue
         news = News(
-            sequence=e.sequence, at_ms=e.at_ms, heard_ms=heard_ms, kind=e.kind, reason=e.reason,
-            cause=CAUSES.get(e.reason, e.reason), detail=e.detail, text=describe_event(e),
-            broker=e.broker, topic=e.topic, partition=e.partition, leader=e.leader,
-            old_leader=e.old_leader, epoch=e.leader_epoch, left=list(left), joined=list(joined),
-            count=1, partitions=[],
-        )  # fmt: skip
+            sequence=e.sequence,
+            at_ms=e.at_ms,
+            heard_ms=heard_ms,
+            kind=e.kind,
+            reason=e.reason,
+            cause=CAUSES.get(e.reason, e.reason),
+            detail=e.detail,
+            text=describe_event(e),
+            broker=e.broker,
+            topic=e.topic,
+            partition=e.partition,
+            leader=e.leader,
+            old_leader=e.old_leader,
+            epoch=e.leader_epoch,
+            left=list(left),
+            joined=list(joined),
+            count=1,
+            partitions=[],
+        )
         if e.kind == PARTITION_CHANGED:
             news["partitions"].append(f"{e.topic}-{e.partition}")
             open_groups[key] = news

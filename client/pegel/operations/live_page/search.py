@@ -110,9 +110,14 @@ class _Look:
         spans = {TopicPartition(topic, p): span for p, span in window.items() if span[0] < span[1]}
         known = await self._cluster.metadata.topic(topic, timeout=_PATIENCE, needs="read")
         gone = await read_partitions(
-            self._cluster, spans, {topic: str(known.topic_id)}, self._sift, self._take,
-            timeout=_PATIENCE, committed=False,
-        )  # fmt: skip
+            self._cluster,
+            spans,
+            {topic: str(known.topic_id)},
+            self._sift,
+            self._take,
+            timeout=_PATIENCE,
+            committed=False,
+        )
         if gone:
             raise TopicNotFoundError(f"topic {topic!r} has been deleted")
 

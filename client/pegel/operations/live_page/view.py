@@ -99,24 +99,29 @@ def with_level(row: Row, level: PartitionLevel | None, last: Row | None) -> Row:
         if last is None:
             return row._replace(ends=(UNKNOWN,) * len(row.replicas))
         return row._replace(
-            log_start=last.log_start, high_watermark=last.high_watermark,
-            ends=tuple([known.get(r, UNKNOWN) for r in row.replicas]), size_bytes=last.size_bytes,
-        )  # fmt: skip
+            log_start=last.log_start,
+            high_watermark=last.high_watermark,
+            ends=tuple([known.get(r, UNKNOWN) for r in row.replicas]),
+            size_bytes=last.size_bytes,
+        )
     # A new leader knows a follower's position only after its first fetch; until then, keep the last
     # one.
     known.update([(follower, end) for follower, end in level.followers if end >= 0])
     known[level.leader] = level.log_end
     return row._replace(
-        log_start=level.log_start, high_watermark=level.high_watermark,
-        ends=tuple([known.get(r, UNKNOWN) for r in row.replicas]), size_bytes=level.size_bytes,
-    )  # fmt: skip
+        log_start=level.log_start,
+        high_watermark=level.high_watermark,
+        ends=tuple([known.get(r, UNKNOWN) for r in row.replicas]),
+        size_bytes=level.size_bytes,
+    )
 
 
 def document(view: View) -> dict[str, object]:
     """The whole view, as sent to browsers."""
     return _head(view) | {
-        "topics": {name: list(rows.values()) for name, rows in view.topics.items()}, "gone": []
-    }  # fmt: skip
+        "topics": {name: list(rows.values()) for name, rows in view.topics.items()},
+        "gone": [],
+    }
 
 
 def difference(before: View, after: View) -> dict[str, object]:

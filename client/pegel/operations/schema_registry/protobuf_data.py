@@ -45,9 +45,11 @@ def protobuf_reader(
         message = GetMessageClass(pool.FindMessageTypeByName(name))()
         message.ParseFromString(data)
         return name, MessageToDict(
-            message, always_print_fields_with_no_presence=True,
-            preserving_proto_field_name=True, descriptor_pool=pool,
-        )  # fmt: skip
+            message,
+            always_print_fields_with_no_presence=True,
+            preserving_proto_field_name=True,
+            descriptor_pool=pool,
+        )
 
     return read
 

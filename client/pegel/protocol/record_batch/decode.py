@@ -174,9 +174,15 @@ class BatchReader:
             most = min(left, header.last_offset_delta + 1 - self._delta)
             before = len(columns.values)
             self._at = read_varied(
-                self._data, self._at, most, self._delta, header.base_timestamp,
-                columns.timestamps, columns.keys, columns.values,
-            )  # fmt: skip
+                self._data,
+                self._at,
+                most,
+                self._delta,
+                header.base_timestamp,
+                columns.timestamps,
+                columns.keys,
+                columns.values,
+            )
             count = len(columns.values) - before
             first = header.base_offset + self._delta
             columns.offsets.extend(range(first, first + count))
@@ -187,9 +193,16 @@ class BatchReader:
                 self._unusual = 1 if count > self._unusual else 2 * self._unusual
                 some = min(left, self._unusual)
                 self._at = read_plain(
-                    self._data, self._at, some, header, columns.offsets, columns.timestamps,
-                    columns.keys, columns.values, columns.headers,
-                )  # fmt: skip
+                    self._data,
+                    self._at,
+                    some,
+                    header,
+                    columns.offsets,
+                    columns.timestamps,
+                    columns.keys,
+                    columns.values,
+                    columns.headers,
+                )
                 self._delta = columns.offsets[-1] - header.base_offset + 1
                 left -= some
         return wanted

@@ -98,9 +98,22 @@ def encode_batch(
         batch[HEADER_SIZE:] = compress(codec, batch[HEADER_SIZE:], level)
     attributes = codec | (0x10 if transactional else 0)
     _HEADER.pack_into(
-        batch, 0, base_offset, len(batch) - LENGTH_OVERHEAD, leader_epoch, MAGIC, 0, attributes,
-        count - 1, base_timestamp, max_timestamp, producer_id, producer_epoch, base_sequence, count,
-    )  # fmt: skip
+        batch,
+        0,
+        base_offset,
+        len(batch) - LENGTH_OVERHEAD,
+        leader_epoch,
+        MAGIC,
+        0,
+        attributes,
+        count - 1,
+        base_timestamp,
+        max_timestamp,
+        producer_id,
+        producer_epoch,
+        base_sequence,
+        count,
+    )
     _CRC.pack_into(batch, 17, crc32c.crc32c(memoryview(batch)[21:]))
     return batch
 
@@ -112,9 +125,9 @@ def _join_one(value: bytes | None, key: bytes | None) -> bytearray:
     value_length = varints[-1 if value is None else len(value)]
     key, value = key or b"", value or b""
     size = 4 + len(key_length) + len(key) + len(value_length) + len(value)
-    return bytearray().join((
-        _NO_HEADER, varints[size], b"\x00\x00\x00", key_length, key, value_length, value, b"\x00"
-    ))  # fmt: skip
+    return bytearray().join(
+        (_NO_HEADER, varints[size], b"\x00\x00\x00", key_length, key, value_length, value, b"\x00")
+    )
 
 
 def _join_any(

@@ -161,9 +161,20 @@ def _header(buffer: Buffer, position: int) -> BatchHeader:
     if size < _LEAST_SIZE or magic < 0:
         raise corrupt(f"a message of {size} bytes and magic {magic} at {position}")
     return BatchHeader(
-        offset, size, -1, magic, crc, attributes & (_CODEC | _LOG_APPEND_TIME), 0,
-        NO_TIMESTAMP, NO_TIMESTAMP, NO_PRODUCER_ID, -1, NO_SEQUENCE, 1,
-    )  # fmt: skip
+        offset,
+        size,
+        -1,
+        magic,
+        crc,
+        attributes & (_CODEC | _LOG_APPEND_TIME),
+        0,
+        NO_TIMESTAMP,
+        NO_TIMESTAMP,
+        NO_PRODUCER_ID,
+        -1,
+        NO_SEQUENCE,
+        1,
+    )
 
 
 def _message(

@@ -149,9 +149,13 @@ class BatchParts:
         start = ends[begin - 1] if begin else 0
         payload = self._section[start : ends[end - 1]] if end > begin else b""
         return _batch(
-            header, header.attributes & ~_CODEC_MASK, header.base_timestamp, header.max_timestamp,
-            end - begin, payload,
-        )  # fmt: skip
+            header,
+            header.attributes & ~_CODEC_MASK,
+            header.base_timestamp,
+            header.max_timestamp,
+            end - begin,
+            payload,
+        )
 
 
 def empty_batch(header: BatchHeader) -> bytearray:
@@ -177,10 +181,22 @@ def _batch(
     batch = bytearray(HEADER_SIZE)
     batch += payload
     _HEADER.pack_into(
-        batch, 0, header.base_offset, len(batch) - LENGTH_OVERHEAD, header.partition_leader_epoch,
-        header.magic, 0, attributes, header.last_offset_delta, base_timestamp, max_timestamp,
-        header.producer_id, header.producer_epoch, header.base_sequence, count,
-    )  # fmt: skip
+        batch,
+        0,
+        header.base_offset,
+        len(batch) - LENGTH_OVERHEAD,
+        header.partition_leader_epoch,
+        header.magic,
+        0,
+        attributes,
+        header.last_offset_delta,
+        base_timestamp,
+        max_timestamp,
+        header.producer_id,
+        header.producer_epoch,
+        header.base_sequence,
+        count,
+    )
     with memoryview(batch) as view:
         batch[17:21] = crc32c.crc32c(view[21:]).to_bytes(4, "big")
     return batch

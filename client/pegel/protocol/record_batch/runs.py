@@ -100,9 +100,16 @@ def _layout(data: bytes, position: int) -> _Layout | None:
     except (IndexError, ValueError):
         return None
     return _Layout(
-        end - position, time_at - position, delta_at - time_at, delta_at - position,
-        key_length_at - delta_at, key_at - position, key_size, value_at - position, value_size,
-    )  # fmt: skip
+        end - position,
+        time_at - position,
+        delta_at - time_at,
+        delta_at - position,
+        key_length_at - delta_at,
+        key_at - position,
+        key_size,
+        value_at - position,
+        value_size,
+    )
 
 
 def _alike(data: bytes, position: int, first_delta: int, count: int, layout: _Layout) -> bool:

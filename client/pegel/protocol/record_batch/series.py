@@ -107,9 +107,16 @@ def read_series(
         if found < count:
             try:
                 at = read_plain(
-                    data, at, count - found, read_header(data, position),
-                    offsets, timestamps, keys, values, headers,
-                )  # fmt: skip
+                    data,
+                    at,
+                    count - found,
+                    read_header(data, position),
+                    offsets,
+                    timestamps,
+                    keys,
+                    values,
+                    headers,
+                )
             except (IndexError, ValueError):
                 at = -1
         if at != end:

@@ -16,9 +16,10 @@ _PREFIXES = {"": 0, "k": 1, "m": 2, "g": 3, "t": 4}
 _UNITS = {f"{prefix}{end}": 1000**power for prefix, power in _PREFIXES.items() for end in ("", "b")}
 _UNITS |= {
     f"{prefix}{end}": 1024**power
-    for prefix, power in _PREFIXES.items() if prefix
+    for prefix, power in _PREFIXES.items()
+    if prefix
     for end in ("i", "ib")
-}  # fmt: skip
+}
 
 
 def parse_size(text: str) -> int:

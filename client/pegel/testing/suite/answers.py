@@ -24,9 +24,12 @@ _NEEDED = {ApiKey.API_VERSIONS}
 def is_question(api_key: int) -> bool:
     """Whether the request is read-only, so that its real response can be turned into an error."""
     return api_key in {
-        ApiKey.METADATA, ApiKey.FETCH, ApiKey.OFFSET_FETCH, ApiKey.OFFSET_FOR_LEADER_EPOCH,
+        ApiKey.METADATA,
+        ApiKey.FETCH,
+        ApiKey.OFFSET_FETCH,
+        ApiKey.OFFSET_FOR_LEADER_EPOCH,
         ApiKey.FIND_COORDINATOR,
-    } or APIS[api_key].name.startswith(("List", "Describe"))  # fmt: skip
+    } or APIS[api_key].name.startswith(("List", "Describe"))
 
 
 def api_named(name: str) -> ApiKey:

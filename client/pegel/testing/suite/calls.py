@@ -44,10 +44,14 @@ def write(
 
 def read(kafka: Kafka, topic: str) -> list[dict[str, Any]]:
     return [
-        {"partition": one.partition, "offset": one.offset, "key": _text(one.key),
-         "value": _text(one.value)}
+        {
+            "partition": one.partition,
+            "offset": one.offset,
+            "key": _text(one.key),
+            "value": _text(one.value),
+        }
         for one in kafka.read(topic)
-    ]  # fmt: skip
+    ]
 
 
 def deliveries(kafka: Kafka) -> dict[str, Any]:
@@ -106,10 +110,25 @@ def restore(kafka: Kafka, snapshot: Snapshot) -> None:
 
 CALLS: Mapping[str, Callable[..., Any]] = {
     one.__name__: one
-    for one in (topic, write, read, wait_until_done, deliveries, heal, fail, delay, lose_answer,
-                rebalance, expire_session, expire_locks, expire_records, jump_time, snapshot,
-                restore)
-}  # fmt: skip
+    for one in (
+        topic,
+        write,
+        read,
+        wait_until_done,
+        deliveries,
+        heal,
+        fail,
+        delay,
+        lose_answer,
+        rebalance,
+        expire_session,
+        expire_locks,
+        expire_records,
+        jump_time,
+        snapshot,
+        restore,
+    )
+}
 
 
 def call(kafka: Kafka, name: str, arguments: Mapping[str, Any]) -> Any:

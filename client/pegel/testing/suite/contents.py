@@ -152,12 +152,14 @@ async def logs(client: AsyncClient, names: Names, history: History) -> dict[Plac
     compacted = {topic for topic in there if await _is_compacted(client, topic)}
     return {
         (names.stripped(place.topic), place.partition): Log(
-            start, records, place.topic in compacted,
+            start,
+            records,
+            place.topic in compacted,
             frozenset(record.offset for record in records)
             - frozenset(record.offset for record in committed[place][1]),
         )
         for place, (start, records) in found.items()
-    }  # fmt: skip
+    }
 
 
 async def _is_compacted(client: AsyncClient, topic: str) -> bool:

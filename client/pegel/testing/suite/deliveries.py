@@ -308,12 +308,15 @@ class Deliveries:
             (place, r.offset): r.value for place, log in self._logs.items() for r in log.records
         }
         return [
-            Finding(*place, values.get((place, offset)),
-                    f"{shown(values.get((place, offset)))} at {offset} was read {count} times")
+            Finding(
+                *place,
+                values.get((place, offset)),
+                f"{shown(values.get((place, offset)))} at {offset} was read {count} times",
+            )
             for place, offsets in sorted(self._read_offsets.items())
             for offset, count in sorted(offsets.items())
             if count > 1
-        ]  # fmt: skip
+        ]
 
     @cached_property
     def uncommitted(self) -> list[Finding]:
@@ -371,7 +374,8 @@ class Deliveries:
         """Offsets that went back: committed for a partition that already had another owner."""
         return [
             Finding(
-                *one.commit.place, None,
+                *one.commit.place,
+                None,
                 f"the offset of {one.commit.group} went back from {one.before} to "
                 f"{one.commit.offset}: {one.commit.client} committed for a partition that belongs "
                 f"to {one.owner} since the last rebalance; commit before it is revoked, or not at "
@@ -379,7 +383,7 @@ class Deliveries:
             )
             for one in self._taken_back
             if one.owner
-        ]  # fmt: skip
+        ]
 
     @property
     def problems(self) -> list[Finding]:
@@ -388,8 +392,17 @@ class Deliveries:
         If nothing was written at all, there is nothing to check, and that is reported instead.
         """
         sure = self._sure
-        return [*sure._lost, *sure._refused, *sure.doubled, *sure.reordered, *sure.skipped,
-                *sure.taken_back, *sure.given_up, *sure.accepted_again, *sure._nothing]  # fmt: skip
+        return [
+            *sure._lost,
+            *sure._refused,
+            *sure.doubled,
+            *sure.reordered,
+            *sure.skipped,
+            *sure.taken_back,
+            *sure.given_up,
+            *sure.accepted_again,
+            *sure._nothing,
+        ]
 
     @property
     def _nothing(self) -> list[Finding]:
@@ -432,9 +445,7 @@ class Deliveries:
 
     @cached_property
     def _case(self) -> causes.Case:
-        return causes.Case(
-            self._history, self._events, self._logs, self._sends, self._taken_back
-        )  # fmt: skip
+        return causes.Case(self._history, self._events, self._logs, self._sends, self._taken_back)
 
     @property
     def hints(self) -> list[str]:
@@ -448,8 +459,14 @@ class Deliveries:
         problems = map(str, self.problems)
         # Records that are read again are harmless by themselves; what led to it may not be.
         possible = causes.find_possible(self._case) if again else ()
-        found = [*causes.find_roots(self._case), *problems, *self.hints, *possible, *again,
-                 *jobs.rejected(self._events)]  # fmt: skip
+        found = [
+            *causes.find_roots(self._case),
+            *problems,
+            *self.hints,
+            *possible,
+            *again,
+            *jobs.rejected(self._events),
+        ]
         return list(dict.fromkeys(found))
 
     @property

@@ -135,13 +135,19 @@ class Broker:
 
     def cut(self) -> Fault:
         """Cut the connection between this test and the broker; neither side is notified."""
-        return self._on_link("cut off", lambda link: setattr(link, "cut", True),
-                             lambda link: setattr(link, "cut", False))  # fmt: skip
+        return self._on_link(
+            "cut off",
+            lambda link: setattr(link, "cut", True),
+            lambda link: setattr(link, "cut", False),
+        )
 
     def slow(self, seconds: float) -> Fault:
         """Delay everything between this test and the broker, each way."""
-        return self._on_link(f"{span(seconds)} away", lambda link: setattr(link, "delay", seconds),
-                             lambda link: setattr(link, "delay", 0.0))  # fmt: skip
+        return self._on_link(
+            f"{span(seconds)} away",
+            lambda link: setattr(link, "delay", seconds),
+            lambda link: setattr(link, "delay", 0.0),
+        )
 
     def _set_links(self, how: str, to: int | Broker | None, seconds: float | None) -> Fault:
         other = to.id if isinstance(to, Broker) else to
@@ -164,9 +170,10 @@ class Broker:
         text = f"broker {node_id}{self._what} {how}"
         if not (faults.session.can_replace_brokers or "away" in how):
             text += f", and {ALONE}"
-        return faults.begun(text, lambda: faults.session.break_node(
-            faults.view, healed_by, lambda: node_id, to_heal
-        ))  # fmt: skip
+        return faults.begun(
+            text,
+            lambda: faults.session.break_node(faults.view, healed_by, lambda: node_id, to_heal),
+        )
 
     def _on_link(
         self, how: str, spoil: Callable[[Link], None], mend: Callable[[Link], None]
@@ -542,8 +549,9 @@ class Faults:
 
         async def delete() -> None:
             found = await admin.describe_topic(name)
-            await admin.delete_records({TopicPartition(name, p.partition): -1
-                                        for p in found.partitions})  # fmt: skip
+            await admin.delete_records(
+                {TopicPartition(name, p.partition): -1 for p in found.partitions}
+            )
 
         self._run(delete())
         text = f"retention has deleted the records of {topic}"

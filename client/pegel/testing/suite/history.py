@@ -226,10 +226,17 @@ class History:
                 interval = max(request.rebalance_timeout_ms, 0) / 1000
                 group = self._own(request.group_id)
                 self._sessions[one.client] = group, request.session_timeout_ms / 1000
-                self.events.append(Join(
-                    one.at, group, one.client, one.connection,
-                    answer.member_id, answer.generation_id, interval,
-                ))  # fmt: skip
+                self.events.append(
+                    Join(
+                        one.at,
+                        group,
+                        one.client,
+                        one.connection,
+                        answer.member_id,
+                        answer.generation_id,
+                        interval,
+                    )
+                )
         elif isinstance(request, SyncGroupRequest) and isinstance(answer, SyncGroupResponse):
             try:
                 places = frozenset((t, p) for t, p in decode_assignment(answer.assignment))
@@ -347,10 +354,19 @@ class History:
                 place = (self._topic(topic.name, topic.topic_id), part.index)
                 code, offset = said.get(place, (None, -1))
                 error = to_error_code(code) if code else None
-                self.events.append(Write(
-                    one.at, one.client, place, records, request.acks,
-                    offset if code == 0 and offset >= 0 else None, error, one.heard, one.connection,
-                ))  # fmt: skip
+                self.events.append(
+                    Write(
+                        one.at,
+                        one.client,
+                        place,
+                        records,
+                        request.acks,
+                        offset if code == 0 and offset >= 0 else None,
+                        error,
+                        one.heard,
+                        one.connection,
+                    )
+                )
 
     def _add_reads(self, one: Exchange, request: FetchRequest, answer: FetchResponse) -> None:
         for topic in request.topics:
@@ -397,7 +413,16 @@ class History:
                 place = (self._own(topic.name), part.partition_index)
                 code = codes.get(place, ErrorCode.NETWORK_EXCEPTION)
                 error = to_error_code(code) if code else None
-                self.events.append(Commit(
-                    one.at, self._own(request.group_id), place, part.committed_offset, error,
-                    one.client, request.member_id, generation, transaction,
-                ))  # fmt: skip
+                self.events.append(
+                    Commit(
+                        one.at,
+                        self._own(request.group_id),
+                        place,
+                        part.committed_offset,
+                        error,
+                        one.client,
+                        request.member_id,
+                        generation,
+                        transaction,
+                    )
+                )

@@ -57,8 +57,14 @@ class Wanted:
 
     @property
     def key(self) -> str:
-        found = [pegel.__file__, sys.executable, self.brokers, sorted(self.settings.items()),
-                 self.version, self.owner]  # fmt: skip
+        found = [
+            pegel.__file__,
+            sys.executable,
+            self.brokers,
+            sorted(self.settings.items()),
+            self.version,
+            self.owner,
+        ]
         return hashlib.sha256(json.dumps(found).encode()).hexdigest()[:12]
 
 
@@ -191,9 +197,14 @@ def _start(home: Home, wanted: Wanted) -> socket.socket:
         with (home.data / "keeper.log").open("w") as log:
             subprocess.run(
                 [sys.executable, "-m", "pegel.testing.suite.keeper", *arguments],
-                stdin=subprocess.DEVNULL, stdout=log, stderr=log, check=True, cwd="/",
-                pass_fds=[listener.fileno()], start_new_session=True,
-            )  # fmt: skip
+                stdin=subprocess.DEVNULL,
+                stdout=log,
+                stderr=log,
+                check=True,
+                cwd="/",
+                pass_fds=[listener.fileno()],
+                start_new_session=True,
+            )
     connection = _connect(home)
     if connection is None:
         raise SharedClusterError("the keeper of the common cluster did not start")

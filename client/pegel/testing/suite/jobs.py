@@ -21,10 +21,13 @@ _LATE = ErrorCode.INVALID_RECORD_STATE
 # With these, a broker has changed nothing. After others, such as that it does not lead any more,
 # the next leader may know what it was told.
 _REFUSED = {
-    _LATE, ErrorCode.INVALID_REQUEST, ErrorCode.SHARE_SESSION_NOT_FOUND,
-    ErrorCode.INVALID_SHARE_SESSION_EPOCH, ErrorCode.GROUP_AUTHORIZATION_FAILED,
+    _LATE,
+    ErrorCode.INVALID_REQUEST,
+    ErrorCode.SHARE_SESSION_NOT_FOUND,
+    ErrorCode.INVALID_SHARE_SESSION_EPOCH,
+    ErrorCode.GROUP_AUTHORIZATION_FAILED,
     ErrorCode.TOPIC_AUTHORIZATION_FAILED,
-}  # fmt: skip
+}
 
 
 class Job(NamedTuple):
@@ -101,20 +104,22 @@ class Jobs:
         """No worker has ever got them, and none will."""
         return [
             Problem(
-                job.place, value,
+                job.place,
+                value,
                 f"no worker of {job.group} got {shown(value)} at {job.offset}: the group began "
                 "behind it (share.auto.offset.reset=latest); earliest begins with the first one",
             )
             for job, value in self._passed()
             if not self._deliveries[job] and job not in self._ended
-        ]  # fmt: skip
+        ]
 
     @cached_property
     def given_up(self) -> list[Problem]:
         """Delivered as often as the limit allows, and never done."""
         return [
             Problem(
-                job.place, value,
+                job.place,
+                value,
                 f"{shown(value)} at {job.offset} is not done, and no worker of {job.group} gets it "
                 f"any more: it was delivered {counted(self._deliveries[job], 'time')} "
                 "(share.delivery.count.limit), and each time given back, or its worker died. "
@@ -122,7 +127,7 @@ class Jobs:
             )
             for job, value in self._passed()
             if self._deliveries[job] and job not in self._ended
-        ]  # fmt: skip
+        ]
 
     @cached_property
     def accepted_again(self) -> list[Problem]:
@@ -132,8 +137,11 @@ class Jobs:
             if isinstance(event, Settle) and event.outcome is Outcome.ACCEPT and not event.error:
                 accepted.update(Job(event.group, event.place, at) for at in event.offsets())
             elif isinstance(event, Acquire) and (event.group, event.place) in self._starts:
-                found += [job for at in event.offsets()
-                          if (job := Job(event.group, event.place, at)) in accepted]  # fmt: skip
+                found += [
+                    job
+                    for at in event.offsets()
+                    if (job := Job(event.group, event.place, at)) in accepted
+                ]
         return [
             Problem(job.place, None, f"the job at {job.offset} was accepted, and delivered again")
             for job in dict.fromkeys(found)

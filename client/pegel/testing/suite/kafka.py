@@ -132,9 +132,11 @@ class Kafka(ClientSettings, Faults):
         self._run(
             self.session.client.create_topic(
                 self.names.prefix + topic,
-                partitions=partitions, replication=replication, config=config,
+                partitions=partitions,
+                replication=replication,
+                config=config,
             )
-        )  # fmt: skip
+        )
         self._history.wanted.add(topic)
         return topic
 
@@ -235,9 +237,10 @@ class Kafka(ClientSettings, Faults):
         if not awaited:
             return True
         told = [
-            e.at for e in self._history.events
+            e.at
+            for e in self._history.events
             if isinstance(e, Note) and e.is_fault and any(code in e.text for code in _REBALANCES)
-        ]  # fmt: skip
+        ]
         joined = [e.at for e in self._history.events if isinstance(e, Assign) and e.group == group]
         return bool(told) and max(joined, default=0.0) > told[0]
 
@@ -249,8 +252,9 @@ class Kafka(ClientSettings, Faults):
         """
         client, prefix = self.session.client, self.names.prefix
         if group in self._history.queues:
-            assigned = [e.places for e in self._history.events
-                        if isinstance(e, Assign) and e.group == group]  # fmt: skip
+            assigned = [
+                e.places for e in self._history.events if isinstance(e, Assign) and e.group == group
+            ]
             topics = {self._history.name_of(topic) for places in assigned for topic, _ in places}
             try:
                 return await jobs_left(client, self.names, group, topics)
@@ -360,11 +364,16 @@ class Kafka(ClientSettings, Faults):
         for partition, columns in parts.items():
             now = time.time_ns() // 1_000_000
             times = [now if t is None else t for t in columns.timestamps or ()]
-            self._run(self.session.client.send_many(
-                self.names.prefix + topic, columns.values, keys=columns.keys, partition=partition,
-                headers=columns.headers,
-                timestamps=times or None,
-            ))  # fmt: skip
+            self._run(
+                self.session.client.send_many(
+                    self.names.prefix + topic,
+                    columns.values,
+                    keys=columns.keys,
+                    partition=partition,
+                    headers=columns.headers,
+                    timestamps=times or None,
+                )
+            )
 
     def _ensure(self, topic: str, partitions: int) -> None:
         """Create the topic unless it exists."""

@@ -32,9 +32,11 @@ _RETRY_SECONDS = 0.05
 # detected sooner than after ten seconds, and workers are to hear of changes soon.
 _SETTINGS = {"group.initial.rebalance.delay.ms": "0", "offsets.topic.num.partitions": "3"}
 _OWN_SETTINGS = {
-    "broker.disk.timeout.ms": "2500", "share.coordinator.state.topic.num.partitions": "3",
-    "group.share.min.heartbeat.interval.ms": "200", "group.share.heartbeat.interval.ms": "200",
-}  # fmt: skip
+    "broker.disk.timeout.ms": "2500",
+    "share.coordinator.state.topic.num.partitions": "3",
+    "group.share.min.heartbeat.interval.ms": "200",
+    "group.share.heartbeat.interval.ms": "200",
+}
 
 
 class Brokers(Protocol):
@@ -117,12 +119,16 @@ class Keeper:
         self._keep = 0.0
         # Each is called with the broker and its other arguments.
         self._deeds: dict[str, Callable[..., None]] = {
-            "kill": cluster.kill, "pause": cluster.pause,
-            "terminate": cluster.terminate, "mend": self.mend,
-            "fill_disk": cluster.fill_disk, "hang_disk": cluster.hang_disk,
-            "heal_disk": self.heal_disk, "set_links": self.set_links,
+            "kill": cluster.kill,
+            "pause": cluster.pause,
+            "terminate": cluster.terminate,
+            "mend": self.mend,
+            "fill_disk": cluster.fill_disk,
+            "hang_disk": cluster.hang_disk,
+            "heal_disk": self.heal_disk,
+            "set_links": self.set_links,
             "heal": lambda _: self.heal(),
-        }  # fmt: skip
+        }
 
     def serve(self) -> None:
         """Run until nobody is left; then stop and remove everything."""

@@ -84,9 +84,12 @@ class Users:
             kept = self.find(user, mechanism)
             if kept is not None:
                 return is_password(
-                    mechanism, password,
-                    salt=kept.salt, iterations=kept.iterations, stored_key=kept.keys.stored,
-                )  # fmt: skip
+                    mechanism,
+                    password,
+                    salt=kept.salt,
+                    iterations=kept.iterations,
+                    stored_key=kept.keys.stored,
+                )
         return False
 
 

@@ -44,8 +44,9 @@ async def expel(client: AsyncClient, group: str) -> int:
     except GroupNotFoundError:
         return 0
     if classic := [m for m in members if m.type == "classic"]:
-        leaving = [MemberIdentity(member_id=m.member_id, group_instance_id=m.instance_id)
-                   for m in classic]  # fmt: skip
+        leaving = [
+            MemberIdentity(member_id=m.member_id, group_instance_id=m.instance_id) for m in classic
+        ]
         request = LeaveGroupRequest(group_id=group, members=leaving)
         await cluster.pool.ask(
             coordinator, request, LeaveGroupResponse, timeout=_TIMEOUT, min_version=3

@@ -345,8 +345,9 @@ class _Client(FrameProtocol):
         if not self._login.may_ask(header.api_key):
             self._view.on_note(
                 f"a client sent {APIS[header.api_key].name} before it logged in, "
-                "connection closed: this test has made a user", False,
-            )  # fmt: skip
+                "connection closed: this test has made a user",
+                False,
+            )
             self.end()
             return
         if (answer := self._login.answer(request)) is not None:
@@ -375,9 +376,12 @@ class _Client(FrameProtocol):
             self._follow_plan(header, request, frame)
 
     async def _follow_plan_after(
-        self, preparation: asyncio.Task[Any], header: RequestHeader, request: Message,
+        self,
+        preparation: asyncio.Task[Any],
+        header: RequestHeader,
+        request: Message,
         frame: memoryview,
-    ) -> None:  # fmt: skip
+    ) -> None:
         await asyncio.wait([preparation])
         self._follow_plan(header, request, frame)
         self._requests.release()

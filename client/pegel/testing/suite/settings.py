@@ -38,9 +38,11 @@ class ClientSettings:
         found: dict[str, Any] = {"bootstrap.servers": self.bootstrap}
         if self._who is not None:
             found |= {
-                "security.protocol": _PROTOCOL, "sasl.mechanism": _MECHANISM,
-                "sasl.username": self._who.name, "sasl.password": self._who.password,
-            }  # fmt: skip
+                "security.protocol": _PROTOCOL,
+                "sasl.mechanism": _MECHANISM,
+                "sasl.username": self._who.name,
+                "sasl.password": self._who.password,
+            }
         added = {name.replace("_", "."): value for name, value in more.items()}
         if group is not None:
             found |= {"group.id": group, "auto.offset.reset": "earliest"}
@@ -53,12 +55,17 @@ class ClientSettings:
         found: dict[str, Any] = {"bootstrap_servers": self.bootstrap.split(",")}
         if self._who is not None:
             found |= {
-                "security_protocol": _PROTOCOL, "sasl_mechanism": _MECHANISM,
-                "sasl_plain_username": self._who.name, "sasl_plain_password": self._who.password,
-            }  # fmt: skip
+                "security_protocol": _PROTOCOL,
+                "sasl_mechanism": _MECHANISM,
+                "sasl_plain_username": self._who.name,
+                "sasl_plain_password": self._who.password,
+            }
         if group is not None:
-            found |= {"group_id": group, "auto_offset_reset": "earliest",
-                      "heartbeat_interval_ms": _HEARTBEAT_MS}  # fmt: skip
+            found |= {
+                "group_id": group,
+                "auto_offset_reset": "earliest",
+                "heartbeat_interval_ms": _HEARTBEAT_MS,
+            }
         return found | more
 
     def aiokafka(self, group: str | None = None, **more: Any) -> dict[str, Any]:

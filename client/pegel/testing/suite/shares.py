@@ -46,10 +46,16 @@ def told(one: Exchange, group: str, topic: Callable[[UUID], str]) -> Iterator[Ev
             place = topic(found.topic_id), part.partition_index
             for acquired in part.acquired_records:
                 yield Acquire(
-                    one.at, one.client, group, place, acquired.first_offset, acquired.last_offset,
-                    acquired.delivery_count, lock_seconds,
+                    one.at,
+                    one.client,
+                    group,
+                    place,
+                    acquired.first_offset,
+                    acquired.last_offset,
+                    acquired.delivery_count,
+                    lock_seconds,
                     0 < waiting_from <= acquired.delivery_count,
-                )  # fmt: skip
+                )
 
 
 def _errors(answer: Message | None) -> dict[tuple[UUID, int] | None, int]:
@@ -121,9 +127,10 @@ def refuse_late(request: Message, answer: Message) -> None:
     places = {place for place, batches in _batches(request) if batches}
     if isinstance(answer, ShareAcknowledgeResponse | ShareFetchResponse):
         field = (
-            "error_code" if isinstance(answer, ShareAcknowledgeResponse)
+            "error_code"
+            if isinstance(answer, ShareAcknowledgeResponse)
             else "acknowledge_error_code"
-        )  # fmt: skip
+        )
         for topic in answer.responses:
             for part in topic.partitions:
                 if (topic.topic_id, part.partition_index) in places:

@@ -142,12 +142,17 @@ async def take(client: AsyncClient, names: Names) -> State:
     for topic in described:
         entries = await admin.describe_config(ConfigResourceType.TOPIC, topic.name)
         topics[names.stripped(topic.name)] = _Topic(
-            [_by_column(found[TopicPartition(topic.name, p.partition)][1])
-             for p in topic.partitions],
+            [
+                _by_column(found[TopicPartition(topic.name, p.partition)][1])
+                for p in topic.partitions
+            ],
             topic.replication,
-            {e.name: names.stripped(e.value) for e in entries
-             if e.source is ConfigSource.TOPIC and e.value is not None},
-        )  # fmt: skip
+            {
+                e.name: names.stripped(e.value)
+                for e in entries
+                if e.source is ConfigSource.TOPIC and e.value is not None
+            },
+        )
     offsets, queues = {}, set[str]()
     for group in await admin.list_groups():
         if names.is_own(group.group):
@@ -170,25 +175,34 @@ async def put_back(client: AsyncClient, names: Names, state: State) -> None:
     Raises:
         PegelError.
     """
-    await asyncio.gather(*(
-        client.create_topic(
-            names.prefix + name, partitions=len(topic.partitions), replication=topic.replication,
-            config={key: value for key, value in topic.config.items() if key != FENCING_LOCK},
+    await asyncio.gather(
+        *(
+            client.create_topic(
+                names.prefix + name,
+                partitions=len(topic.partitions),
+                replication=topic.replication,
+                config={key: value for key, value in topic.config.items() if key != FENCING_LOCK},
+            )
+            for name, topic in state.topics.items()
         )
-        for name, topic in state.topics.items()
-    ))  # fmt: skip
+    )
     writes = [
         client.send_many(
-            names.prefix + name, records.values, keys=records.keys, headers=records.headers,
-            timestamps=records.timestamps, partition=partition,
+            names.prefix + name,
+            records.values,
+            keys=records.keys,
+            headers=records.headers,
+            timestamps=records.timestamps,
+            partition=partition,
         )
         for name, topic in state.topics.items()
         for partition, records in enumerate(topic.partitions)
         if records.values
-    ]  # fmt: skip
+    ]
     commits = [
         _put_back_offsets(
-            client, names.prefix + group,
+            client,
+            names.prefix + group,
             {
                 TopicPartition(names.prefix + t, number): offset
                 for (t, number), offset in at.items()
@@ -197,7 +211,7 @@ async def put_back(client: AsyncClient, names: Names, state: State) -> None:
         )
         for group, at in state.offsets.items()
         if at
-    ]  # fmt: skip
+    ]
     await asyncio.gather(*writes, *commits, put_values(client, names, state.values))
     for name, topic in state.topics.items():
         if lock := topic.config.get(FENCING_LOCK):  # only now, or it would reject the records

@@ -29,9 +29,12 @@ from pegel.testing.suite.history import History
 
 _VALUE_MAX = 40
 _SAID = {
-    Outcome.GAP: "passed over", Outcome.ACCEPT: "accepted", Outcome.RELEASE: "gave back",
-    Outcome.REJECT: "rejected", Outcome.RENEW: "still works on",
-}  # fmt: skip
+    Outcome.GAP: "passed over",
+    Outcome.ACCEPT: "accepted",
+    Outcome.RELEASE: "gave back",
+    Outcome.REJECT: "rejected",
+    Outcome.RENEW: "still works on",
+}
 # A timeline should be readable at a glance; what happened last matters most.
 _FIRST_LINES, _LAST_LINES = 6, 18
 _UNTOLD = Assign | Begin | Fenced | Take  # the request that was rejected is told

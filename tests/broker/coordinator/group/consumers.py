@@ -68,9 +68,11 @@ class Cluster(Coordinator):
     def join_with(self, member_id: str, **fields: Any) -> ConsumerGroupHeartbeatResponse:
         """The first heartbeat of a member."""
         first = {
-            "member_epoch": 0, "rebalance_timeout_ms": 30_000, "topic_partitions": [],
+            "member_epoch": 0,
+            "rebalance_timeout_ms": 30_000,
+            "topic_partitions": [],
             "subscribed_topic_names": ["topic"],
-        }  # fmt: skip
+        }
         return self.answer(member_id=member_id, **{**first, **fields})
 
 

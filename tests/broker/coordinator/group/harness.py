@@ -76,9 +76,13 @@ class Coordinator:
 
     def __post_init__(self) -> None:
         self.shard = GroupShard(
-            self.options, Random(self.seed), self.counters, self.topics, lambda _: self.consumers,
+            self.options,
+            Random(self.seed),
+            self.counters,
+            self.topics,
+            lambda _: self.consumers,
             initial_rebalance_delay=lambda: self.initial_rebalance_delay,
-        )  # fmt: skip
+        )
 
     @property
     def moment(self) -> Moment:
@@ -169,10 +173,14 @@ class Coordinator:
         call = Call()
         given = {"range": subscription("topic")} if protocols is None else protocols
         request = JoinGroupRequest(
-            group_id=group, session_timeout_ms=session_ms, rebalance_timeout_ms=rebalance_ms,
-            member_id=member_id, group_instance_id=instance, protocol_type=protocol_type,
+            group_id=group,
+            session_timeout_ms=session_ms,
+            rebalance_timeout_ms=rebalance_ms,
+            member_id=member_id,
+            group_instance_id=instance,
+            protocol_type=protocol_type,
             protocols=[JoinGroupRequestProtocol(name=n, metadata=m) for n, m in given.items()],
-        )  # fmt: skip
+        )
         caller = Caller("client", "/127.0.0.1", version)
         self.perform(self.shard.join(self.moment, request, caller, call))
         return call
@@ -194,14 +202,17 @@ class Coordinator:
     ) -> Call:
         call = Call()
         request = SyncGroupRequest(
-            group_id=GROUP, member_id=joined.member_id, group_instance_id=instance,
+            group_id=GROUP,
+            member_id=joined.member_id,
+            group_instance_id=instance,
             generation_id=joined.generation_id if generation is None else generation,
-            protocol_type=joined.protocol_type, protocol_name=joined.protocol_name,
+            protocol_type=joined.protocol_type,
+            protocol_name=joined.protocol_name,
             assignments=[
                 SyncGroupRequestAssignment(member_id=m, assignment=a)
                 for m, a in (shares or {}).items()
             ],
-        )  # fmt: skip
+        )
         caller = Caller("client", "/127.0.0.1", 5)
         self.perform(self.shard.sync(self.moment, request, caller, call))
         return call
@@ -209,9 +220,11 @@ class Coordinator:
     def heartbeat(self, member_id: str, generation: int, instance: str | None = None) -> ErrorCode:
         call = Call()
         request = HeartbeatRequest(
-            group_id=GROUP, member_id=member_id, generation_id=generation,
+            group_id=GROUP,
+            member_id=member_id,
+            generation_id=generation,
             group_instance_id=instance,
-        )  # fmt: skip
+        )
         self.perform(self.shard.heartbeat(self.moment, request, call))
         error: ErrorCode = call.answer
         return error
@@ -256,9 +269,11 @@ class Coordinator:
             topic_id=topic_id,
         )
         request = OffsetCommitRequest(
-            group_id=group, member_id=member_id, generation_id_or_member_epoch=generation,
+            group_id=group,
+            member_id=member_id,
+            generation_id_or_member_epoch=generation,
             group_instance_id=instance,
-        )  # fmt: skip
+        )
         offsets = [OffsetToCommit(topic, partition, value)] * times
         self.perform(self.shard.commit_offsets(self.moment, request, offsets, version, call))
         return call
@@ -280,9 +295,12 @@ class Coordinator:
             offset=offset, metadata=metadata, commit_timestamp=self.moment.wall_ms
         )
         request = TxnOffsetCommitRequest(
-            transactional_id=f"id-{producer_id}", group_id=group, producer_id=producer_id,
-            producer_epoch=0, **who,
-        )  # fmt: skip
+            transactional_id=f"id-{producer_id}",
+            group_id=group,
+            producer_id=producer_id,
+            producer_epoch=0,
+            **who,
+        )
         self.perform(
             self.shard.commit_in_transaction(
                 request, [OffsetToCommit(topic, partition, value)], call

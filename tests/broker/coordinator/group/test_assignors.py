@@ -73,13 +73,15 @@ def test_any_members_and_topics(seed: int, assignor: Assignor) -> None:
         names = random.sample(range(12), random.randint(1, 10))
         given = [
             Subscriber(
-                f"m{n}", None,
-                frozenset(counts) if alike
+                f"m{n}",
+                None,
+                frozenset(counts)
+                if alike
                 else frozenset(random.sample(sorted(counts), random.randint(1, len(counts)))),
                 assigned.get(f"m{n}", {}),
             )
             for n in names
-        ]  # fmt: skip
+        ]
         before, assigned = assigned, assignor(given, counts)
         check(assigned, given, counts)
         if assignor is assign_range:
@@ -137,8 +139,9 @@ def test_few_partitions_move_between_a_hundred_members() -> None:
     second = assign_uniform([*joined, Subscriber("new", None, frozenset(counts))], counts)
     moved = sum(
         len(numbers - second[member].get(topic, set()))
-        for member, parts in first.items() for topic, numbers in parts.items()
-    )  # fmt: skip
+        for member, parts in first.items()
+        for topic, numbers in parts.items()
+    )
     assert moved == 9
 
 
@@ -234,13 +237,15 @@ def test_trades_for_racks_keep_the_balance_and_come_to_an_end(seed: int) -> None
     alike = random.random() < 0.5
     given = [
         Subscriber(
-            f"m{n}", None,
-            frozenset(counts) if alike
+            f"m{n}",
+            None,
+            frozenset(counts)
+            if alike
             else frozenset(random.sample(sorted(counts), random.randint(1, len(counts)))),
             rack=random.choice([None, *"abcd"]),
         )
         for n in range(random.randint(1, 9))
-    ]  # fmt: skip
+    ]
     before = assign_uniform(given, counts)
     after = trade_for_racks(given, before, racks)
     check(after, given, counts)

@@ -224,8 +224,10 @@ def test_sync_responses_wait_for_the_leader_and_its_record() -> None:
     follower_sync = c.sync(other)
     leader_sync = c.sync(leader, {leader.member_id: b"a", other.member_id: b"b"})
     assert (follower_sync.answer, leader_sync.answer, c.state) == (
-        None, None, "CompletingRebalance",
-    )  # fmt: skip
+        None,
+        None,
+        "CompletingRebalance",
+    )
     c.commit()
     assert (follower_sync.answer.assignment, leader_sync.answer.assignment) == (b"b", b"a")
     assert c.sync(other).answer.assignment == b"b"  # sent again
@@ -331,9 +333,10 @@ def test_metadata_too_large_for_a_record_is_rejected() -> None:
     assert c.commit_offset(1, group=longer).answer == (ErrorCode.INVALID_GROUP_ID,)
     assert c.commit_offset(1, group=longest).answer == (ErrorCode.NONE,)
     for asked in (
-        c.ask_join(instance=longer), c.ask_join(protocol_type=longer),
+        c.ask_join(instance=longer),
+        c.ask_join(protocol_type=longer),
         c.ask_join(protocols={longer: b""}),
-    ):  # fmt: skip
+    ):
         assert asked.answer.error_code == ErrorCode.INVALID_REQUEST
     for id_of_client in (longest, "x"):
         assert not is_too_long(new_member_id(Random(1), id_of_client))
@@ -342,9 +345,11 @@ def test_metadata_too_large_for_a_record_is_rejected() -> None:
 def test_a_protocol_listed_twice_counts_once() -> None:
     c = Coordinator()
     request = JoinGroupRequest(
-        group_id=GROUP, session_timeout_ms=10_000, protocol_type="consumer",
+        group_id=GROUP,
+        session_timeout_ms=10_000,
+        protocol_type="consumer",
         protocols=[JoinGroupRequestProtocol(name="range", metadata=m) for m in (b"1", b"2")],
-    )  # fmt: skip
+    )
     call = Call()
     c.perform(c.shard.join(c.moment, request, Caller("c", "/h", 3), call))
     assert [m.metadata for m in call.answer.members] == [b"1"]
@@ -454,8 +459,9 @@ def test_a_static_member_that_misses_a_rebalance_is_not_removed() -> None:
     c.advance(30.001)
     assert other.answer.generation_id == 2
     assert {m.member_id for m in other.answer.members} == {
-        static.member_id, other.answer.member_id,
-    }  # fmt: skip
+        static.member_id,
+        other.answer.member_id,
+    }
 
 
 def test_an_admin_removes_a_static_member_by_its_instance_id() -> None:

@@ -162,8 +162,13 @@ def test_the_longest_step_of_expiration_does_not_grow_with_the_groups(
 def test_refused_expiration_is_repeated_until_groups_of_both_protocols_are_gone() -> None:
     c = Cluster(MINUTE)
     c.commit_offset(1, group="classic")
-    c.ask(member_id="m", member_epoch=0, rebalance_timeout_ms=1_000,
-          subscribed_topic_names=["topic"], topic_partitions=[])  # fmt: skip
+    c.ask(
+        member_id="m",
+        member_epoch=0,
+        rebalance_timeout_ms=1_000,
+        subscribed_topic_names=["topic"],
+        topic_partitions=[],
+    )
     c.ask(member_id="m", member_epoch=-1)
     assert sorted(c.shard.groups) == ["classic", GROUP]
     c.hold = True

@@ -70,10 +70,14 @@ def in_two_racks() -> Cluster:
     brokers = {
         n: BrokerState(n, "h", 1, rack, 1, UUID(int=n), "") for n, rack in ((1, "a"), (2, "b"))
     }
-    return Cluster(image=MetadataImage(
-        index=1, topics_by_name={"topic": topic}, topics_by_id={topic.topic_id: topic},
-        brokers=brokers,
-    ))  # fmt: skip
+    return Cluster(
+        image=MetadataImage(
+            index=1,
+            topics_by_name={"topic": topic},
+            topics_by_id={topic.topic_id: topic},
+            brokers=brokers,
+        )
+    )
 
 
 @pytest.mark.parametrize("assignor", ["uniform", "range"])
@@ -303,9 +307,12 @@ def test_a_static_member_that_stays_away_loses_its_partitions() -> None:
 def test_members_learn_only_committed_assignments() -> None:
     cluster = Cluster(hold=True)
     first = cluster.ask(
-        member_id="a", member_epoch=0, rebalance_timeout_ms=1_000, topic_partitions=[],
+        member_id="a",
+        member_epoch=0,
+        rebalance_timeout_ms=1_000,
+        topic_partitions=[],
         subscribed_topic_names=["topic"],
-    )  # fmt: skip
+    )
     again = cluster.ask(member_id="a", member_epoch=2)
     assert (first.answer, again.answer) == (None, None)
     cluster.commit()
@@ -318,9 +325,12 @@ def test_changes_that_the_log_rejects_are_undone() -> None:
     before = contents(cluster)
     cluster.hold = True
     call = cluster.ask(
-        member_id="c", member_epoch=0, rebalance_timeout_ms=1_000, topic_partitions=[],
+        member_id="c",
+        member_epoch=0,
+        rebalance_timeout_ms=1_000,
+        topic_partitions=[],
         subscribed_topic_names=["topic"],
-    )  # fmt: skip
+    )
     cluster.refuse()
     assert call.answer.error_code == ErrorCode.COORDINATOR_NOT_AVAILABLE
     assert contents(cluster) == before
@@ -425,9 +435,12 @@ def test_a_group_too_large_for_a_batch_gets_an_error() -> None:
     cluster.join_with("a")
     cluster.hold = True
     call = cluster.ask(
-        member_id="b", member_epoch=0, rebalance_timeout_ms=30_000, topic_partitions=[],
+        member_id="b",
+        member_epoch=0,
+        rebalance_timeout_ms=30_000,
+        topic_partitions=[],
         subscribed_topic_names=["topic"],
-    )  # fmt: skip
+    )
     cluster.refuse(ErrorCode.MESSAGE_TOO_LARGE)
     assert call.answer.error_code == ErrorCode.GROUP_MAX_SIZE_REACHED
     assert "does not fit into a record batch" in call.answer.error_message

@@ -31,9 +31,17 @@ class History:
 
     def step(self) -> None:
         choices = [self.beat] * 12 + [
-            self.join, self.join, self.leave, self.crash, self.wait, self.change_topics,
-            self.subscribe, self.fail_over, self.lose_response, self.refuse,
-        ]  # fmt: skip
+            self.join,
+            self.join,
+            self.leave,
+            self.crash,
+            self.wait,
+            self.change_topics,
+            self.subscribe,
+            self.fail_over,
+            self.lose_response,
+            self.refuse,
+        ]
         self.random.choice(choices)()
         check_owners(self.consumers)
 
@@ -102,9 +110,12 @@ class History:
         self.cluster.hold = False
         error = consumer.take(call.answer)
         assert error in (
-            ErrorCode.NONE, ErrorCode.COORDINATOR_NOT_AVAILABLE, ErrorCode.UNKNOWN_MEMBER_ID,
-            ErrorCode.FENCED_MEMBER_EPOCH, ErrorCode.GROUP_ID_NOT_FOUND,
-        )  # fmt: skip
+            ErrorCode.NONE,
+            ErrorCode.COORDINATOR_NOT_AVAILABLE,
+            ErrorCode.UNKNOWN_MEMBER_ID,
+            ErrorCode.FENCED_MEMBER_EPOCH,
+            ErrorCode.GROUP_ID_NOT_FOUND,
+        )
 
 
 @pytest.mark.parametrize("seed", quick_first(range(200), 12))
@@ -118,12 +129,16 @@ def test_a_partition_has_one_reader_at_most(seed: int) -> None:
     for consumer in history.consumers:
         target = group.target_of(consumer.member_id)
         assert consumer.reading == {(t, p) for t, numbers in target.items() for p in numbers}
-    wanted = {
-        (topic, partition)
-        for member in group.members.values()
-        for topic in history.cluster.topics.ids(group.topics_of(member))
-        for partition in range(len(history.cluster.topics.with_id(topic).partitions))
-    } if history.consumers else set()  # fmt: skip
+    wanted = (
+        {
+            (topic, partition)
+            for member in group.members.values()
+            for topic in history.cluster.topics.ids(group.topics_of(member))
+            for partition in range(len(history.cluster.topics.with_id(topic).partitions))
+        }
+        if history.consumers
+        else set()
+    )
     assert {p for consumer in history.consumers for p in consumer.reading} == wanted
     if group is not None:
         again = history.cluster.fail_over().shard.groups[GROUP]

@@ -110,14 +110,19 @@ def test_offset_commits_of_classic_and_new_members() -> None:
 
     def commit(member: Classic | Consumer, partition: int, epoch: int, version: int = 9) -> object:
         call = cluster.commit_offset(
-            1, member_id=member.member_id, generation=epoch, partition=partition, version=version,
+            1,
+            member_id=member.member_id,
+            generation=epoch,
+            partition=partition,
+            version=version,
             topic_id=topic_id("topic"),
-        )  # fmt: skip
+        )
         return call.answer[0]
 
     for member, outdated in (
-        (old, ErrorCode.ILLEGAL_GENERATION), (new, ErrorCode.STALE_MEMBER_EPOCH),
-    ):  # fmt: skip
+        (old, ErrorCode.ILLEGAL_GENERATION),
+        (new, ErrorCode.STALE_MEMBER_EPOCH),
+    ):
         own = min(p for _, p in member.reading)
         other = next(p for p in range(4) if (topic_id("topic"), p) not in member.reading)
         assert commit(member, own, member.epoch) is ErrorCode.NONE
@@ -223,11 +228,20 @@ def test_a_group_converted_twice_before_anything_is_committed() -> None:
     cluster.ask_join()
     assert cluster.state == "Empty"
     joined = cluster.ask(
-        member_id="new", member_epoch=0, rebalance_timeout_ms=1_000, topic_partitions=[],
+        member_id="new",
+        member_epoch=0,
+        rebalance_timeout_ms=1_000,
+        topic_partitions=[],
         subscribed_topic_names=["topic"],
-    )  # fmt: skip
-    moved = cluster.ask(member_id="new", member_epoch=0, rack_id="b", rebalance_timeout_ms=1_000,
-                        topic_partitions=[], subscribed_topic_names=["topic"])  # fmt: skip
+    )
+    moved = cluster.ask(
+        member_id="new",
+        member_epoch=0,
+        rack_id="b",
+        rebalance_timeout_ms=1_000,
+        topic_partitions=[],
+        subscribed_topic_names=["topic"],
+    )
     last = cluster.held.pop()
     cluster.commit()
     assert (joined.answer.error_code, moved.answer) == (0, None)

@@ -166,9 +166,12 @@ class World:
             self.next_offset += 1
             partition = self.random.choice(client.shares)
             call = self.coordinator.commit_offset(
-                self.next_offset, partition=partition, member_id=client.member_id,
-                generation=client.generation, instance=client.instance,
-            )  # fmt: skip
+                self.next_offset,
+                partition=partition,
+                member_id=client.member_id,
+                generation=client.generation,
+                instance=client.instance,
+            )
             self.commits.append((partition, self.next_offset, call))
 
     def _commit_as_before(self) -> None:

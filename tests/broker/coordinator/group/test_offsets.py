@@ -285,8 +285,10 @@ def test_offsets_of_subscribed_topics_cannot_be_deleted() -> None:
     for topic in ("topic", "other"):
         c.commit_offset(1, topic=topic, member_id=one.member_id, generation=1)
     assert delete_offsets(c, ("topic", 0), ("other", 0), ("other", 5)) == (
-        ErrorCode.GROUP_SUBSCRIBED_TO_TOPIC, ErrorCode.NONE, ErrorCode.NONE,
-    )  # fmt: skip
+        ErrorCode.GROUP_SUBSCRIBED_TO_TOPIC,
+        ErrorCode.NONE,
+        ErrorCode.NONE,
+    )
     assert (c.committed(), c.committed(topic="other")) == (1, -1)
     c.leave(one.member_id)
     assert delete_offsets(c, ("topic", 0)) == (ErrorCode.NONE,)

@@ -22,45 +22,71 @@ from pegel_broker.coordinator.runtime.record_codec import RecordError
 
 TOPIC_ID = uuid.UUID("00112233-4455-6677-8899-aabbccddeeff")
 VALUE = OffsetCommitValue(
-    offset=258, leader_epoch=7, metadata="meta", commit_timestamp=0x0102030405060708,
+    offset=258,
+    leader_epoch=7,
+    metadata="meta",
+    commit_timestamp=0x0102030405060708,
     topic_id=TOPIC_ID,
-)  # fmt: skip
+)
 GROUP_VALUE = GroupMetadataValue(
-    protocol_type="consumer", generation=3, protocol="range", leader="m", current_state_timestamp=9,
+    protocol_type="consumer",
+    generation=3,
+    protocol="range",
+    leader="m",
+    current_state_timestamp=9,
     members=[
         MemberMetadata(
-            member_id="m", group_instance_id=None, client_id="c", client_host="/h",
-            rebalance_timeout=1, session_timeout=2, subscription=b"s", assignment=b"a",
+            member_id="m",
+            group_instance_id=None,
+            client_id="c",
+            client_host="/h",
+            rebalance_timeout=1,
+            session_timeout=2,
+            subscription=b"s",
+            assignment=b"a",
         )
     ],
-)  # fmt: skip
+)
 
 
 def test_an_offset_has_the_same_bytes_as_in_kafka() -> None:
     record = offset_record("g", "t", 1, VALUE)
     assert record.key == bytes.fromhex("0001 0001 67 0001 74 00000001".replace(" ", ""))
     assert record.value == bytes.fromhex(
-        "0004" "0000000000000102" "00000007" "05" + b"meta".hex() + "0102030405060708"
-        "01" "00" "10" + TOPIC_ID.hex
-    )  # fmt: skip
+        "000400000000000001020000000705" + b"meta".hex() + "0102030405060708010010" + TOPIC_ID.hex
+    )
 
 
 def test_an_offset_with_an_expiry_time_is_written_in_version_1() -> None:
     value = OffsetCommitValue(offset=1, metadata="", commit_timestamp=2, expire_timestamp=3)
     record = offset_record("g", "t", 1, value)
-    assert record.value == bytes.fromhex(
-        "0001" "0000000000000001" "0000" "0000000000000002" "0000000000000003"
-    )  # fmt: skip
+    assert record.value == bytes.fromhex("00010000000000000001000000000000000000020000000000000003")
 
 
 def test_a_group_has_the_same_bytes_as_in_kafka() -> None:
     record = group_record("g", GROUP_VALUE)
     assert record.key == bytes.fromhex("0002000167")
     assert record.value == bytes.fromhex(
-        "0003" "0008" + b"consumer".hex() + "00000003" "0005" + b"range".hex() + "0001" "6d"
-        "0000000000000009" "00000001" "0001" "6d" "ffff" "0001" "63" "0002" "2f68"
-        "00000001" "00000002" "00000001" "73" "00000001" "61"
-    )  # fmt: skip
+        "0003"
+        "0008" + b"consumer".hex() + "00000003"
+        "0005" + b"range".hex() + "0001"
+        "6d"
+        "0000000000000009"
+        "00000001"
+        "0001"
+        "6d"
+        "ffff"
+        "0001"
+        "63"
+        "0002"
+        "2f68"
+        "00000001"
+        "00000002"
+        "00000001"
+        "73"
+        "00000001"
+        "61"
+    )
 
 
 def test_records_are_read_back() -> None:

@@ -54,17 +54,20 @@ def test_everybody_has_work_and_every_partition_a_member(seed: int) -> None:
     for _ in range(5):
         members = [
             Subscriber(
-                f"m{number}", None,
+                f"m{number}",
+                None,
                 frozenset(random.sample(TOPICS, random.randint(1, 3))),
                 before.get(f"m{number}", {}),
             )
             for number in random.sample(range(20), random.randint(1, 15))
-        ]  # fmt: skip
+        ]
         before = assign_shared(members, counts)
         places = Counter(
-            (topic, n) for part in before.values() for topic, numbers in part.items()
+            (topic, n)
+            for part in before.values()
+            for topic, numbers in part.items()
             for n in numbers
-        )  # fmt: skip
+        )
         for member in members:
             part = before[member.member_id]
             assert set(part) <= member.topics

@@ -25,9 +25,10 @@ def test_the_hash_changes_only_with_partitions_and_racks() -> None:
     def hash_with(topic: TopicState = topic, rack: str | None = None) -> int:
         changed = replace(
             image,
-            topics_by_name={"orders": topic}, topics_by_id={topic.topic_id: topic},
+            topics_by_name={"orders": topic},
+            topics_by_id={topic.topic_id: topic},
             brokers={**brokers, 3: replace(brokers[3], rack=rack)},
-        )  # fmt: skip
+        )
         topics = Topics(image)
         topics.hash_of(["orders"])
         topics.follow(MetadataDelta.between(image, changed), changed)

@@ -135,8 +135,12 @@ def test_on_its_last_delivery_a_record_is_alone() -> None:
         take(partition, "a", 3)
         partition.release_all("a")
     assert [take(partition, "a", 9) for _ in range(5)] == [
-        [(0, 0, 3)], [(1, 1, 3)], [(2, 2, 3)], [(3, 3, 3)], [(4, 9, 1)]
-    ]  # fmt: skip
+        [(0, 0, 3)],
+        [(1, 1, 3)],
+        [(2, 2, 3)],
+        [(3, 3, 3)],
+        [(4, 9, 1)],
+    ]
 
 
 def test_a_slow_job_does_not_hold_up_the_others() -> None:
@@ -277,9 +281,13 @@ class History:
             else:
                 spans.append((offset, offset))
         taken = self.partition.acquire(
-            member, spans, up_to, self.random.randint(1, 6), self.now,
+            member,
+            spans,
+            up_to,
+            self.random.randint(1, 6),
+            self.now,
             whole=self.random.random() < 0.5,
-        )  # fmt: skip
+        )
         for first, last, deliveries in taken:
             for offset in range(first, last + 1):
                 assert offset in self.records

@@ -71,9 +71,14 @@ class Log:
         return self.answers["read"]
 
     def write(
-        self, epoch: int, start: int, *batches: StateBatch, key: SharePartitionKey = KEY,
-        state_epoch: int = 0, handle: object = "write",
-    ) -> None:  # fmt: skip
+        self,
+        epoch: int,
+        start: int,
+        *batches: StateBatch,
+        key: SharePartitionKey = KEY,
+        state_epoch: int = 0,
+        handle: object = "write",
+    ) -> None:
         value = ShareUpdateValue(
             leader_epoch=epoch, start_offset=start, state_batches=encoded_batches(batches)
         )

@@ -22,9 +22,13 @@ def at(offset: int, batch: bytearray) -> memoryview:
 
 def of(producer: int, count: int = 1) -> bytearray:
     return encode_batch(
-        [b"x"] * count, timestamps=0, producer_id=producer, producer_epoch=0, base_sequence=0,
+        [b"x"] * count,
+        timestamps=0,
+        producer_id=producer,
+        producer_epoch=0,
+        base_sequence=0,
         transactional=True,
-    )  # fmt: skip
+    )
 
 
 def spans(stock: Stock) -> list[tuple[int, int]]:

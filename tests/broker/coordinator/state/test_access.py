@@ -219,12 +219,13 @@ def test_ranges_that_overlap_are_together_as_wide_as_each() -> None:
             for _ in range(random.randrange(5))
         ]
         expected = [
-            key for key in letters
+            key
+            for key in letters
             if any(
                 key == low if high is None else low <= key and (high == EVERYTHING or key < high)
                 for low, high in ranges
             )
-        ]  # fmt: skip
+        ]
         assert [key for key in letters if key in Ranges(ranges)] == expected, ranges
         wide, keys = Ranges([r for r in ranges if r[1]]), sorted(random.sample(letters, 2))
         assert wide.spans_any(keys) == any(key in wide for key in keys), (ranges, keys)

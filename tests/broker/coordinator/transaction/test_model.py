@@ -21,9 +21,11 @@ PARTITIONS = [TopicPartition(topic, number) for topic in "ab" for number in rang
 IDS = ["t", "u"]
 STEPS = 1_000
 ASK_AGAIN = {
-    ErrorCode.CONCURRENT_TRANSACTIONS, ErrorCode.NOT_COORDINATOR,
-    ErrorCode.COORDINATOR_NOT_AVAILABLE, ErrorCode.COORDINATOR_LOAD_IN_PROGRESS,
-}  # fmt: skip
+    ErrorCode.CONCURRENT_TRANSACTIONS,
+    ErrorCode.NOT_COORDINATOR,
+    ErrorCode.COORDINATOR_NOT_AVAILABLE,
+    ErrorCode.COORDINATOR_LOAD_IN_PROGRESS,
+}
 
 # Errors of an append; without a lease it says NOT_COORDINATOR, though often no other broker is.
 REFUSALS = [ErrorCode.COORDINATOR_NOT_AVAILABLE, ErrorCode.NOT_COORDINATOR]

@@ -12,14 +12,24 @@ from pegel_broker.coordinator.transaction.states import State
 from tests.broker.coordinator.transaction.harness import partitions
 
 PREPARED = TransactionMetadata(
-    producer_id=4000, producer_epoch=32767, state=State.PREPARE_COMMIT, timeout_ms=60_000,
-    partitions=partitions(["a0", "a2"]), started_ms=1_700_000_000_001,
-    updated_ms=1_700_000_000_002, previous_id=3999, next_id=4001, version=2,
-)  # fmt: skip
+    producer_id=4000,
+    producer_epoch=32767,
+    state=State.PREPARE_COMMIT,
+    timeout_ms=60_000,
+    partitions=partitions(["a0", "a2"]),
+    started_ms=1_700_000_000_001,
+    updated_ms=1_700_000_000_002,
+    previous_id=3999,
+    next_id=4001,
+    version=2,
+)
 EMPTY = TransactionMetadata(
-    producer_id=4000, producer_epoch=0, timeout_ms=60_000, updated_ms=1_700_000_000_002,
+    producer_id=4000,
+    producer_epoch=0,
+    timeout_ms=60_000,
+    updated_ms=1_700_000_000_002,
     previous_id=4000,
-)  # fmt: skip
+)
 # Bytes of Kafka's TransactionLog; the partitions are a set there, and in order here.
 WRITTEN = {
     PREPARED: "00010000000000000fa07fff0000ea6002020261030000000000000002000000018bcfe5680200"
@@ -40,9 +50,8 @@ def test_a_state_has_the_same_bytes_as_in_kafka(known: TransactionMetadata) -> N
 def test_transaction_version_0_writes_records_that_old_brokers_read() -> None:
     record = write_record("t", EMPTY, transaction_version=0)
     assert record.value == bytes.fromhex(
-        "0000" "0000000000000fa0" "0000" "0000ea60" "00" "ffffffff"
-        "0000018bcfe56802" "ffffffffffffffff"
-    )  # fmt: skip
+        "00000000000000000fa000000000ea6000ffffffff0000018bcfe56802ffffffffffffffff"
+    )
     assert read_record(record) == ("t", EMPTY._replace(previous_id=-1))
 
 
@@ -65,7 +74,7 @@ def test_unknown_record_types_are_ignored() -> None:
         Record(b"\x00\x00\x00\x01t", b"\x00\x01\x00"),
         Record(b"\x00\x00\x00\x01t", bytes.fromhex(WRITTEN[EMPTY].replace("ea6000", "ea6009"))),
     ],
-)  # fmt: skip
+)
 def test_damaged_records_are_reported(record: Record) -> None:
     with pytest.raises(RecordError):
         read_record(record)

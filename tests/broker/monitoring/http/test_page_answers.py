@@ -103,9 +103,11 @@ def test_a_search_reports_progress_and_misses_nothing() -> None:
             await client.send_many("t", values, partition=1)
             await client.send("t", b"last", key=b"k", partition=0)
         for wanted, count in (
-            ({"field": "n=41"}, 1), ({"field": "who.id=7"}, 60), ({"key": "k"}, 1),
+            ({"field": "n=41"}, 1),
+            ({"field": "who.id=7"}, 60),
+            ({"key": "k"}, 1),
             ({"text": "none"}, 0),
-        ):  # fmt: skip
+        ):
             for at in ("newest", "oldest"):
                 cursor, seen, read = "", 0, 0
                 while True:
@@ -200,9 +202,13 @@ def test_records_written_with_a_schema_registry_are_decoded() -> None:
                 await client.send("t", data, key=b"\0\0\0\0\x09unknown")
             (record,) = (await get(node, "records", topic="t", at="oldest"))["records"]
             assert record["value"] == {
-                "size": len(data), "schema": 1, "name": "shop.Address", "remark": "",
-                "kind": "json", "text": '{"city": "Köln"}',
-            }  # fmt: skip
+                "size": len(data),
+                "schema": 1,
+                "name": "shop.Address",
+                "remark": "",
+                "kind": "json",
+                "text": '{"city": "Köln"}',
+            }
             assert (record["key"]["schema"], record["key"]["kind"]) == (9, "hex")
             assert "no such schema" in record["key"]["remark"]
 
@@ -365,8 +371,13 @@ def test_reading_an_empty_topic_requires_read_rights() -> None:
             await admin.admin.allow("alice", "read", topic="t")
             assert (await get(node, "records", headers, topic="t"))["records"] == []
 
-    run(main, users="admin:s\nalice:s", http_authentication="basic", super_users="User:admin",
-        authorizer_class_name=STANDARD_AUTHORIZER)  # fmt: skip
+    run(
+        main,
+        users="admin:s\nalice:s",
+        http_authentication="basic",
+        super_users="User:admin",
+        authorizer_class_name=STANDARD_AUTHORIZER,
+    )
 
 
 def test_with_authentication_a_page_without_logins_says_how_to_enable_them() -> None:
@@ -402,9 +413,13 @@ def test_the_page_does_not_bypass_client_certificates() -> None:
         assert "asks who reads" in json.loads(told)["error"]
 
     run(
-        main, further=(ListenerConfig("OUT", "SSL", ("127.0.0.1", 0)),), certificate=NODE,
-        only_tls=False, pages=True, listener_name_out_ssl_client_auth="required",
-    )  # fmt: skip
+        main,
+        further=(ListenerConfig("OUT", "SSL", ("127.0.0.1", 0)),),
+        certificate=NODE,
+        only_tls=False,
+        pages=True,
+        listener_name_out_ssl_client_auth="required",
+    )
 
 
 def test_who_has_a_lock_and_who_waits() -> None:

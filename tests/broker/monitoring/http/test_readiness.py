@@ -28,9 +28,15 @@ def _ready(
         caught_up=SimpleNamespace(is_set=lambda: True), fenced=False, settled_index=7
     )
     parts: Any = SimpleNamespace(
-        stopping=False, ready=True, session=session if is_broker else None, controller=controller,
-        replicas=None, logs=None, is_out_of_touch=False, obstacle="",
-    )  # fmt: skip
+        stopping=False,
+        ready=True,
+        session=session if is_broker else None,
+        controller=controller,
+        replicas=None,
+        logs=None,
+        is_out_of_touch=False,
+        obstacle="",
+    )
     page = readiness(parts)
     told = json.loads(page.body)
     assert (page.status == 200) is told["ready"] is ("reason" not in told)
@@ -57,9 +63,16 @@ def test_lagging_replicas_count_only_if_requested() -> None:
             image=SimpleNamespace(topics_by_name=topics), unsorted=list, offline={}
         )
         parts: Any = SimpleNamespace(
-            stopping=False, ready=True, session=None, controller=None, replicas=replicas, logs=None,
-            config=SimpleNamespace(node_id=3), is_out_of_touch=False, obstacle="",
-        )  # fmt: skip
+            stopping=False,
+            ready=True,
+            session=None,
+            controller=None,
+            replicas=replicas,
+            logs=None,
+            config=SimpleNamespace(node_id=3),
+            is_out_of_touch=False,
+            obstacle="",
+        )
         page = readiness(parts, in_sync=in_sync)
         found: dict[str, object] = json.loads(page.body)
         assert (page.status == 200) is found["ready"]

@@ -162,9 +162,12 @@ def on_a_large_node(ask: Callable[[Callable[[str], bytes]], None]) -> None:
 def check(watch: Watch) -> None:
     """Raises AssertionError if a slice is too long."""
     for limit, name in (
-        (MOST_ENTRIES, "entries"), (MOST_REPLICAS, "replicas"), (MOST_NEW_SERIES, "new_series"),
-        (MOST_SERIES, "series"), (MOST_BYTES, "bytes"),
-    ):  # fmt: skip
+        (MOST_ENTRIES, "entries"),
+        (MOST_REPLICAS, "replicas"),
+        (MOST_NEW_SERIES, "new_series"),
+        (MOST_SERIES, "series"),
+        (MOST_BYTES, "bytes"),
+    ):
         most = max(getattr(one, name) for one in watch.slices)
         assert most <= limit, f"{most} {name} without a turn for the event loop"
 

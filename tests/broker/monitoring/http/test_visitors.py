@@ -59,8 +59,12 @@ def test_users_of_the_cluster_can_log_in_and_probes_need_not() -> None:
         await node.node.channel.call("alter_credentials", AlterCredentialsRequest(gone), 10.0)
         assert await status(node, "/", basic("alice:secret")) == 401, "at once"
 
-    run(main, users="alice:secret", http_authentication="basic",
-        connection_failed_authentication_delay_ms=0)  # fmt: skip
+    run(
+        main,
+        users="alice:secret",
+        http_authentication="basic",
+        connection_failed_authentication_delay_ms=0,
+    )
 
 
 def test_certificates_and_tokens() -> None:
@@ -79,8 +83,13 @@ def test_certificates_and_tokens() -> None:
         with pytest.raises(OSError):  # noqa: PT011 (by an authority that nobody here knows)
             await status(node, "/metrics", context=context(STRANGER))
 
-    run(main, certificate=NODE, http_authentication="bearer,certificate",
-        http_tokens_file="/tokens", files={"/tokens": "prometheus:t0ken\n"})  # fmt: skip
+    run(
+        main,
+        certificate=NODE,
+        http_authentication="bearer,certificate",
+        http_tokens_file="/tokens",
+        files={"/tokens": "prometheus:t0ken\n"},
+    )
 
 
 def test_a_missing_token_file_stops_the_node() -> None:
@@ -123,5 +132,10 @@ def test_with_acls_visitors_need_rights() -> None:
             await client.admin.allow("alice", "describe", cluster=True)
         assert await status(node, "/metrics", basic("alice:s")) == 200
 
-    run(main, users="admin:s\nalice:s", http_authentication="basic", super_users="User:admin",
-        authorizer_class_name=STANDARD_AUTHORIZER)  # fmt: skip
+    run(
+        main,
+        users="admin:s\nalice:s",
+        http_authentication="basic",
+        super_users="User:admin",
+        authorizer_class_name=STANDARD_AUTHORIZER,
+    )

@@ -122,8 +122,9 @@ def test_the_log_says_why_a_request_was_slow(
 ) -> None:
     leader = Leader(4, 0, 0, (1, 2, 3), (1, 2, 3))
     leader.followers = {
-        2: ReplicaProgress(0.0, fetched_at=1.0), 3: ReplicaProgress(0.0, fetched_at=2.0),
-    }  # fmt: skip
+        2: ReplicaProgress(0.0, fetched_at=1.0),
+        3: ReplicaProgress(0.0, fetched_at=2.0),
+    }
     counted = _accounting(1.0, SimpleNamespace(core=SimpleNamespace(state=leader)))
     slot = _slot(counted.by_api[ApiKey.PRODUCE], *times)
     slot.message = _produced(0)
@@ -208,8 +209,9 @@ def test_error_codes_are_counted_once_for_each_partition() -> None:
     into: dict[int, int] = {}
     count_errors(_produced(0, 6, 6, 19), into)
     assert into == {
-        int(ErrorCode.NOT_LEADER_OR_FOLLOWER): 2, int(ErrorCode.NOT_ENOUGH_REPLICAS): 1,
-    }  # fmt: skip
+        int(ErrorCode.NOT_LEADER_OR_FOLLOWER): 2,
+        int(ErrorCode.NOT_ENOUGH_REPLICAS): 1,
+    }
 
 
 def _failed(counted: Accounting, *responses: Message) -> int:

@@ -143,12 +143,20 @@ def test_a_leaderless_partition_does_not_hide_the_lag_of_others() -> None:
                 # Unknown is not zero.
                 assert ("level", TOPIC) not in lag.lags
                 partition = replicas.image.topics_by_name[TOPIC].partitions[2]
-                replicas.commit([
-                    r.PartitionChangeRecord(
-                        TOPIC_ID, 2, partition.isr, (), (), -1, partition.leader_epoch + 1,
-                        partition.partition_epoch + 1,
-                    )
-                ])  # fmt: skip
+                replicas.commit(
+                    [
+                        r.PartitionChangeRecord(
+                            TOPIC_ID,
+                            2,
+                            partition.isr,
+                            (),
+                            (),
+                            -1,
+                            partition.leader_epoch + 1,
+                            partition.partition_epoch + 1,
+                        )
+                    ]
+                )
                 replicas.tell(1, 2)
                 await lag.look()
                 assert set(lag.lags) == {("behind", TOPIC)}

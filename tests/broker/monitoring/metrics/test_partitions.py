@@ -21,9 +21,12 @@ from pegel_broker.replication.partition.replica import LocalReplica
 def _replicas(topic: str, number: int, state: object, *, end: int = 10) -> LocalReplica:
     core = SimpleNamespace(topic=topic, partition=number, state=state, high_watermark=end)
     log = SimpleNamespace(
-        log_start_offset=0, log_end_offset=end, segments=[SimpleNamespace(size=7)], offline=None,
+        log_start_offset=0,
+        log_end_offset=end,
+        segments=[SimpleNamespace(size=7)],
+        offline=None,
         producers=ProducerTable(),
-    )  # fmt: skip
+    )
     return cast(
         LocalReplica,
         SimpleNamespace(core=core, log=log, min_insync_replicas=2, topic_id=uuid.UUID(int=number)),
@@ -53,13 +56,15 @@ def _page(manager: ReplicaManager) -> dict[str, list[tuple[tuple[str, ...], floa
 
 def test_led_and_followed_partitions() -> None:
     page = _page(
-        _manager([
-            _replicas("t0", 0, _leader((1, 2, 3), b2=10, b3=4)),
-            _replicas("t0", 1, _leader((1, 2), b2=10, b3=-1)),
-            _replicas("t0", 2, _leader((1,), b2=0, b3=0)),
-            _replicas("t0", 3, Follower(2, 1)),
-        ])
-    )  # fmt: skip
+        _manager(
+            [
+                _replicas("t0", 0, _leader((1, 2, 3), b2=10, b3=4)),
+                _replicas("t0", 1, _leader((1, 2), b2=10, b3=-1)),
+                _replicas("t0", 2, _leader((1,), b2=0, b3=0)),
+                _replicas("t0", 3, Follower(2, 1)),
+            ]
+        )
+    )
     single = {name: points[0][1] for name, points in page.items() if points}
     assert single["pegel_leader_partitions"] == 3
     assert single["pegel_replica_partitions"] == 4
@@ -68,8 +73,10 @@ def test_led_and_followed_partitions() -> None:
     assert single["pegel_at_min_isr_partitions"] == 1
     assert single["pegel_replica_fetch_lag_max_records"] == 10
     assert dict(page["pegel_partition_isr_size"]) == {
-        ("t0", "0"): 3, ("t0", "1"): 2, ("t0", "2"): 1,
-    }  # fmt: skip
+        ("t0", "0"): 3,
+        ("t0", "1"): 2,
+        ("t0", "2"): 1,
+    }
     assert dict(page["pegel_partition_replicas"]) == {("t0", str(n)): 3 for n in range(3)}
     assert dict(page["pegel_replica_fetch_lag_records"])["t0", "0"] == 6
     assert dict(page["pegel_partition_is_leader"])["t0", "3"] == 0

@@ -52,8 +52,9 @@ def test_a_stall_is_counted_for_its_whole_duration() -> None:
     """There are no samples while the event loop is blocked, only a single late one."""
 
     async def main() -> None:
-        sampled = vitals.Vitals(World(RealClock(), RealNetwork(), MemoryDisk(), LoopDiskQueues(),
-                                      random.Random(1)))  # fmt: skip
+        sampled = vitals.Vitals(
+            World(RealClock(), RealNetwork(), MemoryDisk(), LoopDiskQueues(), random.Random(1))
+        )
         for _ in range(5):  # minutes, a quarter of each without an iteration of the loop
             for _ in range(round(45 / vitals.SAMPLE_INTERVAL)):
                 sampled.on_sample(0.001)
@@ -76,10 +77,16 @@ def test_a_controller_only_node_reports_its_disk(
 
     async def main() -> None:
         world = World(RealClock(), RealNetwork(), MemoryDisk(), LoopDiskQueues(), random.Random(1))
-        node = Node(world, NodeConfig(
-            1, "/node", {1: ("127.0.0.1", free_port())}, frozenset({ROLE_CONTROLLER}),
-            http=("127.0.0.1", 0),
-        ))  # fmt: skip
+        node = Node(
+            world,
+            NodeConfig(
+                1,
+                "/node",
+                {1: ("127.0.0.1", free_port())},
+                frozenset({ROLE_CONTROLLER}),
+                http=("127.0.0.1", 0),
+            ),
+        )
         await node.start()
         try:
             collector = NodeCollector(node.parts, lambda: None)
@@ -87,8 +94,9 @@ def test_a_controller_only_node_reports_its_disk(
             def page() -> dict[str, dict[str, object]]:
                 return {
                     metric.name: {labels[0]: value for labels, value in points}
-                    for metric, points in collector.readings() if metric.labels == ("dir",)
-                }  # fmt: skip
+                    for metric, points in collector.readings()
+                    if metric.labels == ("dir",)
+                }
 
             await until(lambda: bool(page()["pegel_log_dir_free_bytes"]))
             assert page() == {

@@ -43,8 +43,9 @@ def test_values() -> None:
         assert client.get("config/a") == [b"1"]
         found = client.get_prefix("config/")
         assert [(value, about["key"]) for value, about in found] == [
-            (b"1", b"config/a"), (b"2", b"config/b")
-        ]  # fmt: skip
+            (b"1", b"config/a"),
+            (b"2", b"config/b"),
+        ]
         newest = client.get_all(sort_order="descend", sort_target="create")
         assert [value for value, _ in newest] == [b"3", b"2", b"1"]
         assert client.create("config/a", "4") is False
@@ -132,6 +133,10 @@ def test_users_have_their_own_rights() -> None:
             assert "Describe on TransactionalId other" in refused.value.detail_text
 
     play(
-        scene, ("write", "orders/*"), http_authentication="basic", users="alice:secret\nroot:s",
-        super_users="User:root", authorizer_class_name=STANDARD_AUTHORIZER,
-    )  # fmt: skip
+        scene,
+        ("write", "orders/*"),
+        http_authentication="basic",
+        users="alice:secret\nroot:s",
+        super_users="User:root",
+        authorizer_class_name=STANDARD_AUTHORIZER,
+    )

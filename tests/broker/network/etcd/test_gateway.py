@@ -73,9 +73,10 @@ class Etcd:
         reader, writer = await asyncio.open_connection(*self._address)
         data = json.dumps(body).encode()
         writer.write(
-            f"POST /v3/{path} HTTP/1.1\r\nhost: x\r\n{more}content-length: {len(data)}\r\n\r\n"
-            .encode() + data
-        )  # fmt: skip
+            f"POST /v3/{path} HTTP/1.1\r\nhost: x\r\n{more}"
+            f"content-length: {len(data)}\r\n\r\n".encode()
+            + data
+        )
         return Call(reader, writer)
 
     async def ask(self, path: str, more: str = "", **body: object) -> Any:

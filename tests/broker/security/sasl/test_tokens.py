@@ -145,9 +145,15 @@ def test_a_key_is_used_only_with_its_algorithm_and_never_as_a_secret() -> None:
     assert prove(jwt.encode(claims, edwards, "EdDSA"), keys, rules, time.time()).user == "a"
     secret = {"kty": "oct", "k": "c2VjcmV0", "alg": "HS256"}
     for useless in (
-        b"", b"{", b"[]", b'{"keys": 5}', b'{"keys": []}', b'{"keys": ["a"]}', b"[" * 100_000,
+        b"",
+        b"{",
+        b"[]",
+        b'{"keys": 5}',
+        b'{"keys": []}',
+        b'{"keys": ["a"]}',
+        b"[" * 100_000,
         json.dumps({"keys": [secret, {**entry, "use": "enc"}, {"kty": "RSA", "n": "x"}]}).encode(),
-    ):  # fmt: skip
+    ):
         with pytest.raises(KeySetError):
             read_key_set(useless)
 

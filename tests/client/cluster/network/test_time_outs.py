@@ -304,9 +304,11 @@ def test_what_goes_to_the_next_broker_does_not_arrive_at_the_last_one_later(
             fake.script(ApiKey.OFFSET_COMMIT, Fault.SILENCE)
             cluster = Cluster(
                 tuple(("127.0.0.1", broker.port) for broker in fake.brokers.values()),
-                network=RealNetwork(), clock=RealClock(), rng=random.Random(1),
+                network=RealNetwork(),
+                clock=RealClock(),
+                rng=random.Random(1),
                 options=ClientOptions(),
-            )  # fmt: skip
+            )
             withdrawn: list[Connection] = []
             monkeypatch.setattr(Connection, "withdraw", lambda it: withdrawn.append(it))  # noqa: PLW0108
             await cluster.ask_any(

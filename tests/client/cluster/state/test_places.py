@@ -18,9 +18,13 @@ from pegel_controller.metadata.state_transaction import StateCompare, StateOpera
 
 def _data(key, value, created, changed, version, session_id):
     return StateEntryData(
-        key=key, value=value, create_revision=created, mod_revision=changed, version=version,
+        key=key,
+        value=value,
+        create_revision=created,
+        mod_revision=changed,
+        version=version,
         session_id=session_id,
-    )  # fmt: skip
+    )
 
 
 class Controllers:
@@ -36,23 +40,31 @@ class Controllers:
             [StateCompare(c.key, c.target, c.operator, c.number, c.value) for c in compares],
             [
                 StateOperation(
-                    o.kind, o.key, o.range_end, o.value, o.session_id, o.limit, o.keys_only,
-                    o.order, o.created_before,
+                    o.kind,
+                    o.key,
+                    o.range_end,
+                    o.value,
+                    o.session_id,
+                    o.limit,
+                    o.keys_only,
+                    o.order,
+                    o.created_before,
                 )
                 for o in request.success
             ],
             [],
             self.state.revision + 1,
-        )  # fmt: skip
+        )
         if outcome.changes:
             self.state = self.state.change(self.state.revision + 1, outcome.changes)
         return StateTransactionResponse(
-            succeeded=outcome.succeeded, revision=self.state.revision,
+            succeeded=outcome.succeeded,
+            revision=self.state.revision,
             results=[
                 StateResult(count=result.count, entries=[_data(*entry) for entry in result.entries])
                 for result in outcome.results
             ],
-        )  # fmt: skip
+        )
 
     def join(self, name: str, session: int) -> Place:
         key = places.place_key(Kind.LOCK, name, session, 1_700_000_000_000)

@@ -60,9 +60,12 @@ async def three_brokers(
         brokers.versions.update({api: APIS[api].max_version, **(versions or {})})
         brokers.script(api, *[StateTransactionResponse()] * 10)
         cluster = Cluster(
-            parse_bootstrap(brokers.bootstrap), network=RealNetwork(), clock=RealClock(),
-            rng=random.Random(seed), options=ClientOptions(),
-        )  # fmt: skip
+            parse_bootstrap(brokers.bootstrap),
+            network=RealNetwork(),
+            clock=RealClock(),
+            rng=random.Random(seed),
+            options=ClientOptions(),
+        )
         try:
             await cluster.metadata.refresh()
             yield brokers, cluster

@@ -105,8 +105,9 @@ def test_a_watch_begins_anywhere_and_has_no_gaps() -> None:
                     if len(found) == 6:
                         break
             assert [(c.key, c.entry and c.entry.value) for c in found] == [
-                *((f"a/{n}", b"%d" % n) for n in range(5)), ("a/1", None)
-            ]  # fmt: skip
+                *((f"a/{n}", b"%d" % n) for n in range(5)),
+                ("a/1", None),
+            ]
             assert found[1].previous == snapshot.entries["a/1"]
 
     run(main)

@@ -49,9 +49,13 @@ class Log:
         values = [self.random.randbytes(3) for _ in range(self.random.randrange(1, 5))]
         sequences = (0, 0) if producer >= 0 else (-1, -1)
         batch = encode_batch(
-            values, timestamps=self.now, transactional=producer >= 0, producer_id=producer,
-            producer_epoch=sequences[0], base_sequence=sequences[1],
-        )  # fmt: skip
+            values,
+            timestamps=self.now,
+            transactional=producer >= 0,
+            producer_id=producer,
+            producer_epoch=sequences[0],
+            base_sequence=sequences[1],
+        )
         return batch, values
 
     def plain(self) -> None:
@@ -114,8 +118,14 @@ def test_every_committed_record_keeps_its_offset(seed: int) -> None:
 
 
 def test_a_transaction_is_backed_up_completely_or_not_at_all() -> None:
-    early = encode_batch([b"early"], timestamps=T0, transactional=True, producer_id=1,
-                         producer_epoch=0, base_sequence=0)  # fmt: skip
+    early = encode_batch(
+        [b"early"],
+        timestamps=T0,
+        transactional=True,
+        producer_id=1,
+        producer_epoch=0,
+        base_sequence=0,
+    )
     plain = encode_batch([b"plain"], timestamps=T0 + 1, base_offset=1)
     late = encode_batch([b"late"], timestamps=T0 + 9, base_offset=2)
     marker = encode_marker(EndMarker(1, 0, True, 0), T0 + 20)
@@ -147,9 +157,13 @@ def test_only_records_between_two_offsets_are_included() -> None:
 
 def test_aborted_transactions_do_not_stay_in_memory() -> None:
     aborted = encode_batch(
-        [bytes(10_000)], timestamps=T0, producer_id=7, producer_epoch=0, base_sequence=0,
+        [bytes(10_000)],
+        timestamps=T0,
+        producer_id=7,
+        producer_epoch=0,
+        base_sequence=0,
         transactional=True,
-    )  # fmt: skip
+    )
     fetched = aborted + encode_batch([b"10 euros"], timestamps=T0, base_offset=1)
     seen = seen_by_readers(fetched, [AbortedTransaction(producer_id=7, first_offset=0)], 0, 2)
     assert sum(len(kept.obj) for kept in seen.buffers) < 1000

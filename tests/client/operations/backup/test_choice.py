@@ -47,13 +47,18 @@ def file(number: int, *pieces: tuple[str, int, int, int, int]) -> DataFile:
 
 def test_backup_files_can_be_read_back() -> None:
     whole = Moment(
-        "c", 1, 2, 3, (topic("ä", 4, **{"retention.ms": "5"}),),
-        {"g": (GroupOffset("ä", 0, 4, "text"),)}, (QuotaBackup({"x": 1.5}, "u", None, ""),),
+        "c",
+        1,
+        2,
+        3,
+        (topic("ä", 4, **{"retention.ms": "5"}),),
+        {"g": (GroupOffset("ä", 0, 4, "text"),)},
+        (QuotaBackup({"x": 1.5}, "u", None, ""),),
         (RuleBackup("User:u", "*", "ALLOW", "READ", "TOPIC", "LITERAL", "ä"),),
         (CredentialBackup("u", "SCRAM-SHA-256", 4096, "00", "01", "02"),),
         {"workers": (GroupOffset("ä", 0, 2, ""),)},
         group_settings={"workers": {"share.auto.offset.reset": "earliest"}},
-    )  # fmt: skip
+    )
     assert decode_moment(encode(whole), "m") == whole
     data = file(7, ("a", 1, 0, 0, 9))
     assert decode_data_file(encode(data), "d") == data

@@ -295,9 +295,14 @@ def test_a_restore_to_a_cluster_without_an_authorizer(tmp_path: Path) -> None:
         ) as client:
             await client.admin.set_user("alice", "secret")
             rule = Rule(
-                Resource.TOPIC, Pattern.LITERAL, "orders", "User:alice", "*", Operation.READ,
+                Resource.TOPIC,
+                Pattern.LITERAL,
+                "orders",
+                "User:alice",
+                "*",
+                Operation.READ,
                 Permission.ALLOW,
-            )  # fmt: skip
+            )
             await client.admin.add_rules([rule])
             await back_up(client, tmp_path)
         async with new_cluster() as client:

@@ -96,8 +96,14 @@ def test_a_broker_that_reports_no_sizes_does_not_end_the_moves() -> None:
 def test_the_limit_is_set_before_each_move_and_removed_after_the_last() -> None:
     admin = _Admin()
     work = carry_out(
-        admin, RealClock(), MOVES, 1.0, lambda _: None, concurrent=1, limit=2e7  # type: ignore[arg-type]
-    )  # fmt: skip
+        admin,
+        RealClock(),
+        MOVES,
+        1.0,
+        lambda _: None,
+        concurrent=1,
+        limit=2e7,  # type: ignore[arg-type]
+    )
     assert not asyncio.run(work).failed
     assert admin.limits == ["20000000", "20000000"]
     assert admin.limit is None

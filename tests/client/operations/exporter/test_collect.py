@@ -83,8 +83,9 @@ def test_a_leaderless_partition_has_no_lag_and_the_others_have() -> None:
         cluster.topics["t"].partitions[1].leader = -1
         page = await _page(watch)
         assert page["kafka_consumergroup_current_offset"] == {
-            ("g", "t", "0"): 4, ("g", "t", "1"): 10,
-        }  # fmt: skip
+            ("g", "t", "0"): 4,
+            ("g", "t", "1"): 10,
+        }
         assert page["kafka_consumergroup_lag"] == {("g", "t", "0"): 6}
         assert page["kafka_consumergroup_lag_sum"] == {KEY: 6}
         assert page["kafka_consumergroup_lag_seconds_max"][KEY] == pytest.approx(AGE, abs=60)

@@ -21,17 +21,23 @@ def _page(found: Snapshot) -> dict[tuple[str, ...], float]:
 def test_topics_and_groups() -> None:
     found = Snapshot(
         brokers={1: "a:1", 2: "b:2"},
-        topics={"orders": {
-            0: PartitionFacts(1, (1, 2), (1, 2), 5, 100),
-            1: PartitionFacts(1, (2, 1), (1,), 0, 50),
-            2: PartitionFacts(-1, (2,), (), None, None),
-        }},
+        topics={
+            "orders": {
+                0: PartitionFacts(1, (1, 2), (1, 2), 5, 100),
+                1: PartitionFacts(1, (2, 1), (1,), 0, 50),
+                2: PartitionFacts(-1, (2,), (), None, None),
+            }
+        },
         members={"billing": 2},
-        lags={("billing", "orders"): {
-            0: GroupLag(90, 10, 2.5), 1: GroupLag(50, 0, 0.0), 2: GroupLag(-1, -1, None),
-        }},
+        lags={
+            ("billing", "orders"): {
+                0: GroupLag(90, 10, 2.5),
+                1: GroupLag(50, 0, 0.0),
+                2: GroupLag(-1, -1, None),
+            }
+        },
         catch_up={("billing", "orders"): 4.0},
-    )  # fmt: skip
+    )
     page = _page(found)
     assert page["kafka_brokers",] == 2
     assert page["kafka_topic_partitions", "orders"] == 3

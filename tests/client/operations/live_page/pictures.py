@@ -32,8 +32,10 @@ def _fill(client: Client) -> None:
     names = [LONG, f"{LONG[:-1]}2", "jobs", *(f"shop.topic-{n}" for n in range(TOPICS - 3))]
     for name in names:
         client.create_topic(name, partitions=PARTITIONS, replication=3, timeout=120)
-    values = [b'{"customer":{"id":%d,"name":"%b"},"total":"%d.50"}' % (n, b"Ada " * (n % 90), n)
-              for n in range(3_000)]  # fmt: skip
+    values = [
+        b'{"customer":{"id":%d,"name":"%b"},"total":"%d.50"}' % (n, b"Ada " * (n % 90), n)
+        for n in range(3_000)
+    ]
     for name in names[:12]:
         client.send_many(name, values, keys=[b"customer-%d" % n for n in range(3_000)])
     for name, group in ((LONG, LONG_GROUP), ("shop.topic-1", "mail")):
@@ -77,9 +79,11 @@ def _all(browser: Browser, address: str, target: Path, only: str) -> None:
     for screen, (width, height) in SCREENS.items():
         for colour in COLOURS:
             window = browser.new_context(
-                viewport={"width": width, "height": height}, color_scheme=colour, locale="en",
+                viewport={"width": width, "height": height},
+                color_scheme=colour,
+                locale="en",
                 reduced_motion="reduce",
-            )  # fmt: skip
+            )
             page = window.new_page()
             page.goto(address)
             page.locator(".headline").wait_for()

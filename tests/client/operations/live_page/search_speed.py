@@ -30,9 +30,10 @@ def _fill(producer: Producer, records: int) -> None:
             b'{"customer":{"id":%d,"name":"Ada Lovelace"},"items":[{"sku":"A-%d","count":%d}],'
             b'"total":"%d.50"}' % (n, n % 997, n % 7, n % 300)
             for n in numbers
-        ]  # fmt: skip
-        producer.send_many("t", values, keys=[b"customer-%d" % n for n in numbers],
-                           partition=number % PARTITIONS)  # fmt: skip
+        ]
+        producer.send_many(
+            "t", values, keys=[b"customer-%d" % n for n in numbers], partition=number % PARTITIONS
+        )
 
 
 def _search(address: str, wanted: dict[str, str]) -> tuple[int, int, int]:

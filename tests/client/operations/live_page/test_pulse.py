@@ -42,8 +42,9 @@ def test_a_single_replica_that_stands_still_does_not_mean_that_its_broker_copies
     seen = Replication()
 
     def look(now: float, *ends: tuple[int, int]) -> frozenset[tuple[int, int]]:
-        rows = {n: Row(n, 1, 5, (1, 3), (1, 3), 0, own, (end, own))
-                for n, (end, own) in enumerate(ends)}  # fmt: skip
+        rows = {
+            n: Row(n, 1, 5, (1, 3), (1, 3), 0, own, (end, own)) for n, (end, own) in enumerate(ends)
+        }
         return seen.look(replace(_view(0), topics={"t": rows}), now).stalled
 
     look(0.0, (9, 5), (10, 10))

@@ -26,9 +26,15 @@ def test_jobs_and_the_start_offsets_of_a_share_group() -> None:
                     await anext(queue)
                 told = await answers()["groups"].answer(client, Arguments({}))
                 assert told["groups"] == [
-                    {"group": "workers", "state": "Stable", "type": "share", "lag": 8,
-                     "topics": ["jobs"], "members": 1}
-                ]  # fmt: skip
+                    {
+                        "group": "workers",
+                        "state": "Stable",
+                        "type": "share",
+                        "lag": 8,
+                        "topics": ["jobs"],
+                        "members": 1,
+                    }
+                ]
                 found = await answers()["group"].answer(client, Arguments(about))
                 (partition,) = found["partitions"]  # type: ignore[misc]
                 assert (partition["committed"], partition["lag"]) == (2, 8)

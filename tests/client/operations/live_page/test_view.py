@@ -80,9 +80,15 @@ def test_a_difference_has_only_what_changed_and_makes_the_same_picture() -> None
 
 def _event(sequence: int, partition: int, **more: object) -> ClusterEvent:
     values: dict[str, object] = {
-        "at_ms": 1_000 + partition, "kind": "partition changed", "topic": "t", "reason": "killed",
-        "leader": 2, "old_leader": 1, "isr": (2, 3), "old_isr": (1, 2, 3),
-    }  # fmt: skip
+        "at_ms": 1_000 + partition,
+        "kind": "partition changed",
+        "topic": "t",
+        "reason": "killed",
+        "leader": 2,
+        "old_leader": 1,
+        "isr": (2, 3),
+        "old_isr": (1, 2, 3),
+    }
     return ClusterEvent(sequence, sequence, partition=partition, **{**values, **more})  # type: ignore[arg-type]
 
 

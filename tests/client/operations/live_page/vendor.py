@@ -29,24 +29,28 @@ class Library:
 
 LIBRARIES = (
     Library(
-        "preact", {"dist/preact.mjs": "preact.js", "hooks/dist/hooks.mjs": "hooks.js"},
+        "preact",
+        {"dist/preact.mjs": "preact.js", "hooks/dist/hooks.mjs": "hooks.js"},
         (('from"preact"', 'from"./preact.js"'),),
     ),
     Library("htm", {"dist/htm.mjs": "htm.js"}),
     Library(
-        "uplot", {"dist/uPlot.iife.min.js": "uplot.js", "dist/uPlot.min.css": "uplot.css"},
+        "uplot",
+        {"dist/uPlot.iife.min.js": "uplot.js", "dist/uPlot.min.css": "uplot.css"},
         appended="\nexport default uPlot;\n",
     ),
-)  # fmt: skip
+)
 
 
 def bring(library: Library) -> str:
     """Write its files and its licence; the version."""
     with tempfile.TemporaryDirectory() as folder:
         subprocess.run(
-            ["npm", "pack", "--silent", library.package], cwd=folder, check=True,
+            ["npm", "pack", "--silent", library.package],
+            cwd=folder,
+            check=True,
             stdout=subprocess.DEVNULL,
-        )  # fmt: skip
+        )
         (archive,) = Path(folder).glob("*.tgz")
         with tarfile.open(archive) as packed:
             packed.extractall(folder, filter="data")

@@ -51,17 +51,26 @@ def read_framed(schemas: Schemas, *data: Framed | None) -> list[Reading]:
 
 def test_avro_with_a_reference_and_logical_types(registry: SchemaRegistry) -> None:
     order = {
-        "id": 7, "to": {"city": "Köln"}, "note": None, "mark": b"\x00\xff",
-        "at": datetime(2026, 1, 2, 3, tzinfo=UTC), "price": Decimal("12.50"),
+        "id": 7,
+        "to": {"city": "Köln"},
+        "note": None,
+        "mark": b"\x00\xff",
+        "at": datetime(2026, 1, 2, 3, tzinfo=UTC),
+        "price": Decimal("12.50"),
         "weight": float("inf"),
-    }  # fmt: skip
+    }
     (found,) = read(registry, avro(registry, ORDER, order, ("shop.Address", ADDRESS)))
     assert (found.name, found.remark) == ("shop.Order", "")
     assert "Köln" in found.text
     assert json.loads(found.text) == {
-        "id": 7, "to": {"city": "Köln"}, "note": None, "mark": "AP8=",
-        "at": "2026-01-02T03:00:00+00:00", "price": "12.50", "weight": "inf",
-    }  # fmt: skip
+        "id": 7,
+        "to": {"city": "Köln"},
+        "note": None,
+        "mark": "AP8=",
+        "at": "2026-01-02T03:00:00+00:00",
+        "price": "12.50",
+        "weight": "inf",
+    }
 
 
 def test_plain_bytes_in_avro(registry: SchemaRegistry) -> None:
@@ -110,8 +119,10 @@ def test_a_schema_id_in_a_header(registry: SchemaRegistry) -> None:
     registry.asked.clear()
     found = read_framed(Schemas(Registry(registry.url), RealClock()), *written)
     assert [(each.name, json.loads(each.text)) for each in found] == [
-        ("shop.Address", {"city": "Köln"}), ("shop.Order.Line", {"count": 3}), ("Order", {"id": 7})
-    ]  # fmt: skip
+        ("shop.Address", {"city": "Köln"}),
+        ("shop.Order.Line", {"count": 3}),
+        ("Order", {"id": 7}),
+    ]
     assert found[0].schema == guid(1)
     assert f"/schemas/guids/{guid(1)}" in registry.asked
     assert framed(data[2], headers[2], KEY_HEADER) is None  # it refers to the value
@@ -175,9 +186,10 @@ def test_an_unavailable_registry_is_not_asked_again_for_a_while(registry: Schema
 
 def test_an_unavailable_schema_does_not_delay_others(registry: SchemaRegistry) -> None:
     good = avro(registry, TEXT, "a")
-    registry.register("broken", {"schema": '"x.Y"', "references": [
-        {"name": "x.Y", "subject": "nobody", "version": 1}
-    ]})  # fmt: skip
+    registry.register(
+        "broken",
+        {"schema": '"x.Y"', "references": [{"name": "x.Y", "subject": "nobody", "version": 1}]},
+    )
     found = read(registry, b"\0\0\0\0\2data", b"\0\0\0\0\3data", good)
     assert [each.text for each in found] == ["", "", '"a"']
 

@@ -52,9 +52,14 @@ def _write(serializer: pegel.TopicSerializer, value: object) -> bytes:
 def _order() -> tuple[dict[str, object], dict[str, object]]:
     whole = json.loads(json.dumps(ORDER).replace('"shop.Address"', json.dumps(ADDRESS), 1))
     return whole, {
-        "id": 7, "to": {"city": "Köln"}, "note": None, "mark": b"\xff", "weight": 0.5,
-        "at": datetime(2026, 1, 2, tzinfo=UTC), "price": Decimal("1.20"),
-    }  # fmt: skip
+        "id": 7,
+        "to": {"city": "Köln"},
+        "note": None,
+        "mark": b"\xff",
+        "weight": 0.5,
+        "at": datetime(2026, 1, 2, tzinfo=UTC),
+        "price": Decimal("1.20"),
+    }
 
 
 def test_avro_is_compatible_in_both_directions(registry: SchemaRegistry) -> None:
@@ -130,9 +135,11 @@ def test_json_schema_with_a_reference(registry: SchemaRegistry) -> None:
 def test_protobuf_is_compatible_in_both_directions(registry: SchemaRegistry, name: str) -> None:
     kind = message_class(name)
     fields = {
-        "shop.Address": {"city": "Köln"}, "shop.Other": {"x": 1}, "shop.Order.Line": {"count": 2},
+        "shop.Address": {"city": "Köln"},
+        "shop.Other": {"x": 1},
+        "shop.Order.Line": {"count": 2},
         "shop.Order": {"order_id": 1, "items": ["a"], "to": {"city": "Köln"}},
-    }[name]  # fmt: skip
+    }[name]
     ours = pegel.SchemaRegistry(registry.url)
     written = _write(ours.protobuf_serializer(kind), kind(**fields))
     theirs = protobuf(registry, name, **fields)
@@ -166,9 +173,12 @@ def test_producers_and_consumers(registry: SchemaRegistry) -> None:
         assert [path for path in registry.asked if path.endswith("versions")] == subjects
         before = len(registry.asked)
         with client.consumer(
-            "a", "b", offset_reset="earliest",
-            key_deserializer=ours.avro_deserializer(), value_deserializer=ours.avro_deserializer(),
-        ) as consumer:  # fmt: skip
+            "a",
+            "b",
+            offset_reset="earliest",
+            key_deserializer=ours.avro_deserializer(),
+            value_deserializer=ours.avro_deserializer(),
+        ) as consumer:
             found = [(record.key, record.value) for record in islice(consumer, 8)]
         assert (
             found
@@ -224,9 +234,11 @@ def test_a_registry_that_takes_longer_than_its_failures_are_remembered(
         client.create_topic("t")
         client.send("t", data, key=data)
         with client.consumer(
-            "t", offset_reset="earliest",
-            key_deserializer=ours.avro_deserializer(), value_deserializer=ours.avro_deserializer(),
-        ) as consumer:  # fmt: skip
+            "t",
+            offset_reset="earliest",
+            key_deserializer=ours.avro_deserializer(),
+            value_deserializer=ours.avro_deserializer(),
+        ) as consumer:
             batch = consumer.next_batch(timeout=60)
             assert batch is not None
             with pytest.raises(pegel.DeserializationError, match="registry"):

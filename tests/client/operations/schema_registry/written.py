@@ -29,22 +29,28 @@ from tests.support.schema_registry import SchemaRegistry
 Headers = list[tuple[str, bytes | None]]
 
 ADDRESS = {
-    "type": "record", "name": "Address", "namespace": "shop",
+    "type": "record",
+    "name": "Address",
+    "namespace": "shop",
     "fields": [{"name": "city", "type": "string"}],
-}  # fmt: skip
+}
 ORDER = {
-    "type": "record", "name": "Order", "namespace": "shop",
+    "type": "record",
+    "name": "Order",
+    "namespace": "shop",
     "fields": [
         {"name": "id", "type": "long"},
         {"name": "to", "type": "shop.Address"},
         {"name": "note", "type": ["null", "string"], "default": None},
         {"name": "mark", "type": "bytes"},
         {"name": "at", "type": {"type": "long", "logicalType": "timestamp-millis"}},
-        {"name": "price", "type": {
-            "type": "bytes", "logicalType": "decimal", "precision": 9, "scale": 2}},
+        {
+            "name": "price",
+            "type": {"type": "bytes", "logicalType": "decimal", "precision": 9, "scale": 2},
+        },
         {"name": "weight", "type": "double"},
     ],
-}  # fmt: skip
+}
 
 _COMMON = """
 name: "common.proto" package: "shop" syntax: "proto3"

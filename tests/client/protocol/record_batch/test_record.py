@@ -34,9 +34,15 @@ CODECS = list(Codec)
 @pytest.mark.parametrize("codec", CODECS)
 def test_kafka_python_reads_our_batches(codec: Codec) -> None:
     data = encode_batch(
-        VALUES, keys=KEYS, headers=HEADERS, timestamps=TIMES, codec=codec, producer_id=7,
-        producer_epoch=3, base_sequence=11,
-    )  # fmt: skip
+        VALUES,
+        keys=KEYS,
+        headers=HEADERS,
+        timestamps=TIMES,
+        codec=codec,
+        producer_id=7,
+        producer_epoch=3,
+        base_sequence=11,
+    )
     other = DefaultRecordBatch(bytes(data))
     assert other.validate_crc()
     assert (other.producer_id, other.producer_epoch, other.base_sequence) == (7, 3, 11)
@@ -51,9 +57,14 @@ def test_kafka_python_reads_our_batches(codec: Codec) -> None:
 @pytest.mark.parametrize("codec", CODECS)
 def test_we_read_batches_of_kafka_python(codec: Codec) -> None:
     builder = DefaultRecordBatchBuilder(
-        magic=2, compression_type=codec, is_transactional=0, producer_id=9, producer_epoch=1,
-        base_sequence=0, batch_size=1 << 20,
-    )  # fmt: skip
+        magic=2,
+        compression_type=codec,
+        is_transactional=0,
+        producer_id=9,
+        producer_epoch=1,
+        base_sequence=0,
+        batch_size=1 << 20,
+    )
     for i, (key, value, headers) in enumerate(zip(KEYS, VALUES, HEADERS, strict=True)):
         builder.append(i, TIMES[i], key, value, headers)
     data = builder.build()
@@ -95,8 +106,9 @@ def test_plain_values_of_any_length(length: int) -> None:
 
 
 def test_offsets_epochs_and_append_time_are_changed_in_place() -> None:
-    data = encode_batch(VALUES[:2], timestamps=[1, 2], producer_id=1, producer_epoch=0,
-                        base_sequence=b.MAX_SEQUENCE)  # fmt: skip
+    data = encode_batch(
+        VALUES[:2], timestamps=[1, 2], producer_id=1, producer_epoch=0, base_sequence=b.MAX_SEQUENCE
+    )
     b.set_base_offset(data, 0, 1 << 40)
     b.set_leader_epoch(data, 0, 77)
     header = b.read_header(data)
@@ -119,8 +131,9 @@ def test_iteration_stops_at_a_torn_end() -> None:
 
 def _broken(mutate: str) -> bytearray:
     codec = Codec.GZIP if mutate == "compressed offset" else Codec.NONE
-    data = encode_batch([b"a", b"b"], timestamps=0, producer_id=1, producer_epoch=0,
-                        base_sequence=0, codec=codec)  # fmt: skip
+    data = encode_batch(
+        [b"a", b"b"], timestamps=0, producer_id=1, producer_epoch=0, base_sequence=0, codec=codec
+    )
 
     def put(at: int, value: int, width: int) -> None:
         data[at : at + width] = (value % (1 << (8 * width))).to_bytes(width, "big")

@@ -30,8 +30,9 @@ def test_the_same_table_in_different_formats(text: str) -> None:
 
 def test_a_short_row_and_a_long_cell() -> None:
     assert read_table("id,a,b\n1\n2,x\n").rows == [
-        {"id": "1", "a": None, "b": None}, {"id": "2", "a": "x", "b": None},
-    ]  # fmt: skip
+        {"id": "1", "a": None, "b": None},
+        {"id": "2", "a": "x", "b": None},
+    ]
     long = "x" * 1_000_000
     assert read_table(f'id,text\n1,"{long}"\n').rows == [{"id": "1", "text": long}]
     assert csv.field_size_limit() == 131_072, "nobody else notices"

@@ -87,11 +87,12 @@ def test_a_time_in_the_future_is_rejected_if_it_must_be_in_the_past() -> None:
 @pytest.mark.parametrize(
     ("at", "why"),
     [
-        (-1, "0 or more"), (1795464000, "write|seconds, 1795464000000"),
+        (-1, "0 or more"),
+        (1795464000, "write|seconds, 1795464000000"),
         (1795464000123456, "microseconds: in milliseconds, it is 1795464000123$"),
         (1795464000123456789, "nanoseconds: in milliseconds, it is 1795464000123$"),
     ],
-)  # fmt: skip
+)
 def test_a_programs_time_in_another_unit_is_rejected(at: int, why: str) -> None:
     with pytest.raises(ValueError, match=why):
         to_milliseconds(at)

@@ -79,10 +79,12 @@ def test_deny_takes_precedence_over_every_allow() -> None:
     everywhere = [rule(Op.ALL, "*", who="User:*")]
     assert may(everywhere, Op.READ)
     for denied in (
-        rule(permission=P.DENY), rule(name="*", permission=P.DENY),
+        rule(permission=P.DENY),
+        rule(name="*", permission=P.DENY),
         rule(name="ord", pattern=Pattern.PREFIXED, permission=P.DENY),
-        rule(who="User:*", permission=P.DENY), rule(Op.ALL, permission=P.DENY),
-    ):  # fmt: skip
+        rule(who="User:*", permission=P.DENY),
+        rule(Op.ALL, permission=P.DENY),
+    ):
         assert not may([*everywhere, denied], Op.READ)
 
 
@@ -201,10 +203,11 @@ def test_error_messages_are_those_of_kafka() -> None:
 def naive(rules: Sequence[Rule], asked: tuple[str, str, int, int, str], open_: bool) -> bool:
     who, address, operation, resource, name = asked
     about = [
-        r for r in rules
+        r
+        for r in rules
         if r.resource == resource
         and (name.startswith(r.name) if r.pattern == Pattern.PREFIXED else r.name in (name, "*"))
-    ]  # fmt: skip
+    ]
     if not about:
         return open_
     implied = {
@@ -242,19 +245,25 @@ def test_every_decision_matches_the_simple_implementation(seed: int) -> None:
             rights.remove(gone)
         else:
             made = Rule(
-                dice.choice(kinds), dice.choice([Pattern.LITERAL, Pattern.PREFIXED]),
-                dice.choice(names), dice.choice(users), dice.choice(hosts),
-                dice.choice(operations), dice.choice([P.ALLOW, P.ALLOW, P.DENY]),
-            )  # fmt: skip
+                dice.choice(kinds),
+                dice.choice([Pattern.LITERAL, Pattern.PREFIXED]),
+                dice.choice(names),
+                dice.choice(users),
+                dice.choice(hosts),
+                dice.choice(operations),
+                dice.choice([P.ALLOW, P.ALLOW, P.DENY]),
+            )
             rules[made] = None
             rights.add(made)
         assert len(rights) == len(rules)
         for _ in range(20):
             asked = (
-                dice.choice(users[:2]), dice.choice(hosts[1:3]),
-                dice.choice([o for o in operations if o != Op.ALL]), dice.choice(kinds),
+                dice.choice(users[:2]),
+                dice.choice(hosts[1:3]),
+                dice.choice([o for o in operations if o != Op.ALL]),
+                dice.choice(kinds),
                 dice.choice([*names[:-1], "c"]),
-            )  # fmt: skip
+            )
             assert rights.allows(*asked) == naive(list(rules), asked, open_), asked
     for gone in list(rules):
         rights.remove(gone)
@@ -263,9 +272,12 @@ def test_every_decision_matches_the_simple_implementation(seed: int) -> None:
 
 def test_filters_select_matching_acls() -> None:
     rules = [
-        rule(), rule(name="*"), rule(name="ord", pattern=Pattern.PREFIXED),
-        rule(name="others"), rule(resource=Resource.GROUP),
-    ]  # fmt: skip
+        rule(),
+        rule(name="*"),
+        rule(name="ord", pattern=Pattern.PREFIXED),
+        rule(name="others"),
+        rule(resource=Resource.GROUP),
+    ]
     everything = Filter()
     assert all(map(everything.takes, rules))
     about = Filter(Resource.TOPIC, Pattern.MATCH, "orders")
@@ -273,9 +285,11 @@ def test_filters_select_matching_acls() -> None:
     literal = Filter(Resource.TOPIC, Pattern.LITERAL, "orders")
     assert list(map(literal.takes, rules)) == [True, False, False, False, False]
     for field, value in (
-        ("principal", "User:bob"), ("host", "10.0.0.1"), ("operation", Op.WRITE),
+        ("principal", "User:bob"),
+        ("host", "10.0.0.1"),
+        ("operation", Op.WRITE),
         ("permission", P.DENY),
-    ):  # fmt: skip
+    ):
         assert not any(map(Filter(**{field: value}).takes, rules))
 
 

@@ -29,12 +29,28 @@ def main() -> int:
         for name in NAMES:
             write_suite(Path(folder, f"test_{name}.py"), name, ["right"] * chosen.times)
         return subprocess.run(
-            [sys.executable, "-m", "pytest", "-p", "pegel.pytest_plugin", "-q", "--tb=short",
-             "-p", "no:cacheprovider", "--import-mode=importlib", "-n", str(chosen.workers),
-             "--durations=10", str(SUITE), folder, *more],
-            cwd=folder, env={**os.environ, "PYTHONPATH": path, "TIMES": str(chosen.times)},
+            [
+                sys.executable,
+                "-m",
+                "pytest",
+                "-p",
+                "pegel.pytest_plugin",
+                "-q",
+                "--tb=short",
+                "-p",
+                "no:cacheprovider",
+                "--import-mode=importlib",
+                "-n",
+                str(chosen.workers),
+                "--durations=10",
+                str(SUITE),
+                folder,
+                *more,
+            ],
+            cwd=folder,
+            env={**os.environ, "PYTHONPATH": path, "TIMES": str(chosen.times)},
             check=False,
-        ).returncode  # fmt: skip
+        ).returncode
 
 
 if __name__ == "__main__":

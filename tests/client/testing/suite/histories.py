@@ -127,19 +127,24 @@ class Story:
         """
         times = [int(value) if at is None else at for value in values]
         batch = encode_batch(
-            list(values), keys=[key] * len(values), timestamps=times,
-            producer_id=producer, transactional=in_transaction,
-            producer_epoch=0 if producer >= 0 else -1, base_sequence=0 if producer >= 0 else -1,
-        )  # fmt: skip
+            list(values),
+            keys=[key] * len(values),
+            timestamps=times,
+            producer_id=producer,
+            transactional=in_transaction,
+            producer_epoch=0 if producer >= 0 else -1,
+            base_sequence=0 if producer >= 0 else -1,
+        )
         log = self.logs[topic, 0]
         offset = (log[-1].offset + 1 if log else 0) if there and not error else -1
         if offset >= 0:
             log += [Record(offset + i, times[i], key, value, ()) for i, value in enumerate(values)]
         data = [PartitionProduceData(index=0, records=batch)]
         request = ProduceRequest(
-            acks=acks, topic_data=[TopicProduceData(name=_PREFIX + topic, partition_data=data)],
+            acks=acks,
+            topic_data=[TopicProduceData(name=_PREFIX + topic, partition_data=data)],
             transactional_id=_PREFIX + transaction if transaction else None,
-        )  # fmt: skip
+        )
         said = [PartitionProduceResponse(index=0, error_code=error, base_offset=offset)]
         answered = TopicProduceResponse(name=topic, partition_responses=said)
         answer = ProduceResponse(responses=[answered]) if there or error else None
@@ -163,9 +168,13 @@ class Story:
     # -- consumers
 
     def read(
-        self, offset: int = 0, *values: bytes, client: str = "till", topic: str = "orders",
+        self,
+        offset: int = 0,
+        *values: bytes,
+        client: str = "till",
+        topic: str = "orders",
         committed_only: bool = True,
-    ) -> None:  # fmt: skip
+    ) -> None:
         """Ask for records from an offset; without ``values`` those of the log come."""
         found = list(values) or [r.value for r in self.logs[topic, 0] if r.offset >= offset]
         batch = encode_batch(found, timestamps=0, base_offset=offset) if found else b""
@@ -179,16 +188,24 @@ class Story:
         self.say(client, request, answer)
 
     def commit(
-        self, offset: int, error: int = 0, *, client: str = "till", member: str = "m",
-        transaction: str = "", topic: str = "orders",
-    ) -> None:  # fmt: skip
+        self,
+        offset: int,
+        error: int = 0,
+        *,
+        client: str = "till",
+        member: str = "m",
+        transaction: str = "",
+        topic: str = "orders",
+    ) -> None:
         if transaction:
             part = TxnOffsetCommitRequestPartition(partition_index=0, committed_offset=offset)
             request: Message = TxnOffsetCommitRequest(
-                group_id=_PREFIX + "billing", member_id=member, generation_id=1,
+                group_id=_PREFIX + "billing",
+                member_id=member,
+                generation_id=1,
                 transactional_id=_PREFIX + transaction,
                 topics=[TxnOffsetCommitRequestTopic(name=_PREFIX + topic, partitions=[part])],
-            )  # fmt: skip
+            )
             said = TxnOffsetCommitResponsePartition(partition_index=0, error_code=error)
             answer: Message = TxnOffsetCommitResponse(
                 topics=[TxnOffsetCommitResponseTopic(name=topic, partitions=[said])]
@@ -196,10 +213,11 @@ class Story:
         else:
             wanted = OffsetCommitRequestPartition(partition_index=0, committed_offset=offset)
             request = OffsetCommitRequest(
-                group_id=_PREFIX + "billing", member_id=member,
+                group_id=_PREFIX + "billing",
+                member_id=member,
                 generation_id_or_member_epoch=1 if member else -1,
                 topics=[OffsetCommitRequestTopic(name=_PREFIX + topic, partitions=[wanted])],
-            )  # fmt: skip
+            )
             told = OffsetCommitResponsePartition(partition_index=0, error_code=error)
             answer = OffsetCommitResponse(
                 topics=[OffsetCommitResponseTopic(name=topic, partitions=[told])]
@@ -207,10 +225,15 @@ class Story:
         self.say(client, request, answer)
 
     def join(
-        self, client: str = "till", member: str = "m", *, generation: int = 1,
-        owns: Sequence[str] = ("orders",), poll_seconds: float = 300.0,
+        self,
+        client: str = "till",
+        member: str = "m",
+        *,
+        generation: int = 1,
+        owns: Sequence[str] = ("orders",),
+        poll_seconds: float = 300.0,
         session_seconds: float = 45.0,
-    ) -> None:  # fmt: skip
+    ) -> None:
         """Become a member, and be given the first partition of these topics."""
         group = _PREFIX + "billing"
         self.say(
@@ -233,15 +256,21 @@ class Story:
     # -- workers of a share group
 
     def get(
-        self, first: int, last: int | None = None, *, deliveries: int = 1, client: str = "worker",
+        self,
+        first: int,
+        last: int | None = None,
+        *,
+        deliveries: int = 1,
+        client: str = "worker",
         lock_seconds: float = 30.0,
-    ) -> None:  # fmt: skip
+    ) -> None:
         """Take jobs from the topic "orders"."""
         self._know_topic()
         acquired = sf.AcquiredRecords(
-            first_offset=first, last_offset=first if last is None else last,
+            first_offset=first,
+            last_offset=first if last is None else last,
             delivery_count=deliveries,
-        )  # fmt: skip
+        )
         data = sf.PartitionData(partition_index=0, acquired_records=[acquired])
         answer = sf.ShareFetchResponse(
             acquisition_lock_timeout_ms=round(lock_seconds * 1000),
@@ -250,14 +279,21 @@ class Story:
         self.say(client, sf.ShareFetchRequest(group_id=_PREFIX + "billing"), answer)
 
     def settle(
-        self, first: int, outcome: Outcome = Outcome.ACCEPT, error: int = 0, *,
-        last: int | None = None, client: str = "worker", heard: bool = True,
-    ) -> None:  # fmt: skip
+        self,
+        first: int,
+        outcome: Outcome = Outcome.ACCEPT,
+        error: int = 0,
+        *,
+        last: int | None = None,
+        client: str = "worker",
+        heard: bool = True,
+    ) -> None:
         """Say what became of jobs."""
         batch = sa.AcknowledgementBatch(
-            first_offset=first, last_offset=first if last is None else last,
+            first_offset=first,
+            last_offset=first if last is None else last,
             acknowledge_types=[outcome],
-        )  # fmt: skip
+        )
         part = sa.AcknowledgePartition(partition_index=0, acknowledgement_batches=[batch])
         request = sa.ShareAcknowledgeRequest(
             group_id=_PREFIX + "billing",
@@ -310,11 +346,15 @@ class Story:
 
     @property
     def deliveries(self) -> Deliveries:
-        return Deliveries(self.history, {
-            place: Log(
-                self.starts[place],
-                [record for record in records if record.offset >= self.starts[place]],
-                place[0] in self.compacted, frozenset(self.aborted[place]),
-            )
-            for place, records in self.logs.items()
-        })  # fmt: skip
+        return Deliveries(
+            self.history,
+            {
+                place: Log(
+                    self.starts[place],
+                    [record for record in records if record.offset >= self.starts[place]],
+                    place[0] in self.compacted,
+                    frozenset(self.aborted[place]),
+                )
+                for place, records in self.logs.items()
+            },
+        )

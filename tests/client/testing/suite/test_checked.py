@@ -68,7 +68,7 @@ def test_every_argument_of_every_public_method_is_checked(cls: type) -> None:
         (lambda: REQUEST.delay(-1), "seconds is 0 to 3153600000, not -1"),
         (lambda: REQUEST.answer(FetchResponse()), "response is a ProduceResponse, as request.ref"),
     ],
-)  # fmt: skip
+)
 def test_what_makes_no_sense_is_told_at_once(call: Callable[[], object], told: str) -> None:
     with pytest.raises((TypeError, ValueError), match=f"^{re.escape(told)}"):
         call()

@@ -86,10 +86,13 @@ def test_a_consumer_outlives_a_rebalance_and_a_lost_session(kafka: Kafka) -> Non
     with pegel.Client(**kafka.pegel()) as client:
         events: list[str] = []
         with client.consumer(
-            topic, group="billing", offset_reset="earliest", heartbeat_interval=0.05,
+            topic,
+            group="billing",
+            offset_reset="earliest",
+            heartbeat_interval=0.05,
             on_assigned=lambda _: events.append("assigned"),
             on_lost=lambda _: events.append("lost"),
-        ) as consumer:  # fmt: skip
+        ) as consumer:
             topic.write(b"1")
             assert next(iter(consumer)).value == b"1"
             with kafka.rebalance("billing"), kafka.expire_session("billing"):
@@ -173,21 +176,31 @@ def test_what_is_over_at_once_may_have_a_block_too(kafka: Kafka) -> None:
 @pytest.mark.parametrize(
     ("mistake", "told"),
     [
-        (lambda kafka: kafka.leader("order").kill(),
-         "there is no topic 'order'; this test has 'bills', 'orders'"),
-        (lambda kafka: kafka.leader("orders", 3).cut(),
-         "topic 'orders' has only partition 0, not 3"),
-        (lambda kafka: kafka.rebalance("billing"),
-         "there is no group 'billing'; this test has 'bill'"),
-        (lambda kafka: kafka.expire_session("billing"),
-         "there is no group 'billing'; this test has 'bill'"),
-        (lambda kafka: kafka.coordinator("billing").kill(),
-         "there is no group 'billing'; this test has 'bill'"),
+        (
+            lambda kafka: kafka.leader("order").kill(),
+            "there is no topic 'order'; this test has 'bills', 'orders'",
+        ),
+        (
+            lambda kafka: kafka.leader("orders", 3).cut(),
+            "topic 'orders' has only partition 0, not 3",
+        ),
+        (
+            lambda kafka: kafka.rebalance("billing"),
+            "there is no group 'billing'; this test has 'bill'",
+        ),
+        (
+            lambda kafka: kafka.expire_session("billing"),
+            "there is no group 'billing'; this test has 'bill'",
+        ),
+        (
+            lambda kafka: kafka.coordinator("billing").kill(),
+            "there is no group 'billing'; this test has 'bill'",
+        ),
         (lambda kafka: kafka.broker(9).kill(), "there is no broker 9, but 1, 2, 3"),
         (lambda kafka: kafka.broker(1).cut_link(to=9), "there is no broker 9, but 1, 2, 3"),
         (lambda kafka: kafka.broker(9).cut(), "there is no broker 9, but 1, 2, 3"),
     ],
-)  # fmt: skip
+)
 def test_a_mistake_is_told_in_the_names_of_the_test_and_at_its_line(
     kafka: Kafka, mistake: Callable[[Kafka], object], told: str
 ) -> None:

@@ -42,7 +42,13 @@ def test_members_of_the_consumer_protocol_own_what_heartbeats_assign() -> None:
     beat("b", 1, 1)
     beat("b", -1)
     assert [type(event).__name__ for event in history.events] == [
-        "Join", "Assign", "Join", "Assign", "Assign", "Assign", "Leave",
-    ]  # fmt: skip
+        "Join",
+        "Assign",
+        "Join",
+        "Assign",
+        "Assign",
+        "Assign",
+        "Leave",
+    ]
     assert history.events[0].poll_interval == 3.0
     assert history.events[5] == Assign(1.0, "g", "b", frozenset({("t", 1)}))

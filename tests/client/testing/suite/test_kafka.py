@@ -247,10 +247,14 @@ def test_the_consumer_protocol_goes_through(kafka: Kafka) -> None:
     with (
         pegel.Client(kafka.bootstrap) as client,
         client.consumer(
-            "^ord", group="billing", group_protocol="consumer", offset_reset="earliest",
-            on_lost=lost.extend, heartbeat_interval=0.1,
+            "^ord",
+            group="billing",
+            group_protocol="consumer",
+            offset_reset="earliest",
+            on_lost=lost.extend,
+            heartbeat_interval=0.1,
         ) as consumer,
-    ):  # fmt: skip
+    ):
         assert next(consumer).value == b"1"
         assert next(consumer).value == b"2"
         assert {topic for topic, _ in consumer.assignment} == {"orders"}

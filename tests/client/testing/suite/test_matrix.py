@@ -20,6 +20,11 @@ from pegel.testing.suite.matrix import CALM, within
     ],
 )
 def test_counting_starts_over_after_the_last_request(fault: str, seed: int, skipped: int) -> None:
-    asked = {ApiKey.PRODUCE: 3, ApiKey.OFFSET_COMMIT: 5, ApiKey.TXN_OFFSET_COMMIT: 1,
-             ApiKey.JOIN_GROUP: 1, ApiKey.HEARTBEAT: 10}  # fmt: skip
+    asked = {
+        ApiKey.PRODUCE: 3,
+        ApiKey.OFFSET_COMMIT: 5,
+        ApiKey.TXN_OFFSET_COMMIT: 1,
+        ApiKey.JOIN_GROUP: 1,
+        ApiKey.HEARTBEAT: 10,
+    }
     assert within(fault, seed, asked) == skipped

@@ -25,11 +25,25 @@ def test_the_matrix_finds_it(name: str, tmp_path: Path) -> None:
     case = importlib.import_module(f"{mistakes.__name__}.{name}")
     write_suite(tmp_path / "test_it.py", name, ["wrong", "right"])
     run = subprocess.run(
-        [sys.executable, "-m", "pytest", "-p", "pegel.pytest_plugin", "-q", "-rA", "--tb=short",
-         "-p", "no:cacheprovider", "--import-mode=importlib"],
-        cwd=tmp_path, env={**os.environ, "PYTHONPATH": str(ROOT)}, text=True, capture_output=True,
+        [
+            sys.executable,
+            "-m",
+            "pytest",
+            "-p",
+            "pegel.pytest_plugin",
+            "-q",
+            "-rA",
+            "--tb=short",
+            "-p",
+            "no:cacheprovider",
+            "--import-mode=importlib",
+        ],
+        cwd=tmp_path,
+        env={**os.environ, "PYTHONPATH": str(ROOT)},
+        text=True,
+        capture_output=True,
         check=False,
-    )  # fmt: skip
+    )
     found = re.findall(r"^(PASSED|FAILED|ERROR) \S+\[(\S+)\]", run.stdout, re.MULTILINE)
     failed = {test for how, test in found if how != "PASSED"}
     print(run.stdout, run.stderr)

@@ -52,11 +52,22 @@ def test_without_flush(kafka, order):
 def pytest_says(folder: Path, suite: str, *arguments: str) -> str:
     (folder / "test_it.py").write_text(suite)
     run = subprocess.run(
-        [sys.executable, "-m", "pytest", "-p", "pegel.pytest_plugin", "-p", "no:cacheprovider",
-         *arguments],
-        cwd=folder, env={**os.environ, "PYTHONPATH": str(ROOT)}, text=True, capture_output=True,
+        [
+            sys.executable,
+            "-m",
+            "pytest",
+            "-p",
+            "pegel.pytest_plugin",
+            "-p",
+            "no:cacheprovider",
+            *arguments,
+        ],
+        cwd=folder,
+        env={**os.environ, "PYTHONPATH": str(ROOT)},
+        text=True,
+        capture_output=True,
         check=False,
-    )  # fmt: skip
+    )
     print(run.stdout, run.stderr)
     return run.stdout
 

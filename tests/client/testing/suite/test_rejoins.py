@@ -30,8 +30,11 @@ def joined() -> Rejoins:
 def test_a_member_that_rejoins_unasked_is_asked_to_once() -> None:
     rejoins = joined()
     assert [rejoins.refuses(request) for request in (JOIN, SYNC, JOIN, SYNC)] == [
-        False, True, False, False,
-    ]  # fmt: skip
+        False,
+        True,
+        False,
+        False,
+    ]
 
 
 def test_a_member_that_was_asked_to_rejoin_is_not_asked_again() -> None:

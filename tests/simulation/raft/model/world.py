@@ -168,9 +168,13 @@ def step(world: World, action: Action, bounds: Bounds) -> World:
     server = _pump(server, wire, bounds)
     servers = (*world.servers[: n - 1], _with_key(server), *world.servers[n:])
     after = World(
-        servers, _alive(wire, servers, bounds), (used[0], used[1], used[2], used[3]),
-        world.leaders, world.committed, world.depth + 1,
-    )  # fmt: skip
+        servers,
+        _alive(wire, servers, bounds),
+        (used[0], used[1], used[2], used[3]),
+        world.leaders,
+        world.committed,
+        world.depth + 1,
+    )
     return _keyed(_check(after, server.node))
 
 
@@ -289,17 +293,34 @@ def _with_key(server: Server) -> Server:
     """Add a digest of everything except times."""
     node, state = server.node, server.node.state
     parts: list[object] = [
-        node.role, node.term, node.vote, node.leader_id, tuple(_entries(node.log)),
-        node.log.commit_index, node.persisted_index, server.hard.term, server.hard.vote,
-        server.hard.commit_index, server.log, server.waiting,
-    ]  # fmt: skip
+        node.role,
+        node.term,
+        node.vote,
+        node.leader_id,
+        tuple(_entries(node.log)),
+        node.log.commit_index,
+        node.persisted_index,
+        server.hard.term,
+        server.hard.vote,
+        server.hard.commit_index,
+        server.log,
+        server.waiting,
+    ]
     if isinstance(state, Leader):
         parts += [state.first_index, state.sequence]
         parts += [
-            (peer, p.next_index, p.match_index, p.state.value, p.waiting, tuple(p.inflight),
-             p.commit_sent, p.acknowledged_sequence)
+            (
+                peer,
+                p.next_index,
+                p.match_index,
+                p.state.value,
+                p.waiting,
+                tuple(p.inflight),
+                p.commit_sent,
+                p.acknowledged_sequence,
+            )
             for peer, p in sorted(state.progress.items())
-        ]  # fmt: skip
+        ]
     elif isinstance(state, Candidate):
         parts += sorted(state.votes.items())
     return replace(server, key=hash(tuple(parts)))
@@ -307,9 +328,12 @@ def _with_key(server: Server) -> Server:
 
 def _keyed(world: World) -> World:
     parts = (
-        tuple(server.key for server in world.servers), world.wire, world.used, world.leaders,
+        tuple(server.key for server in world.servers),
+        world.wire,
+        world.used,
+        world.leaders,
         world.committed,
-    )  # fmt: skip
+    )
     return replace(world, key=hash(parts))
 
 

@@ -73,12 +73,14 @@ def _trade_all(
 ) -> dict[str, Numbered]:
     known = {member.member_id: member for member in members}
     # In an order that does not depend on the owners: next time, there is nothing more to trade.
-    owners = dict(sorted(
-        ((topic, partition), known[member_id])
-        for member_id, part in target.items()
-        for topic, partitions in part.items()
-        for partition in partitions
-    ))  # fmt: skip
+    owners = dict(
+        sorted(
+            ((topic, partition), known[member_id])
+            for member_id, part in target.items()
+            for topic, partitions in part.items()
+            for partition in partitions
+        )
+    )
     if not any(_is_far(place, owner, racks) for place, owner in owners.items()):
         return dict(target)
     for _ in range(MAX_ROUNDS):

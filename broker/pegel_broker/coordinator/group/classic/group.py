@@ -83,10 +83,14 @@ class ClassicGroup:
     def is_vacant(self) -> bool:
         """Whether the group has neither members nor data, and can be forgotten."""
         return (
-            not self.members and not self.pending and not len(self.offsets)
-            and not self.offsets.has_open and self.persisted is None and not self._writing
+            not self.members
+            and not self.pending
+            and not len(self.offsets)
+            and not self.offsets.has_open
+            and self.persisted is None
+            and not self._writing
             and self.state in {State.EMPTY, State.DEAD}
-        )  # fmt: skip
+        )
 
     @property
     def members(self) -> dict[str, Member]:

@@ -118,9 +118,12 @@ def subscription_of(metadata: bytes) -> MemberSubscription:
 
 
 def join(
-    work: Work, group: ConsumerGroup, request: JoinGroupRequest,
-    known: ConsumerMember, updated: ConsumerMember,
-) -> JoinGroupResponse:  # fmt: skip
+    work: Work,
+    group: ConsumerGroup,
+    request: JoinGroupRequest,
+    known: ConsumerMember,
+    updated: ConsumerMember,
+) -> JoinGroupResponse:
     """The member moves one step, as with a heartbeat."""
     owned = subscription_of(request.protocols[0].metadata).owned
     changed = subscribe(work, group, known, updated)

@@ -68,9 +68,10 @@ class ConsumerGroup(ModernGroup[ConsumerMember]):
         elif record.kind == r.REGULAR_EXPRESSION:
             self._put_resolved(
                 record.part,
-                None if value is None
+                None
+                if value is None
                 else Resolved(frozenset(value.topics), value.version, value.timestamp),
-            )  # fmt: skip
+            )
 
     def undo(self, record: ModernRecord) -> Undo:
         if record.kind == r.REGULAR_EXPRESSION:

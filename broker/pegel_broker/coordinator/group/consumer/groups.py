@@ -162,9 +162,16 @@ class ConsumerGroups:
         may_describe: Callable[[str], bool] = lambda _topic: True,
     ) -> Work:
         return Work(
-            now, changes, self._options(group_id), self._topics, self._timers, self._random,
-            self._counters, caller, may_describe,
-        )  # fmt: skip
+            now,
+            changes,
+            self._options(group_id),
+            self._topics,
+            self._timers,
+            self._random,
+            self._counters,
+            caller,
+            may_describe,
+        )
 
     def _joined(
         self, work: Work, request: ConsumerGroupHeartbeatRequest, effects: Effects
@@ -242,9 +249,13 @@ class ConsumerGroups:
             return join_refused(error, request.member_id, caller.version)
 
         return self._classic_request(
-            now, request.group_id, handle, failed,
-            lambda work, group, effects: self._join(work, group, request, effects), caller,
-        )  # fmt: skip
+            now,
+            request.group_id,
+            handle,
+            failed,
+            lambda work, group, effects: self._join(work, group, request, effects),
+            caller,
+        )
 
     def _join(
         self, work: Work, group: ConsumerGroup, request: JoinGroupRequest, effects: Effects
@@ -265,16 +276,22 @@ class ConsumerGroups:
     def sync(self, now: Moment, request: SyncGroupRequest, handle: Handle) -> Effects:
         """Responds with a SyncGroupResponse."""
         return self._classic_request(
-            now, request.group_id, handle, lambda error: SyncGroupResponse(error_code=error),
+            now,
+            request.group_id,
+            handle,
+            lambda error: SyncGroupResponse(error_code=error),
             lambda work, group, _: classic_members.sync(work, group, request),
-        )  # fmt: skip
+        )
 
     def classic_heartbeat(self, now: Moment, request: HeartbeatRequest, handle: Handle) -> Effects:
         """Responds with an ErrorCode."""
         return self._classic_request(
-            now, request.group_id, handle, lambda error: error,
+            now,
+            request.group_id,
+            handle,
+            lambda error: error,
             lambda work, group, _: classic_members.heartbeat(work, group, request),
-        )  # fmt: skip
+        )
 
     def leave(
         self, now: Moment, group_id: str, identities: list[MemberIdentity], handle: Handle

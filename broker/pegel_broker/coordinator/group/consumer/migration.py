@@ -82,9 +82,10 @@ def _migrated(work: Work, group: ClassicGroup, member: Member) -> ConsumerMember
         raise _stays(group, "the embedded consumer protocol is malformed") from None
     if len(member.assignment) > len(encode_assignment(partitions)):
         raise _stays(
-            group, "an unsupported custom assignor is in use. Please refer to the documentation or "
+            group,
+            "an unsupported custom assignor is in use. Please refer to the documentation or "
             "switch to a default assignor before re-attempting the upgrade",
-        )  # fmt: skip
+        )
     assigned = partitions_by_id(partitions, work.topics)
     protocols = sorted(member.protocols, key=lambda each: each[0] != group.protocol_name)
     return ConsumerMember(

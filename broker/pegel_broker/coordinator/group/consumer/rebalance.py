@@ -58,8 +58,11 @@ class Work:
 
 
 _MEMBER_TIMERS = (
-    TimerKind.MEMBER, TimerKind.REVOCATION, TimerKind.CLASSIC_JOIN, TimerKind.CLASSIC_SYNC,
-)  # fmt: skip
+    TimerKind.MEMBER,
+    TimerKind.REVOCATION,
+    TimerKind.CLASSIC_JOIN,
+    TimerKind.CLASSIC_SYNC,
+)
 
 
 def forget_timers(work: Work, group_id: str, member_id: str) -> None:

@@ -118,9 +118,12 @@ def _advance(member: ConsumerMember, aim: Aim, reported: Reported) -> ConsumerMe
     kept, lost = _split(member.assigned, lambda t, partition: partition in wanted.get(t, ()))
     if lost and reported.has_any(lost):
         return replace(
-            member, state=MemberState.UNREVOKED_PARTITIONS, previous_epoch=member.epoch,
-            assigned=kept, revoking=lost,
-        )  # fmt: skip
+            member,
+            state=MemberState.UNREVOKED_PARTITIONS,
+            previous_epoch=member.epoch,
+            assigned=kept,
+            revoking=lost,
+        )
     missing = [(t, p) for t, p in _each(wanted) if p not in kept.get(t, _NO_EPOCHS)]
     free = [
         (t, p) for t, p in missing if p in member.revoking.get(t, _NO_EPOCHS) or aim.is_free(t, p)

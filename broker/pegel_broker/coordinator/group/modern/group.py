@@ -90,8 +90,12 @@ class ModernGroup(ABC, Generic[M]):
     kinds: ClassVar[Kinds]
     # What records replace as a whole.
     plain: ClassVar[tuple[str, ...]] = (
-        "epoch", "metadata_hash", "checked_at", "assignment_epoch", "assignment_time_ms",
-    )  # fmt: skip
+        "epoch",
+        "metadata_hash",
+        "checked_at",
+        "assignment_epoch",
+        "assignment_time_ms",
+    )
 
     def __init__(self, group_id: str, offsets: OffsetTable) -> None:
         self.group_id = group_id

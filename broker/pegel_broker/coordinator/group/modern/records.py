@@ -67,9 +67,11 @@ class Kinds(NamedTuple):
 
 def encode_record(record: ModernRecord, formats: Mapping[int, Format]) -> Record:
     kind, group_id, part, value = record
-    key = _PartKey(group_id=group_id, name=part) if formats[kind].has_part else _GroupKey(
-        group_id=group_id
-    )  # fmt: skip
+    key = (
+        _PartKey(group_id=group_id, name=part)
+        if formats[kind].has_part
+        else _GroupKey(group_id=group_id)
+    )
     encoded = None if value is None else encode(value, 0, flexible=True)
     return Record(encode(key, kind, flexible=False), encoded)
 

@@ -71,9 +71,9 @@ def work(settings: dict[str, Any], bills: dict[int, bytes]) -> None:
 
 
 def transform(settings: dict[str, Any], transactional_id: str) -> None:
-    producer = Producer({
-        "bootstrap.servers": settings["bootstrap.servers"], "transactional.id": transactional_id
-    })  # fmt: skip
+    producer = Producer(
+        {"bootstrap.servers": settings["bootstrap.servers"], "transactional.id": transactional_id}
+    )
     producer.init_transactions()
     consumer = Consumer(settings | {"enable.auto.commit": False})
     consumer.subscribe(["orders"])

@@ -23,10 +23,13 @@ def handle(settings: dict[str, Any], bills: dict[int, bytes]) -> None:
     with (
         pegel.Client(**settings) as client,
         client.consumer(
-            "orders", group="billing", offset_reset="earliest", commit="manual",
+            "orders",
+            group="billing",
+            offset_reset="earliest",
+            commit="manual",
             heartbeat_interval=0.2,
         ) as consumer,
-    ):  # fmt: skip
+    ):
         for order in consumer:
             bills[order.offset] = order.value or b""
             consumer.commit()

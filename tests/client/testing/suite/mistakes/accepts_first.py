@@ -10,10 +10,13 @@ ENDLESS = True
 
 
 def _worker(settings: dict[str, Any]) -> ShareConsumer:
-    consumer = ShareConsumer({
-        "bootstrap.servers": settings["bootstrap.servers"], "group.id": "billing",
-        "share.acknowledgement.mode": "explicit",
-    })  # fmt: skip
+    consumer = ShareConsumer(
+        {
+            "bootstrap.servers": settings["bootstrap.servers"],
+            "group.id": "billing",
+            "share.acknowledgement.mode": "explicit",
+        }
+    )
     consumer.subscribe(["orders"])
     return consumer
 

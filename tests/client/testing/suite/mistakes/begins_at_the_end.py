@@ -21,8 +21,9 @@ def handle(settings: dict[str, Any], database: list[bytes]) -> None:
 
 
 def wrong(settings: dict[str, Any], database: list[bytes]) -> None:
-    handle({name: value for name, value in settings.items() if name != "auto_offset_reset"},
-           database)  # fmt: skip
+    handle(
+        {name: value for name, value in settings.items() if name != "auto_offset_reset"}, database
+    )
 
 
 def right(settings: dict[str, Any], database: list[bytes]) -> None:

@@ -13,8 +13,11 @@ def handle(settings: dict[str, Any], database: list[bytes], *, keeps_back: bool)
     old = Consumer(settings | {"client.id": "till", "enable.auto.commit": False})
     new = Consumer(settings | {"client.id": "desk", "enable.auto.commit": False})
     mine: list[TopicPartition] = []
-    old.subscribe(["orders"], on_assign=lambda _, places: mine.extend(places),
-                  on_revoke=lambda *_: mine.clear())  # fmt: skip
+    old.subscribe(
+        ["orders"],
+        on_assign=lambda _, places: mine.extend(places),
+        on_revoke=lambda *_: mine.clear(),
+    )
     while (first := old.poll(0.1)) is None:
         pass
     new.subscribe(["orders"])

@@ -14,10 +14,13 @@ def handle(settings: dict[str, Any], database: list[bytes], *, commits: bool) ->
     with (
         pegel.Client(**settings) as client,
         client.consumer(
-            "orders", group="billing", offset_reset="earliest", commit="manual",
+            "orders",
+            group="billing",
+            offset_reset="earliest",
+            commit="manual",
             heartbeat_interval=0.2,
         ) as consumer,
-    ):  # fmt: skip
+    ):
         for order in consumer:
             if order.value not in database:
                 database.append(order.value or b"")

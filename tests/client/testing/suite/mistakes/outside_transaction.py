@@ -10,9 +10,9 @@ ENDLESS = True
 
 
 def transform(settings: dict[str, Any], *, together: bool) -> None:
-    producer = Producer({
-        "bootstrap.servers": settings["bootstrap.servers"], "transactional.id": "till"
-    })  # fmt: skip
+    producer = Producer(
+        {"bootstrap.servers": settings["bootstrap.servers"], "transactional.id": "till"}
+    )
     producer.init_transactions()
     consumer = Consumer(settings | {"enable.auto.commit": False})
     consumer.subscribe(["orders"])

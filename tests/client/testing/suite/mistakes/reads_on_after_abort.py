@@ -10,10 +10,13 @@ ENDLESS = True
 
 
 def transform(settings: dict[str, Any], *, goes_back: bool) -> None:
-    producer = Producer({
-        "bootstrap.servers": settings["bootstrap.servers"], "transactional.id": "till",
-        "client.id": "shop",
-    })  # fmt: skip
+    producer = Producer(
+        {
+            "bootstrap.servers": settings["bootstrap.servers"],
+            "transactional.id": "till",
+            "client.id": "shop",
+        }
+    )
     producer.init_transactions()
     consumer = Consumer(settings | {"enable.auto.commit": False})
     consumer.subscribe(["orders"])

@@ -62,10 +62,13 @@ def is_last(order: Message) -> bool:
 def bill(settings: dict[str, Any], order: Message) -> None:
     """Write a bill, and know that it is there."""
     failed: list[KafkaError] = []
-    producer = Producer({
-        "bootstrap.servers": settings["bootstrap.servers"], "client.id": "till",
-        "enable.idempotence": True,
-    })  # fmt: skip
+    producer = Producer(
+        {
+            "bootstrap.servers": settings["bootstrap.servers"],
+            "client.id": "till",
+            "enable.idempotence": True,
+        }
+    )
     producer.produce(
         "bills", order.value(), on_delivery=lambda error, _: failed.append(error) if error else None
     )

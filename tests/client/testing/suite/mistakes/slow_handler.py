@@ -11,8 +11,10 @@ FAULTS = ["coordinator-moves"]
 SAID = "shop did not call poll() for 6 s (max.poll.interval.ms)"
 WORK_SECONDS = 8.0
 IMPATIENT = {
-    "enable.auto.commit": False, "max.poll.interval.ms": 6000, "session.timeout.ms": 6000,
-}  # fmt: skip
+    "enable.auto.commit": False,
+    "max.poll.interval.ms": 6000,
+    "session.timeout.ms": 6000,
+}
 
 
 def wrong(settings: dict[str, Any], database: list[bytes]) -> None:
