@@ -19,7 +19,7 @@ $(STAMP): pyproject.toml
 	test -x $(BIN)/python || $(PYTHON) -m venv $(VENV)
 	$(BIN)/python -m pip install --quiet --upgrade 'pip>=25.1'
 	$(BIN)/python -m pip install --quiet --editable . --group dev
-	$(BIN)/python -m compileall -q -j 0 client controller broker bench deploy tests
+	$(BIN)/python -m compileall -q -j 0 client tools controller broker bench deploy tests
 	@touch $@
 
 up: $(STAMP) ## run a three-broker cluster on port 9092 until Ctrl-C
@@ -209,19 +209,19 @@ facade: $(STAMP) ## generate the synchronous client from the asynchronous one
 
 .PHONY: page-libraries page-picture page-pictures page-search page-viewers
 page-pictures: $(STAMP) ## take pictures of every view of the live page into pictures/, to look at them after a change
-	@$(BIN)/python -m tests.client.operations.live_page.pictures pictures
+	@$(BIN)/python -m tests.tools.addons.page.pictures pictures
 
 page-search: $(STAMP) ## measure how long the live page searches among ten million records
-	@$(BIN)/python -m tests.client.operations.live_page.search_speed
+	@$(BIN)/python -m tests.tools.addons.page.search_speed
 
 page-viewers: $(STAMP) ## show ten tabs and fifty viewers the live page of one node for MINUTES=10; it may not grow or get slower
-	@$(BIN)/python -m tests.client.operations.live_page.viewers --minutes $(MINUTES)
+	@$(BIN)/python -m tests.tools.addons.page.viewers --minutes $(MINUTES)
 
 page-picture: $(STAMP) ## take a new screenshot of the live page for the README (needs Chromium)
-	@$(BIN)/python -m tests.client.operations.live_page.picture
+	@$(BIN)/python -m tests.tools.addons.page.picture
 
 page-libraries: $(STAMP) ## fetch the newest libraries of the live page from npm, with their licences
-	@$(BIN)/python -m tests.client.operations.live_page.vendor
+	@$(BIN)/python -m tests.tools.addons.page.vendor
 
 .PHONY: compiled
 compiled: $(STAMP) ## build a wheel whose client reads records faster, into dist/ (needs a C compiler)

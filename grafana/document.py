@@ -9,7 +9,6 @@ from prometheus_client import CollectorRegistry, GCCollector, ProcessCollector
 
 from pegel.metrics.clients import CLIENTS
 from pegel.metrics.declaration import HISTOGRAM, Metric
-from pegel.operations.exporter.declared import EXPORTER
 from pegel_bench.report.declared import BENCH
 from pegel_broker.monitoring.metrics.declared import (
     BROKER,
@@ -18,6 +17,7 @@ from pegel_broker.monitoring.metrics.declared import (
     MAX_TOPIC_SERIES,
 )
 from pegel_broker.monitoring.metrics.group_lag import MAX_SERIES
+from pegel_tools.exporter.declared import EXPORTER
 
 _HEAD = """\
 # Metrics

@@ -8,9 +8,6 @@ from typing import Any
 
 import click
 
-from pegel.cli.group import Group
-from pegel.cli.options import parse_settings
-from pegel.cli.value_types import Number
 from pegel_bench.options import (
     DRIVERS,
     F,
@@ -26,6 +23,9 @@ from pegel_bench.options import (
     run,
     write_results,
 )
+from pegel_tools.cli.group import Group
+from pegel_tools.cli.options import parse_settings
+from pegel_tools.cli.value_types import Number
 
 _SHARED = (
     "bootstrap", "compare", "brokers", "replication", "min_insync", "topic_config", "settings",

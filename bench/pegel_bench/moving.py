@@ -26,7 +26,6 @@ from statistics import median
 
 import pegel
 from pegel.cluster.network.connection import Connection
-from pegel.operations.balance.execution import replica_sizes
 from pegel.protocol.messages.produce import (
     PartitionProduceData,
     ProduceRequest,
@@ -39,6 +38,7 @@ from pegel.runtime.network import RealNetwork
 from pegel.testing import LocalCluster
 from pegel_bench.healing import Writes, point
 from pegel_bench.load.wire import CONNECT_TIMEOUT, PRODUCE_VERSION
+from pegel_tools.balance.execution import replica_sizes
 
 PARTITIONS = 12
 GIVER, RECEIVER = 3, 4

@@ -13,9 +13,9 @@ from typing import Any, TypeVar
 import click
 from click.core import ParameterSource
 
-from pegel.cli.login import chosen_login, login_options, with_options
-from pegel.cli.options import fail, parse_settings
-from pegel.cli.value_types import Number
+from pegel_tools.cli.login import chosen_login, login_options, with_options
+from pegel_tools.cli.options import fail, parse_settings
+from pegel_tools.cli.value_types import Number
 
 F = TypeVar("F", bound=Callable[..., object])
 # For tables written to a file or a pipe.
@@ -415,8 +415,8 @@ def _explain(error: Exception) -> str:
 
 def _report(shared: dict[str, Any], console: Any, bench: Any) -> bool:
     """Write all reports; returns False if a file could not be written."""
-    from pegel.cli.output import print_json
     from pegel_bench.report import costs, files, goals, markdown, page, picture, table
+    from pegel_tools.cli.output import print_json
 
     report = bench.report
     if shared["as_json"]:

@@ -83,7 +83,7 @@ def name_of(code: CodeType) -> str:
 
 
 def main() -> None:
-    from pegel.cli.main import main as pegel
+    from pegel_tools.cli.main import main as pegel
 
     config = Path(sys.argv[sys.argv.index("--config") + 1])
     Sampler(config.with_name(FILE)).start()

@@ -11,13 +11,15 @@ from typing import TYPE_CHECKING
 from pegel import _former_names
 
 if TYPE_CHECKING:
+    from pegel.addons.queues.job import Job
+    from pegel.addons.queues.queue import Queue as AsyncQueue
+    from pegel.addons.schemas.serializers import SchemaRegistry
+    from pegel.addons.tracing.opentelemetry import OpenTelemetry
     from pegel.admin.types import ConfigResourceType
     from pegel.client import AsyncClient
     from pegel.config import ClientOptions, ConsumerOptions, ProducerOptions
     from pegel.consumer.consumer import Consumer as AsyncConsumer
     from pegel.consumer.interceptors import ConsumerInterceptor
-    from pegel.consumer.queue.job import Job
-    from pegel.consumer.queue.queue import Queue as AsyncQueue
     from pegel.errors import (
         AuthenticationError,
         AuthorizationError,
@@ -55,8 +57,6 @@ if TYPE_CHECKING:
         UnsupportedFeatureError,
         UnsupportedVersionError,
     )
-    from pegel.operations.opentelemetry import OpenTelemetry
-    from pegel.operations.schema_registry.serializers import SchemaRegistry
     from pegel.producer.batch import Delivery
     from pegel.producer.interceptors import ProducerInterceptor
     from pegel.producer.producer import Producer as AsyncProducer
@@ -93,8 +93,8 @@ _HOMES = {
     "pegel.config": ("ClientOptions", "ConsumerOptions", "ProducerOptions"),
     "pegel.consumer.consumer": ("AsyncConsumer",),
     "pegel.consumer.interceptors": ("ConsumerInterceptor",),
-    "pegel.consumer.queue.job": ("Job",),
-    "pegel.consumer.queue.queue": ("AsyncQueue",),
+    "pegel.addons.queues.job": ("Job",),
+    "pegel.addons.queues.queue": ("AsyncQueue",),
     "pegel.security.credentials": ("OAuthBearer", "Plain", "Scram256", "Scram512"),
     "pegel.errors": (
         "AuthenticationError",
@@ -141,8 +141,8 @@ _HOMES = {
         "UnsupportedVersionError",
     ),
     "pegel.security.oauth": ("ClientCredentials",),
-    "pegel.operations.opentelemetry": ("OpenTelemetry",),
-    "pegel.operations.schema_registry.serializers": ("SchemaRegistry",),
+    "pegel.addons.tracing.opentelemetry": ("OpenTelemetry",),
+    "pegel.addons.schemas.serializers": ("SchemaRegistry",),
     "pegel.producer.batch": ("Delivery",),
     "pegel.producer.interceptors": ("ProducerInterceptor",),
     "pegel.producer.producer": ("AsyncProducer",),

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from pegel.cli.main import main
+from pegel_tools.cli.main import main
 
 if __name__ == "__main__":
     try:

@@ -12,44 +12,75 @@ from importlib import import_module
 from importlib.machinery import ModuleSpec
 from types import ModuleType
 
-_PACKAGE = "pegel."
-# Modules and folders below ``pegel``, with everything that is in them.
+# Modules and folders, with everything that is in them.
 _NOW = {
-    "asking": "operations.optional_apis",
-    "balance": "operations.balance",
-    "coordinator": "cluster.coordinator",
-    "credentials": "security.credentials",
-    "explain": "operations.explain",
-    "exporter": "operations.exporter",
-    "hashing": "security.password_hashing",
-    "health": "operations.health",
-    "inquiry": "operations.diagnosis",
-    "listeners": "operations.listener_auth",
-    "local_nodes": "operations.local_nodes",
-    "logs": "runtime.log_events",
-    "memory": "runtime.output_buffer",
-    "metadata": "cluster.metadata",
-    "network": "cluster.network",
-    "oauth": "security.oauth",
-    "offsets": "cluster.list_offsets",
-    "page": "operations.live_page",
-    "portions": "cluster.request_splitting",
-    "ports": "runtime.free_ports",
-    "record": "protocol.record_batch",
-    "resetting": "operations.reset_offsets",
-    "rights": "security.acl",
-    "schemas": "operations.schema_registry",
-    "scram": "security.scram",
-    "seams": "runtime",
-    "testing.tether": "runtime.tether",
-    "text": "runtime.untrusted_text",
-    "tls": "security.tls",
-    "user_lines": "security.password_file",
-    "values": "protocol.immutable",
-    "view": "cluster.metadata_cache",
-    "votes": "operations.quorum_impact",
-    "words": "runtime.plurals",
-    "x509": "security.x509",
+    "pegel.asking": "pegel_tools.health.optional_apis",
+    "pegel.balance": "pegel_tools.balance",
+    "pegel.cli": "pegel_tools.cli",
+    "pegel.cluster.state": "pegel.addons.locks",
+    "pegel.consumer.queue": "pegel.addons.queues",
+    "pegel.coordinator": "pegel.cluster.coordinator",
+    "pegel.credentials": "pegel.security.credentials",
+    "pegel.explain": "pegel_tools.health.explain",
+    "pegel.exporter": "pegel_tools.exporter",
+    "pegel.hashing": "pegel.security.password_hashing",
+    "pegel.health": "pegel_tools.health.health",
+    "pegel.inquiry": "pegel_tools.health.diagnosis",
+    "pegel.listeners": "pegel_tools.health.listener_auth",
+    "pegel.local_nodes": "pegel_tools.health.local_nodes",
+    "pegel.logs": "pegel.runtime.log_events",
+    "pegel.memory": "pegel.runtime.output_buffer",
+    "pegel.metadata": "pegel.cluster.metadata",
+    "pegel.network": "pegel.cluster.network",
+    "pegel.oauth": "pegel.security.oauth",
+    "pegel.offsets": "pegel.cluster.list_offsets",
+    "pegel.operations": "pegel_tools",
+    "pegel.operations.agreement": "pegel_tools.health.agreement",
+    "pegel.operations.backup": "pegel_tools.addons.backups",
+    "pegel.operations.balance": "pegel_tools.balance",
+    "pegel.operations.dead_letters": "pegel_tools.addons.queues.dead_letters",
+    "pegel.operations.diagnosis": "pegel_tools.health.diagnosis",
+    "pegel.operations.explain": "pegel_tools.health.explain",
+    "pegel.operations.explain_group": "pegel_tools.health.explain_group",
+    "pegel.operations.explain_share_group": "pegel_tools.addons.queues.explain",
+    "pegel.operations.exporter": "pegel_tools.exporter",
+    "pegel.operations.features": "pegel_tools.dry_run.features",
+    "pegel.operations.health": "pegel_tools.health.health",
+    "pegel.operations.listener_auth": "pegel_tools.health.listener_auth",
+    "pegel.operations.live_page": "pegel_tools.addons.page",
+    "pegel.operations.local_nodes": "pegel_tools.health.local_nodes",
+    "pegel.operations.lock_queues": "pegel_tools.addons.locks.waiting",
+    "pegel.operations.losses": "pegel_tools.health.losses",
+    "pegel.operations.lost_members": "pegel_tools.health.lost_members",
+    "pegel.operations.opentelemetry": "pegel.addons.tracing.opentelemetry",
+    "pegel.operations.optional_apis": "pegel_tools.health.optional_apis",
+    "pegel.operations.problem": "pegel_tools.health.problem",
+    "pegel.operations.quorum_impact": "pegel_tools.dry_run.quorum_impact",
+    "pegel.operations.racks": "pegel_tools.health.racks",
+    "pegel.operations.reset_offsets": "pegel_tools.dry_run.reset_offsets",
+    "pegel.operations.schema_registry": "pegel.addons.schemas",
+    "pegel.operations.standstill": "pegel_tools.health.standstill",
+    "pegel.operations.verdict": "pegel_tools.health.verdict",
+    "pegel.operations.versions": "pegel_tools.health.versions",
+    "pegel.operations.writes": "pegel_tools.health.writes",
+    "pegel.page": "pegel_tools.addons.page",
+    "pegel.portions": "pegel.cluster.request_splitting",
+    "pegel.ports": "pegel.runtime.free_ports",
+    "pegel.record": "pegel.protocol.record_batch",
+    "pegel.resetting": "pegel_tools.dry_run.reset_offsets",
+    "pegel.rights": "pegel.security.acl",
+    "pegel.schemas": "pegel.addons.schemas",
+    "pegel.scram": "pegel.security.scram",
+    "pegel.seams": "pegel.runtime",
+    "pegel.testing.tether": "pegel.runtime.tether",
+    "pegel.text": "pegel.runtime.untrusted_text",
+    "pegel.tls": "pegel.security.tls",
+    "pegel.user_lines": "pegel.security.password_file",
+    "pegel.values": "pegel.protocol.immutable",
+    "pegel.view": "pegel.cluster.metadata_cache",
+    "pegel.votes": "pegel_tools.dry_run.quorum_impact",
+    "pegel.words": "pegel.runtime.plurals",
+    "pegel.x509": "pegel.security.x509",
 }
 
 
@@ -62,14 +93,12 @@ class _FormerNames:
         path: Sequence[str] | None = None,
         target: ModuleType | None = None,
     ) -> ModuleSpec | None:
-        if not fullname.startswith(_PACKAGE):
+        former = fullname
+        while former and former not in _NOW:
+            former = former.rpartition(".")[0]
+        if not former:
             return None
-        former = fullname.removeprefix(_PACKAGE)
-        first, _, rest = (former, "", "") if former in _NOW else former.partition(".")
-        now = _NOW.get(first)
-        if now is None:
-            return None
-        name = f"{_PACKAGE}{now}.{rest}".rstrip(".")
+        name = _NOW[former] + fullname.removeprefix(former)
         return ModuleSpec(fullname, _Loader(name))  # type: ignore[arg-type]
 
 

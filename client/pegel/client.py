@@ -15,18 +15,26 @@ from types import TracebackType
 from typing import Any
 from weakref import WeakSet
 
+from pegel.addons.locks.election import Election
+from pegel.addons.locks.lock import Lock
+from pegel.addons.locks.places import Kind
+from pegel.addons.locks.session import TTL_MAX, TTL_MIN, own_name
+from pegel.addons.locks.state import State
+from pegel.addons.locks.turns import Contest, Turns
+from pegel.addons.queues.configs import attempts_within_limit, last_delivery_of_work
+from pegel.addons.queues.dead_letters import DeadLetters
+from pegel.addons.queues.handler import Handler
+from pegel.addons.queues.job import Job
+from pegel.addons.queues.queue import Queue
+from pegel.addons.queues.supply import Supply
+from pegel.addons.queues.work_options import WorkOptions
+from pegel.addons.queues.worker import StopEvent, Worker
 from pegel.admin.admin import Admin
 from pegel.admin.queue_start import begin_with_oldest, warn_of_skipped_jobs
 from pegel.cluster.client_info import ClientInfo
 from pegel.cluster.cluster import Cluster
 from pegel.cluster.keep_alive import Heart, Hearts, HeartThread
 from pegel.cluster.outage import Outage
-from pegel.cluster.state.election import Election
-from pegel.cluster.state.lock import Lock
-from pegel.cluster.state.places import Kind
-from pegel.cluster.state.session import TTL_MAX, TTL_MIN, own_name
-from pegel.cluster.state.state import State
-from pegel.cluster.state.turns import Contest, Turns
 from pegel.config import (
     DEFAULT_ASSIGNORS,
     Acks,
@@ -46,14 +54,6 @@ from pegel.consumer.consumer import Consumer
 from pegel.consumer.deserialized import Deserializers
 from pegel.consumer.group import Hook, Hooks
 from pegel.consumer.interceptors import ConsumerInterceptor, InterceptedConsumer
-from pegel.consumer.queue.configs import attempts_within_limit, last_delivery_of_work
-from pegel.consumer.queue.dead_letters import DeadLetters
-from pegel.consumer.queue.handler import Handler
-from pegel.consumer.queue.job import Job
-from pegel.consumer.queue.queue import Queue
-from pegel.consumer.queue.supply import Supply
-from pegel.consumer.queue.work_options import WorkOptions
-from pegel.consumer.queue.worker import StopEvent, Worker
 from pegel.consumer.topics import parse_topics
 from pegel.errors import ClosedError, PegelError
 from pegel.producer import unclosed

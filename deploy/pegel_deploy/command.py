@@ -10,8 +10,6 @@ from typing import TYPE_CHECKING
 
 import click
 
-from pegel.cli.group import Group
-from pegel.cli.value_types import Directory
 from pegel.errors import PegelError
 from pegel.runtime.parsing.addresses import parse_address
 from pegel.runtime.plurals import counted
@@ -22,6 +20,8 @@ from pegel_deploy.authority import DROP_OLD, TRUST_NEW, USE_NEW
 from pegel_deploy.files import SECRET, read, save
 from pegel_deploy.hosts_folder import write_plan
 from pegel_deploy.kubernetes_folder import write_manifests
+from pegel_tools.cli.group import Group
+from pegel_tools.cli.value_types import Directory
 
 if TYPE_CHECKING:
     from pegel_broker.node.node import Node

@@ -17,10 +17,10 @@ from typing import Any
 import pytest
 from click.testing import CliRunner
 
-from pegel.cli.main import pegel
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.messages.produce import ProduceRequest
 from pegel.protocol.schema import Message
+from pegel_tools.cli.main import pegel
 from tests.support.fake_broker import FakeBroker, FakeCluster
 
 

@@ -13,7 +13,7 @@ from typing import Any
 import pytest
 
 import pegel
-from pegel.consumer.queue.job import Outcome
+from pegel.addons.queues.job import Outcome
 from pegel.errors import ConnectionFailedError, RequestTimeoutError
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages import share_acknowledge as a

@@ -5,9 +5,9 @@ from __future__ import annotations
 from dataclasses import replace
 
 from pegel.admin.types import HeldBack, ProducerDescription, TransactionDescription
-from pegel.operations.explain import explain_held_back
-from pegel.operations.health import Health, hanging_problems
 from pegel.types import TopicPartition
+from pegel_tools.health.explain import explain_held_back
+from pegel_tools.health.health import Health, hanging_problems
 
 HERE = TopicPartition("orders", 3)
 KNOWN = TransactionDescription("it's", "Ongoing", 7, 1, 60.0, 5_000, (HERE,), 2)

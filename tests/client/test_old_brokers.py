@@ -22,7 +22,6 @@ from pegel.errors import (
     UnsupportedVersionError,
     broker_error,
 )
-from pegel.operations.lock_queues import lock_queues
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.alter_user_scram_credentials import AlterUserScramCredentialsResponse
@@ -40,6 +39,7 @@ from pegel.protocol.messages.produce import ProduceRequest
 from pegel.protocol.record_batch import encode_batch
 from pegel.protocol.schema import NULL_UUID, Message
 from pegel.types import TopicPartition
+from pegel_tools.addons.locks.waiting import lock_queues
 from tests.support.fake_broker import FakeBroker, FakeCluster
 
 Body = Callable[[FakeCluster, AsyncClient], Coroutine[None, None, None]]

@@ -15,10 +15,10 @@ from typing import Any
 import pytest
 from click.testing import CliRunner
 
-from pegel.cli.main import pegel as command
-from pegel.operations.agreement import settings_problems
-from pegel.operations.problem import document
 from pegel_deploy.install import Installer, InstallError, System, read_settings
+from pegel_tools.cli.main import pegel as command
+from pegel_tools.health.agreement import settings_problems
+from pegel_tools.health.problem import document
 
 HOSTS = ("h1", "h2", "h3")
 ONE_IS_DOWN = {"health": "degraded", "can_lose": [], "problems": [{"text": "broker 3 is down"}]}

@@ -19,7 +19,6 @@ from click.testing import CliRunner
 from cryptography import x509
 
 import pegel
-from pegel.cli.main import pegel as command
 from pegel.runtime.certificates import certificates_in
 from pegel.runtime.version import current_version
 from pegel_broker.config import properties_file
@@ -36,6 +35,7 @@ from pegel_deploy.plan import (
     arrange,
     server_properties,
 )
+from pegel_tools.cli.main import pegel as command
 from tests.process.harness import until
 
 HOSTS = ("broker-1", "broker-2", "broker-3")

@@ -9,12 +9,12 @@ from pathlib import Path
 import pytest
 from click.testing import CliRunner, Result
 
-from pegel.cli.main import pegel as command
 from pegel_bench.chaos.releases import RELEASES, missing
 from pegel_broker.config import properties_file
 from pegel_deploy import hosts_folder
 from pegel_deploy.files import read
 from pegel_deploy.settings import SYNC_KEY, split_off, with_sync
+from pegel_tools.cli.main import pegel as command
 from tests.deploy.earlier_release import deploy_of_format_3
 
 HOSTS = ("h1", "h2", "h3")

@@ -12,7 +12,7 @@ from confluent_kafka import Producer
 
 import pegel
 from pegel.testing import LocalCluster
-from tests.client.operations.schema_registry.written import (
+from tests.client.addons.schemas.written import (
     ADDRESS,
     Headers,
     avro,

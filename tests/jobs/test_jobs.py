@@ -14,8 +14,8 @@ import pytest
 from click.testing import CliRunner
 
 import pegel
-from pegel.cli.work import work
 from pegel.testing.suite.kafka import Kafka
+from pegel_tools.cli.work import work
 from tests.jobs.campaign import ROOT, play
 from tests.jobs.guide import save_files, survive_outage
 from tests.jobs.judge import problems

@@ -17,9 +17,9 @@ from grafana.boards import BOARDS
 from grafana.generate import files
 from grafana.panels import Dashboard, Panel
 from pegel.metrics.clients import CLIENTS
-from pegel.operations.exporter.declared import EXPORTER
 from pegel_bench.report.declared import BENCH
 from pegel_broker.monitoring.metrics.declared import BROKER
+from pegel_tools.exporter.declared import EXPORTER
 from tests.monitoring.tools import ROOT, tool
 
 UNITS = {

@@ -9,7 +9,7 @@ from typing import Any
 import click
 import yaml
 
-from pegel.cli.main import pegel
+from pegel_tools.cli.main import pegel
 from tests.monitoring.stack import RULES, quicker
 from tests.monitoring.tools import ROOT, tool
 
@@ -64,8 +64,8 @@ def test_every_alert_has_a_section_in_the_runbook_and_every_section_an_alert() -
 
 def test_alerts_metrics_and_settings_named_in_the_runbook_exist() -> None:
     from pegel.metrics.clients import CLIENTS
-    from pegel.operations.exporter.declared import EXPORTER
     from pegel_broker.monitoring.metrics.declared import BROKER
+    from pegel_tools.exporter.declared import EXPORTER
 
     text = (ROOT / "docs" / "runbook.md").read_text()
     known = {metric.name for catalogue in (BROKER, EXPORTER, CLIENTS) for metric in catalogue}

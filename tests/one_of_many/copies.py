@@ -14,8 +14,8 @@ from pathlib import Path
 from types import TracebackType
 
 import pegel
-from pegel.operations.lock_queues import lock_queues
 from pegel.testing import LocalCluster
+from pegel_tools.addons.locks.waiting import lock_queues
 from tests.one_of_many.journal import LOCK, TOPIC, Entry
 
 ROOT = Path(__file__).resolve().parents[2]

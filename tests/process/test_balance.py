@@ -11,8 +11,8 @@ from collections.abc import Iterator
 import pytest
 
 import pegel
-from pegel.operations.balance.limit import read_limit
 from pegel.testing import LocalCluster
+from pegel_tools.balance.limit import read_limit
 from tests.process.harness import PATIENT
 from tests.process.load import PATIENCE, ConfluentLoad, Load
 

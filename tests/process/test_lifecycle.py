@@ -23,10 +23,10 @@ from click.testing import CliRunner
 
 import pegel
 from pegel.admin.types import BrokerDescription, ConfigResourceType
-from pegel.cli.main import pegel as command
 from pegel.runtime import free_ports
 from pegel.runtime.free_ports import Ports
 from pegel.testing import LocalCluster, ProxiedCluster
+from pegel_tools.cli.main import pegel as command
 from tests.process.asking import ask_page
 from tests.process.harness import (
     PATIENT,

@@ -9,12 +9,12 @@ from pathlib import Path
 
 import click
 
-from pegel.cli.main import pegel
+from pegel_tools.cli.main import pegel
 from tests.repository.sources import ROOT, nodes
 
 SOURCES = [
     p
-    for part in ("client", "controller", "broker", "bench", "deploy")
+    for part in ("client", "tools", "controller", "broker", "bench", "deploy")
     for p in (ROOT / part).rglob("*.py")
 ]
 PAGES = [ROOT / "README.md", *(ROOT / "docs").glob("*.md"), *(ROOT / "grafana").rglob("*.y*ml")]

@@ -9,7 +9,7 @@ from pathlib import Path
 
 from tests.repository.sources import ROOT, nodes
 
-SOURCES = ("client", "controller", "broker", "bench", "deploy", "tests")
+SOURCES = ("client", "tools", "controller", "broker", "bench", "deploy", "tests")
 _IDENTIFIER = re.compile(r"[A-Za-z_]\w*")
 _PATH = re.compile(r"[\w.-]*/[\w./-]*")
 _DECLARATION = re.compile(r"^ *(?:async )?(class|def) (\w+)", re.MULTILINE)

@@ -11,8 +11,8 @@ from types import SimpleNamespace
 import click
 import pytest
 
-from pegel.cli import value_types
-from pegel.cli.main import pegel
+from pegel_tools.cli import value_types
+from pegel_tools.cli.main import pegel
 
 ROOT = Path(__file__).resolve().parents[2]
 PAGES = [ROOT / "README.md", ROOT / "ARCHITECTURE.md", *sorted((ROOT / "docs").glob("*.md"))]

@@ -10,7 +10,7 @@ from random import Random
 from typing import Protocol
 
 import pegel
-from pegel.cluster.state.ownership import Ownership
+from pegel.addons.locks.ownership import Ownership
 from pegel_bench.etcd.http import JsonConnection
 from tests.support.linearizability import Operation
 

@@ -17,8 +17,6 @@ from random import Random
 from typing import TypeVar
 from uuid import UUID
 
-from pegel.operations.balance.model import BrokerLoad, PartitionLoad
-from pegel.operations.balance.planner import plan
 from pegel.types import TopicPartition
 from pegel_controller.control.controller import Controller
 from pegel_controller.metadata.delta import MetadataDelta
@@ -26,6 +24,8 @@ from pegel_controller.metadata.image import MetadataImage
 from pegel_controller.metadata.records import encode_records
 from pegel_controller.metadata.snapshot import decode_snapshot, encode_snapshot
 from pegel_controller.rpc import messages as m
+from pegel_tools.balance.model import BrokerLoad, PartitionLoad
+from pegel_tools.balance.planner import plan
 from tests.support.command import count
 
 T = TypeVar("T")

@@ -32,8 +32,8 @@ _COMMAND = [sys.executable, "-m", "pegel"]
 # What commands import only after parsing their arguments.
 _LATE = (
     "pegel.client",
-    "pegel.operations.explain",
-    "pegel.operations.balance",
+    "pegel_tools.health.explain",
+    "pegel_tools.balance",
     "pegel_broker.config.server_properties",
     "pegel_broker.local_cluster.startup_barrier",
     "pegel_broker.node.first_start_settings",

@@ -13,7 +13,6 @@ from collections.abc import Callable
 import click
 from rich.console import Console
 
-from pegel.cli.value_types import Directory
 from pegel.errors import PegelError
 from pegel.testing import ClusterError, LocalCluster
 from pegel_bench.aged import report
@@ -22,6 +21,7 @@ from pegel_bench.aged.gauges import CompactionGauge, reads_of
 from pegel_bench.aged.history import History
 from pegel_bench.aged.trial import Result, Trial
 from pegel_bench.kafka import KafkaCluster, missing_tools
+from pegel_tools.cli.value_types import Directory
 
 # For the full scale: all replicas, and the table once more while it is compacted.
 _DISK_BYTES = 14 * 10**9

@@ -10,9 +10,9 @@ from pathlib import Path
 
 import click
 
-from pegel.cli.value_types import Directory
 from pegel_bench.lines import Lines
 from pegel_bench.options import INTERRUPTED, OutputFile, write_results
+from pegel_tools.cli.value_types import Directory
 
 
 def _pairs(

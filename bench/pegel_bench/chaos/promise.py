@@ -10,9 +10,9 @@ from random import Random
 
 import pegel
 from pegel.errors import PegelError
-from pegel.operations.diagnosis import Examination, examine
 from pegel_bench.chaos.hosts import HostsCluster
 from pegel_bench.load.access import access
+from pegel_tools.health.diagnosis import Examination, examine
 
 # Time for other nodes to take over from a vanished host, whose session expires after two seconds.
 GOES_ON_WITHIN = 6.0

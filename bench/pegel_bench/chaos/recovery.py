@@ -16,11 +16,11 @@ from statistics import fmean
 
 import pegel
 from pegel.errors import PegelError
-from pegel.operations.health import Health, worst
 from pegel_bench.chaos.hosts import HostsCluster
 from pegel_bench.chaos.load import Load
 from pegel_bench.chaos.promise import ASK_TIMEOUT, Span, ask_health, take_at_its_word
 from pegel_bench.load.access import access
+from pegel_tools.health.health import Health, worst
 
 # Seconds after a repair, or after sending if that is later.
 ACKNOWLEDGED_WITHIN = 2.0

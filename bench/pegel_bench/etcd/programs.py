@@ -9,7 +9,7 @@ from contextlib import aclosing, suppress
 from typing import Protocol
 
 import pegel
-from pegel.cluster.state.ownership import Ownership
+from pegel.addons.locks.ownership import Ownership
 from pegel_bench.etcd.http import TOO_MANY, HttpError, JsonConnection
 
 # Before a request that came too early is sent again.

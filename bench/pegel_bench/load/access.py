@@ -12,13 +12,13 @@ from collections.abc import Mapping
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any, TypedDict
 
-from pegel.cli.login import credentials_of
 from pegel.cluster.network.sasl import authenticate
 from pegel.protocol.codec import decode_response, encode_request
 from pegel.protocol.messages import RESPONSES
 from pegel.protocol.schema import Message
 from pegel.security.credentials import Credentials, OAuthBearer, PasswordCredentials
 from pegel_bench.load.encryption import authority, encrypted
+from pegel_tools.cli.login import credentials_of
 
 # The chosen options as JSON, inherited by the processes of a run.
 _VARIABLE = "PEGEL_BENCH_LOGIN"

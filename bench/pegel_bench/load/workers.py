@@ -17,9 +17,9 @@ from random import Random
 from typing import Any, NamedTuple
 
 import pegel
+from pegel.addons.queues.job import Job, Outcome
+from pegel.addons.queues.offsets import share_positions
 from pegel.admin.types import ConfigResourceType
-from pegel.consumer.queue.job import Job, Outcome
-from pegel.consumer.queue.offsets import share_positions
 from pegel.errors import PegelError
 from pegel.protocol.messages.share_fetch import ShareFetchRequest
 from pegel.protocol.record_batch import Record

@@ -8,7 +8,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from importlib.util import find_spec
 
-from pegel.operations.schema_registry.registry import Registry, without_login
+from pegel.addons.schemas.registry import Registry, without_login
 from pegel.runtime.clock import CLOCK_DRIFT
 from pegel.runtime.parsing import addresses
 from pegel.runtime.parsing.addresses import write_address

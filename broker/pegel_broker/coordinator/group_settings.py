@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import NamedTuple
 
+from pegel_broker.addons.queues.group.options import ShareGroupOptions
 from pegel_broker.coordinator.group.consumer.options import ConsumerOptions
-from pegel_broker.coordinator.group.share.options import ShareGroupOptions
 from pegel_controller.config import Value, group_configs, group_overrides, value_now
 from pegel_controller.metadata import MetadataImage
 from pegel_controller.metadata.group_configs import groups_with_configs

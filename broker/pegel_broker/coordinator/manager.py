@@ -14,6 +14,8 @@ from uuid import UUID
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.partitioning import partition_for
 from pegel.runtime import World
+from pegel_broker.addons.queues.state.records import SharePartitionKey
+from pegel_broker.addons.queues.state.shard import ShareStateShard
 from pegel_broker.coordinator.group.counters import GroupCounters
 from pegel_broker.coordinator.group.modern.topics import Topics
 from pegel_broker.coordinator.group.options import GroupOptions
@@ -31,8 +33,6 @@ from pegel_broker.coordinator.runtime.kinds import (
 )
 from pegel_broker.coordinator.runtime.replica_log import LocalReplicaLog, ReplicaLog
 from pegel_broker.coordinator.runtime.runtime import CoordinatorRuntime
-from pegel_broker.coordinator.share_state.records import SharePartitionKey
-from pegel_broker.coordinator.share_state.shard import ShareStateShard
 from pegel_broker.coordinator.transaction.level import transaction_version
 from pegel_broker.coordinator.transaction.options import TransactionOptions
 from pegel_broker.coordinator.transaction.sender import MarkerSender

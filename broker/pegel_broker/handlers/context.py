@@ -9,15 +9,15 @@ from typing import NamedTuple, Protocol
 
 from pegel.protocol.schema import Message
 from pegel.runtime import World
+from pegel_broker.addons.locks.access import StateAccess
+from pegel_broker.addons.queues.leader.dead_letters import DeadLetterWriter
+from pegel_broker.addons.queues.leader.groups import ShareGroups
+from pegel_broker.addons.queues.leader.persister import Persister
 from pegel_broker.config.principal import ANONYMOUS
 from pegel_broker.coordinator.group.sessions import MemberConnections
 from pegel_broker.coordinator.inter_broker_client import InterBrokerClient
 from pegel_broker.coordinator.manager import CoordinatorManager
 from pegel_broker.coordinator.producer_ids import ProducerIds
-from pegel_broker.coordinator.share.dead_letters import DeadLetterWriter
-from pegel_broker.coordinator.share.groups import ShareGroups
-from pegel_broker.coordinator.share.persister import Persister
-from pegel_broker.coordinator.state.access import StateAccess
 from pegel_broker.coordinator.transaction_verification import TransactionVerification
 from pegel_broker.coordinator.transactional_produce import TransactionalProduce
 from pegel_broker.handlers.described import DescribedTopics

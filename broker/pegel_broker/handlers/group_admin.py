@@ -20,13 +20,13 @@ from pegel.protocol.messages.describe_groups import (
     DescribeGroupsResponse,
 )
 from pegel.protocol.messages.list_groups import ListedGroup, ListGroupsRequest, ListGroupsResponse
+from pegel_broker.addons.queues.handlers.share_offsets import delete_share_group
 from pegel_broker.coordinator.group.classic.group import ClassicGroup
 from pegel_broker.coordinator.group.classic.states import State
 from pegel_broker.coordinator.group.registry import Group, state_of, type_of
 from pegel_broker.handlers.context import Broker, Request
 from pegel_broker.handlers.group_membership import ask_group
 from pegel_broker.handlers.registry import handles
-from pegel_broker.handlers.share_offsets import delete_share_group
 from pegel_broker.handlers.values import ALL_GROUP_OPERATIONS, OPERATIONS_NOT_ASKED
 
 SAYS_THAT_A_GROUP_IS_MISSING = 6  # from this version of DescribeGroups on (KIP-1043)

@@ -10,8 +10,6 @@ from typing import TYPE_CHECKING
 
 import click
 
-from pegel.cli.value_types import Directory
-from pegel.operations.local_nodes import how_to_vote
 from pegel.runtime.free_ports import HOST, Ports
 from pegel.runtime.parsing.addresses import write_address
 from pegel_broker.local_cluster.certificate_authority import certify
@@ -28,6 +26,8 @@ from pegel_broker.local_cluster.layout import (
     write_durably,
 )
 from pegel_broker.local_cluster.raft_files import was_heard_of
+from pegel_tools.cli.value_types import Directory
+from pegel_tools.health.local_nodes import how_to_vote
 
 if TYPE_CHECKING:
     from pegel_broker.node.node import Node

@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping, Sequence
 from pathlib import Path
 
-from pegel.operations.local_nodes import how_to_vote
 from pegel.runtime.free_ports import HOST
 from pegel.runtime.plurals import counted
 from pegel_broker.local_cluster.layout import (
@@ -17,6 +16,7 @@ from pegel_broker.local_cluster.layout import (
     USERS_FILE,
     Layout,
 )
+from pegel_tools.health.local_nodes import how_to_vote
 
 Nodes = Sequence[Mapping[str, object]]
 

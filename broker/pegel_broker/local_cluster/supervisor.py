@@ -20,6 +20,8 @@ import click
 from pegel.runtime.disk import Lock
 from pegel.runtime.free_ports import Ports
 from pegel.runtime.plurals import span
+from pegel_broker.addons.page.faults.host import PageHost
+from pegel_broker.addons.page.faults.orders import Act, Order, Reply
 from pegel_broker.local_cluster import ready_message
 from pegel_broker.local_cluster.directory_lock import (
     NODE_LOCK,
@@ -28,8 +30,6 @@ from pegel_broker.local_cluster.directory_lock import (
     others,
 )
 from pegel_broker.local_cluster.exit_reason import last_words
-from pegel_broker.local_cluster.fault_page.host import PageHost
-from pegel_broker.local_cluster.fault_page.orders import Act, Order, Reply
 from pegel_broker.local_cluster.layout import (
     ADMIN,
     MIN_ISR,
@@ -323,8 +323,8 @@ class Supervisor:
     def _be_page(self, listening: socket.socket, orders: socket.socket) -> None:
         """Runs in the page's process."""
         from pegel.runtime.log_events import set_up_logging
-        from pegel_broker.local_cluster.fault_page.owner import Owner
-        from pegel_broker.local_cluster.fault_page.process import run_page
+        from pegel_broker.addons.page.faults.owner import Owner
+        from pegel_broker.addons.page.faults.process import run_page
 
         for number in self._lifeline:
             os.close(number)

@@ -9,8 +9,6 @@ from pathlib import Path
 
 import click
 
-from pegel.cli.schemas import chosen_registry, schema_registry_option
-from pegel.cli.value_types import Directory
 from pegel.runtime.free_ports import Ports
 from pegel_broker.local_cluster.certificate_authority import certify, make_authority
 from pegel_broker.local_cluster.directory_lock import claim
@@ -29,6 +27,8 @@ from pegel_broker.node.server_command import (
     log_level_option,
     until_eof_option,
 )
+from pegel_tools.cli.schemas import chosen_registry, schema_registry_option
+from pegel_tools.cli.value_types import Directory
 
 
 @click.command(short_help="Start a local cluster and run it until Ctrl-C.")

@@ -13,7 +13,6 @@ import pegel_broker.handlers  # noqa: F401 (registers every handler)
 from pegel.metrics.http import HttpServer
 from pegel.metrics.listener import ListenerCounters
 from pegel.metrics.visitors import Visitors
-from pegel.operations.live_page.site import PageSite
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.schema import Message
 from pegel.runtime import World
@@ -24,6 +23,8 @@ from pegel.runtime.log_events import Event
 from pegel.runtime.parsing.addresses import write_address
 from pegel.runtime.patience import end_tasks
 from pegel.runtime.shortage import lacks_room
+from pegel_broker.addons.locks.etcd.gateway import EtcdGateway
+from pegel_broker.addons.page.routes import new_page
 from pegel_broker.config.node_config import (
     CONTROLLER_PREFIX,
     LOOPBACK_HOSTS,
@@ -65,14 +66,12 @@ from pegel_broker.membership.removed_brokers_file import (
     write_departures,
 )
 from pegel_broker.monitoring.http.access import open_to_all, state_refusal
-from pegel_broker.monitoring.http.page import new_page
 from pegel_broker.monitoring.http.server import last_page, new_server
 from pegel_broker.monitoring.http.visitors import new_visitors
 from pegel_broker.monitoring.metrics.group_lag import GroupLag
 from pegel_broker.monitoring.metrics.parts import Parts
 from pegel_broker.monitoring.metrics.vitals import Vitals
 from pegel_broker.network.authentication import new_sasl_server, prepare_users
-from pegel_broker.network.etcd.gateway import EtcdGateway
 from pegel_broker.network.listener import ClientListener, ListenerOptions
 from pegel_broker.network.listeners import addresses_told, caller, new_endpoint
 from pegel_broker.node.first_start_settings import tell_ignored
@@ -98,6 +97,7 @@ from pegel_controller.rpc.channel import ControllerChannel
 from pegel_controller.rpc.framing import RpcRefusedError
 from pegel_controller.rpc.messages import AlterPartitionRequest, AlterPartitionResponse
 from pegel_controller.rpc.proof import NodeSecrets
+from pegel_tools.addons.page.site import PageSite
 
 _log = logging.getLogger("pegel.broker")
 

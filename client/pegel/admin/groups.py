@@ -7,6 +7,7 @@ import itertools
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 
+from pegel.addons.queues.offsets import set_start_offsets, share_positions
 from pegel.admin.base import AdminBase, soon_known
 from pegel.admin.describe_groups import SHARE, describe_at
 from pegel.admin.lag import oldest_unread
@@ -23,7 +24,6 @@ from pegel.cluster.list_offsets import EARLIEST, LATEST, list_offsets
 from pegel.cluster.network.pool import Endpoint
 from pegel.cluster.request_splitting import in_portions
 from pegel.consumer.offsets import commit_offsets, fetch_offsets
-from pegel.consumer.queue.offsets import set_start_offsets, share_positions
 from pegel.errors import (
     CommitFailedError,
     GroupNotEmptyError,

@@ -8,13 +8,13 @@ import shlex
 from collections.abc import Collection, Sequence
 from contextlib import suppress
 
+from pegel.addons.queues.configs import group_config
+from pegel.addons.queues.offsets import set_start_offsets, share_positions
 from pegel.admin.admin import Admin
 from pegel.admin.types import ConfigResourceType, ConfigSource, PartitionLag
 from pegel.cluster.cluster import Cluster
 from pegel.cluster.list_offsets import EARLIEST
 from pegel.cluster.network.pool import Endpoint
-from pegel.consumer.queue.configs import group_config
-from pegel.consumer.queue.offsets import set_start_offsets, share_positions
 from pegel.errors import BrokerError, GroupError, PegelError
 from pegel.runtime.plurals import counted
 from pegel.types import TopicPartition

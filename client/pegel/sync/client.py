@@ -9,6 +9,8 @@ from contextlib import suppress
 from dataclasses import replace
 from types import TracebackType
 
+from pegel.addons.queues.job import Job
+from pegel.addons.queues.worker import StopEvent
 from pegel.client import AsyncClient
 from pegel.config import (
     Acks,
@@ -23,8 +25,6 @@ from pegel.config import (
 )
 from pegel.consumer.group import Hook
 from pegel.consumer.interceptors import ConsumerInterceptor
-from pegel.consumer.queue.job import Job
-from pegel.consumer.queue.worker import StopEvent
 from pegel.errors import ClosedError
 from pegel.producer.interceptors import ProducerInterceptor
 from pegel.producer.serializers import Serializer

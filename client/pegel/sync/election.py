@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 from types import TracebackType
 
-from pegel.cluster.state.election import Election as AsyncElection
-from pegel.cluster.state.election import Leader
+from pegel.addons.locks.election import Election as AsyncElection
+from pegel.addons.locks.election import Leader
 from pegel.sync.ownership import Ownership
 from pegel.sync.portal import Portal
 
@@ -14,7 +14,7 @@ from pegel.sync.portal import Portal
 class Election:
     """An office that one of several candidates has at a time, without asyncio, from any thread.
 
-    Same names and types as ``pegel.cluster.state.election.Election``, whose words hold here too.
+    Same names and types as ``pegel.addons.locks.election.Election``, whose words hold here too.
     """
 
     def __init__(self, portal: Portal, inner: AsyncElection) -> None:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from types import TracebackType
 
-from pegel.cluster.state.lock import Lock as AsyncLock
+from pegel.addons.locks.lock import Lock as AsyncLock
 from pegel.sync.ownership import Ownership
 from pegel.sync.portal import Portal
 
@@ -12,7 +12,7 @@ from pegel.sync.portal import Portal
 class Lock:
     """A lock that at most one program or thread has at a time, without asyncio, from any thread.
 
-    Same names and types as ``pegel.cluster.state.lock.Lock``, whose words hold here too.
+    Same names and types as ``pegel.addons.locks.lock.Lock``, whose words hold here too.
     """
 
     def __init__(self, portal: Portal, inner: AsyncLock) -> None:

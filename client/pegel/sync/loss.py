@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from pegel.cluster.state.ownership import Loss as AsyncLoss
+from pegel.addons.locks.ownership import Loss as AsyncLoss
 from pegel.sync.portal import Portal
 
 
 class Loss:
     """The news that a lock may be lost, without asyncio, from any thread.
 
-    Same names and types as ``pegel.cluster.state.ownership.Loss``, whose words hold here too.
+    Same names and types as ``pegel.addons.locks.ownership.Loss``, whose words hold here too.
     """
 
     def __init__(self, portal: Portal, inner: AsyncLoss) -> None:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from pegel.cluster.state.ownership import Ownership as AsyncOwnership
+from pegel.addons.locks.ownership import Ownership as AsyncOwnership
 from pegel.sync.loss import Loss
 from pegel.sync.portal import Portal
 
@@ -10,7 +10,7 @@ from pegel.sync.portal import Portal
 class Ownership:
     """What the owner of a lock has, without asyncio, from any thread.
 
-    Same names and types as ``pegel.cluster.state.ownership.Ownership``, whose words hold here too.
+    Same names and types as ``pegel.addons.locks.ownership.Ownership``, whose words hold here too.
     """
 
     def __init__(self, portal: Portal, inner: AsyncOwnership) -> None:

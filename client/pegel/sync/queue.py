@@ -6,16 +6,16 @@ import sys
 from collections.abc import Iterator
 from types import TracebackType
 
-from pegel.consumer.queue.job import Job
-from pegel.consumer.queue.loop import JobIterator, Loop
-from pegel.consumer.queue.queue import Queue as AsyncQueue
+from pegel.addons.queues.job import Job
+from pegel.addons.queues.loop import JobIterator, Loop
+from pegel.addons.queues.queue import Queue as AsyncQueue
 from pegel.sync.portal import Portal
 
 
 class Queue:
     """Jobs for one worker without asyncio, from any thread.
 
-    Same names and types as ``pegel.consumer.queue.queue.Queue``, whose words hold here too.
+    Same names and types as ``pegel.addons.queues.queue.Queue``, whose words hold here too.
     """
 
     def __init__(self, portal: Portal, inner: AsyncQueue) -> None:

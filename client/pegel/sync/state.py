@@ -8,13 +8,13 @@ from collections.abc import (
     Mapping,
 )
 
-from pegel.cluster.state.entries import (
+from pegel.addons.locks.entries import (
     Expected,
     StateChange,
     StateEntry,
     StateSnapshot,
 )
-from pegel.cluster.state.state import State as AsyncState
+from pegel.addons.locks.state import State as AsyncState
 from pegel.sync.ownership import Ownership
 from pegel.sync.portal import Portal
 
@@ -22,7 +22,7 @@ from pegel.sync.portal import Portal
 class State:
     """Small values that all programs of a cluster see, without asyncio, from any thread.
 
-    Same names and types as ``pegel.cluster.state.state.State``, whose words hold here too.
+    Same names and types as ``pegel.addons.locks.state.State``, whose words hold here too.
     """
 
     def __init__(self, portal: Portal, inner: AsyncState) -> None:

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import pytest
 
+from pegel_broker.addons.queues.group.options import ShareGroupOptions
+from pegel_broker.addons.queues.leader.options import EARLIEST, LATEST, ShareOptions
+from pegel_broker.addons.queues.leader.partition import ShareLimits
 from pegel_broker.coordinator.group.consumer.options import ConsumerOptions
-from pegel_broker.coordinator.group.share.options import ShareGroupOptions
 from pegel_broker.coordinator.group_settings import GroupSettings
 from pegel_broker.coordinator.manager import internal_topic
-from pegel_broker.coordinator.share.options import EARLIEST, LATEST, ShareOptions
-from pegel_broker.coordinator.share.partition import ShareLimits
 from pegel_controller.config import value_now
 from pegel_controller.metadata import MetadataImage
 from pegel_controller.metadata.group_configs import record_of

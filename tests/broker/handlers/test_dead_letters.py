@@ -17,9 +17,9 @@ from pegel.protocol.record_batch.batch import iter_batches
 from pegel.protocol.record_batch.compression import Codec
 from pegel.protocol.record_batch.decode import Record, decode_batch
 from pegel.protocol.record_batch.encode import encode_batch
-from pegel_broker.coordinator.share import archiver
-from pegel_broker.coordinator.share.groups import ShareGroups
-from pegel_broker.coordinator.share.persister import Persister
+from pegel_broker.addons.queues.leader import archiver
+from pegel_broker.addons.queues.leader.groups import ShareGroups
+from pegel_broker.addons.queues.leader.persister import Persister
 from pegel_controller.metadata.image import RESOURCE_GROUP, RESOURCE_TOPIC
 from tests.broker.handlers.test_share_fetch import (
     ACCEPT,

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pegel
 from pegel.admin.types import NodeDescription
-from pegel.operations.diagnosis import examine
 from pegel.runtime.version import current_version
+from pegel_tools.health.diagnosis import examine
 from tests.support.node import NodeUnderTest, run
 
 

@@ -10,7 +10,7 @@ from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages import create_partitions as cp
 from pegel.protocol.messages.delete_topics import DeleteTopicsRequest, DeleteTopicsResponse
 from pegel.protocol.messages.share_group_heartbeat import ShareGroupHeartbeatResponse
-from pegel_broker.coordinator.share.persister import Persister, Summary
+from pegel_broker.addons.queues.leader.persister import Persister, Summary
 from tests.broker.handlers.test_share_fetch import hired, jobs
 from tests.broker.handlers.test_share_offsets import beat, coordinator, offsets
 from tests.support.node import NodeUnderTest, RawClient, produce, records, run

@@ -20,9 +20,9 @@ from pegel.protocol.messages.share_group_heartbeat import (
     ShareGroupHeartbeatRequest,
     ShareGroupHeartbeatResponse,
 )
+from pegel_broker.addons.queues.leader.persister import Persister
+from pegel_broker.addons.queues.state.records import SharePartitionKey
 from pegel_broker.coordinator.runtime.kinds import SHARE_STATES
-from pegel_broker.coordinator.share.persister import Persister
-from pegel_broker.coordinator.share_state.records import SharePartitionKey
 from pegel_broker.replication.manager import ReplicaManager
 from tests.broker.handlers.test_share_fetch import ACCEPT, RELEASE, hired, jobs
 from tests.support.node import NodeUnderTest, RawClient, run

@@ -189,8 +189,8 @@ def test_who_watches_also_learns_whose_turn_it_is_unless_a_topic_demands_the_loc
 def test_only_a_few_may_choose_the_node_of_the_active_controller_for_their_watch(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    monkeypatch.setattr("pegel_broker.coordinator.state.seats.SEATS", 1)
-    monkeypatch.setattr("pegel_broker.coordinator.state.seats.KEPT_FOR", 3_600.0)
+    monkeypatch.setattr("pegel_broker.addons.locks.seats.SEATS", 1)
+    monkeypatch.setattr("pegel_broker.addons.locks.seats.KEPT_FOR", 3_600.0)
 
     async def main(node: NodeUnderTest) -> None:
         first, second = await node.connect(), await node.connect()
@@ -216,7 +216,7 @@ def test_only_a_few_may_choose_the_node_of_the_active_controller_for_their_watch
 def test_large_reads_wait_for_each_other_while_small_ones_and_watches_go_on(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    monkeypatch.setattr("pegel_broker.coordinator.state.pacing.LARGE_PER_SECOND", 1e-3)
+    monkeypatch.setattr("pegel_broker.addons.locks.pacing.LARGE_PER_SECOND", 1e-3)
 
     async def main(node: NodeUnderTest) -> None:
         client = await node.connect()
@@ -229,7 +229,7 @@ def test_large_reads_wait_for_each_other_while_small_ones_and_watches_go_on(
         assert [len(result.entries) for result in large.results] == [1, 505, 0]
         start = await transact(client, get("", range_end=EVERYTHING, limit=500))
         assert large.results[1].entries[:500] == start.results[0].entries
-        monkeypatch.setattr("pegel_broker.handlers.state_reads.LARGE_WAIT", 0.0)
+        monkeypatch.setattr("pegel_broker.addons.locks.handlers.state_reads.LARGE_WAIT", 0.0)
         refused = await transact(client, everything)
         assert refused.error_code == ErrorCode.THROTTLING_QUOTA_EXCEEDED
         # A limit does not save looking at the rest.

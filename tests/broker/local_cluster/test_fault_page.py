@@ -16,18 +16,18 @@ import pytest
 from pegel.admin.events import ClusterEvent
 from pegel.errors import PegelError
 from pegel.metrics.visitors import Shown, TurnedAwayError
-from pegel.operations.live_page.news import tell
 from pegel.runtime.disk import RealDisk
 from pegel.runtime.network import RealNetwork
 from pegel.security.credentials import Scram256
+from pegel_broker.addons.page.faults.orders import Act, Order
+from pegel_broker.addons.page.faults.owner import Owner
+from pegel_broker.addons.page.faults.story import tell_story
 from pegel_broker.config.node_config import NodeConfig
-from pegel_broker.local_cluster.fault_page.orders import Act, Order
-from pegel_broker.local_cluster.fault_page.owner import Owner
-from pegel_broker.local_cluster.fault_page.story import tell_story
 from pegel_broker.local_cluster.supervisor import Child, Supervisor
 from pegel_broker.membership.removed_brokers_file import LastKnown, write_departures
 from pegel_broker.node.isolation import IS_POSSIBLE, SeverableNetwork
 from pegel_broker.node.run import real_world
+from pegel_tools.addons.page.news import tell
 
 
 def _changed(at_ms: int, old: int, new: int, topic: str = "try-it") -> ClusterEvent:
@@ -155,7 +155,7 @@ def test_a_page_whose_password_file_is_missing_rejects_everybody_with_the_reason
 
 _BUSY_PAGE = """
 import signal, socket
-from pegel_broker.local_cluster.fault_page.host import PageHost
+from pegel_broker.addons.page.faults.host import PageHost
 
 host = PageHost(0, lambda order: None)
 address, _, port = host.address.partition(":")

@@ -9,8 +9,8 @@ from contextlib import contextmanager
 from typing import Any
 
 from pegel import AsyncClient, Client, ClientOptions
+from pegel.addons.queues.queue import Queue
 from pegel.consumer.consumer import Consumer
-from pegel.consumer.queue.queue import Queue
 from pegel.producer.batch import Delivery, ManyDelivery
 from pegel.producer.producer import Producer
 from pegel.producer.transaction import Transaction

@@ -15,8 +15,8 @@ import pytest
 
 from pegel import AsyncClient, PegelError, TopicPartition
 from pegel.admin.types import ConfigResourceType
-from pegel.operations.lock_queues import lock_queues
 from pegel.testing import LocalCluster
+from pegel_tools.addons.locks.waiting import lock_queues
 from tests.client.suite.conftest import System
 from tests.client.suite.flavours import connect
 from tests.client.suite.manual import COMMANDS

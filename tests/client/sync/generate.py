@@ -57,35 +57,35 @@ FACADES = (
         "from pegel.consumer.cursor import Reader\n",
     ),
     Facade(
-        "queue.py", "Queue", "consumer.queue.queue.Queue", ("consumer/queue/queue.py",),
+        "queue.py", "Queue", "consumer.queue.queue.Queue", ("addons/queues/queue.py",),
         "Jobs for one worker",
-        "from collections.abc import Iterator\nfrom pegel.consumer.queue.loop import JobIterator\n",
+        "from collections.abc import Iterator\nfrom pegel.addons.queues.loop import JobIterator\n",
     ),
     Facade(
-        "loss.py", "Loss", "cluster.state.ownership.Loss", ("cluster/state/ownership.py",),
+        "loss.py", "Loss", "cluster.state.ownership.Loss", ("addons/locks/ownership.py",),
         "The news that a lock may be lost,",
     ),
     Facade(
         "ownership.py", "Ownership", "cluster.state.ownership.Ownership",
-        ("cluster/state/ownership.py",),
+        ("addons/locks/ownership.py",),
         "What the owner of a lock has,",
         "from pegel.sync.loss import Loss\n",
     ),
     Facade(
         "lock.py", "Lock", "cluster.state.lock.Lock",
-        ("cluster/state/exclusive.py", "cluster/state/lock.py"),
+        ("addons/locks/exclusive.py", "addons/locks/lock.py"),
         "A lock that at most one program or thread has at a time,",
         "from pegel.sync.ownership import Ownership\n",
     ),
     Facade(
         "election.py", "Election", "cluster.state.election.Election",
-        ("cluster/state/exclusive.py", "cluster/state/election.py"),
+        ("addons/locks/exclusive.py", "addons/locks/election.py"),
         "An office that one of several candidates has at a time,",
-        "from collections.abc import Iterator\nfrom pegel.cluster.state.election import Leader\n"
+        "from collections.abc import Iterator\nfrom pegel.addons.locks.election import Leader\n"
         "from pegel.sync.ownership import Ownership\n",
     ),
     Facade(
-        "state.py", "State", "cluster.state.state.State", ("cluster/state/state.py",),
+        "state.py", "State", "cluster.state.state.State", ("addons/locks/state.py",),
         "Small values that all programs of a cluster see,",
         "from collections.abc import Iterator\nfrom pegel.sync.ownership import Ownership\n",
     ),

@@ -9,11 +9,11 @@ from concurrent.futures import Future
 
 import pytest
 
+from pegel.addons.locks.election import Election as AsyncElection
+from pegel.addons.locks.lock import Lock as AsyncLock
+from pegel.addons.locks.state import State as AsyncState
 from pegel.admin.admin import Admin as AsyncAdmin
 from pegel.client import AsyncClient
-from pegel.cluster.state.election import Election as AsyncElection
-from pegel.cluster.state.lock import Lock as AsyncLock
-from pegel.cluster.state.state import State as AsyncState
 from pegel.consumer.consumer import Consumer as AsyncConsumer
 from pegel.errors import ClosedError, TopicNotFoundError
 from pegel.producer.producer import Producer as AsyncProducer

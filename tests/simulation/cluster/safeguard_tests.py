@@ -338,11 +338,11 @@ BY_TESTS = {
         f"{_CONSUMER_GROUPS}::test_changes_that_the_log_rejects_are_undone"
     ),
     "a replaced leader of a share partition can no longer change its state (KIP-932)": (
-        "tests/broker/coordinator/share/test_persister.py::"
+        "tests/broker/addons/queues/test_persister.py::"
         "test_a_leader_that_was_replaced_can_write_no_more"
     ),
     "the next leader of a share partition knows which jobs are done (KIP-932)": (
-        "tests/broker/coordinator/share/test_partition.py::"
+        "tests/broker/addons/queues/test_partition.py::"
         "test_no_record_is_lost_and_none_comes_again_once_accepted[0]"
     ),
     "the next leader of a share partition writes the dead letters that are due (KIP-1191)": (
@@ -354,7 +354,7 @@ BY_TESTS = {
         "test_no_letter_is_written_before_the_persister_knows_of_it"
     ),
     "a job is delivered no more often than the limit allows (KIP-932)": (
-        "tests/broker/coordinator/share/test_partition.py::"
+        "tests/broker/addons/queues/test_partition.py::"
         "test_a_record_is_given_up_after_its_last_delivery"
     ),
     "a group coordinator applies transaction markers": (
@@ -381,7 +381,7 @@ BY_TESTS = {
         f"{_TRANSACTIONS}::test_a_producer_is_fenced_when_its_transaction_times_out"
     ),
     "a broker answers a read of shared state with everything that was committed before": (
-        "tests/broker/coordinator/state/test_access.py::"
+        "tests/broker/addons/locks/test_access.py::"
         "test_a_read_waits_until_this_broker_has_what_was_committed_before"
     ),
     "a new controller gives each session its full time to live": f"{_SHARED_STATE}::{_SESSION}",
@@ -400,7 +400,7 @@ BY_TESTS = {
         "test_everywhere_waits_for_each_broker_that_could_accept_an_older_token"
     ),
     "a lock gets a new owner only when all brokers know that the previous one has left": (
-        "tests/broker/coordinator/state/test_access.py::"
+        "tests/broker/addons/locks/test_access.py::"
         "test_a_new_owner_of_a_lock_is_known_to_all_brokers"
     ),
     "a topic with fencing.lock rejects records of the lock's former owners": (

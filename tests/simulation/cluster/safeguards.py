@@ -669,31 +669,31 @@ _TABLE: list[tuple[str, str, str, str]] = [
     ),
     (
         "a replaced leader of a share partition can no longer change its state (KIP-932)",
-        "pegel_broker.coordinator.share_state.shard:ShareStateShard.write",
+        "pegel_broker.addons.queues.state.shard:ShareStateShard.write",
         "value.leader_epoch < known_leader",
         "False",
     ),
     (
         "the next leader of a share partition knows which jobs are done (KIP-932)",
-        "pegel_broker.coordinator.share.partition:SharePartition._complete",
+        "pegel_broker.addons.queues.leader.partition:SharePartition._complete",
         "self._changed.append((first, last))",
         "pass",
     ),
     (
         "the next leader of a share partition writes the dead letters that are due (KIP-1191)",
-        "pegel_broker.coordinator.share_state.runs:Runs.apply",
+        "pegel_broker.addons.queues.state.runs:Runs.apply",
         "in (State.AVAILABLE, State.ARCHIVING)",
         "== State.AVAILABLE",
     ),
     (
         "a dead letter is written only once no leader will deliver its job again (KIP-1191)",
-        "pegel_broker.coordinator.share.archiver:Archiver._archive",
+        "pegel_broker.addons.queues.leader.archiver:Archiver._archive",
         "if error := await self._persisted():",
         "if error := None:",
     ),
     (
         "a job is delivered no more often than the limit allows (KIP-932)",
-        "pegel_broker.coordinator.share.partition:SharePartition._release",
+        "pegel_broker.addons.queues.leader.partition:SharePartition._release",
         "if run.deliveries >= self.limits.max_deliveries:",
         "if False:",
     ),
@@ -754,7 +754,7 @@ _TABLE: list[tuple[str, str, str, str]] = [
     # -- shared state
     (
         "a broker answers a read of shared state with everything that was committed before",
-        "pegel_broker.coordinator.state.access:StateAccess._applied_by",
+        "pegel_broker.addons.locks.access:StateAccess._applied_by",
         "while not has_it(self._image):",
         "while False:",
     ),
@@ -802,7 +802,7 @@ _TABLE: list[tuple[str, str, str, str]] = [
     ),
     (
         "a lock gets a new owner only when all brokers know that the previous one has left",
-        "pegel_broker.coordinator.state.access:StateAccess.current",
+        "pegel_broker.addons.locks.access:StateAccess.current",
         "if everywhere and image.index > index:",
         "if False:",
     ),

@@ -10,8 +10,8 @@ from collections.abc import Callable
 
 import pytest
 
-from pegel.operations.diagnosis import Examination, examine
-from pegel.operations.health import Health, worst
+from pegel_tools.health.diagnosis import Examination, examine
+from pegel_tools.health.health import Health, worst
 from tests.simulation.cluster.cluster import Shape
 from tests.simulation.cluster.test_scripted import Story, story
 

@@ -20,8 +20,8 @@ import pytest
 from pegel import AsyncClient
 from pegel.config import ClientOptions
 from pegel.errors import PegelError
-from pegel.operations.health import REBALANCE_SECONDS, UNREAD_SECONDS
-from pegel.operations.live_page.live import Live
+from pegel_tools.addons.page.live import Live
+from pegel_tools.health.health import REBALANCE_SECONDS, UNREAD_SECONDS
 from tests.simulation.cluster.cluster import Cluster, Shape
 from tests.simulation.cluster.kernel import SimLoop
 from tests.simulation.cluster.machine import Machine

@@ -9,9 +9,9 @@ from random import Random
 import pytest
 
 import pegel
-from pegel.operations.live_page.live import Live
 from pegel_broker.monitoring.http.views import node_view, readiness
 from pegel_broker.node.run import service_status
+from pegel_tools.addons.page.live import Live
 from tests.simulation.cluster.cluster import Shape
 from tests.simulation.cluster.test_scripted import Story, story
 

@@ -9,6 +9,7 @@ from typing import NamedTuple
 from uuid import UUID
 
 from pegel.protocol.schema import NULL_UUID
+from pegel_broker.addons.queues.group.group import ShareGroup
 from pegel_broker.coordinator.group.classic.states import State
 from pegel_broker.coordinator.group.counters import GroupCounters
 from pegel_broker.coordinator.group.modern.changes import CommitOrder, deletion
@@ -17,7 +18,6 @@ from pegel_broker.coordinator.group.offsets import CommittedOffset
 from pegel_broker.coordinator.group.options import GroupOptions
 from pegel_broker.coordinator.group.records import group_record, offset_record
 from pegel_broker.coordinator.group.registry import Group, Groups, exists, is_empty
-from pegel_broker.coordinator.group.share.group import ShareGroup
 from pegel_broker.coordinator.group.timer_keys import TimerKey, TimerKind
 from pegel_broker.coordinator.runtime import steps
 from pegel_broker.coordinator.runtime.effects import Effects, Moment, Record

@@ -14,6 +14,9 @@ from pegel.protocol.messages.leave_group import MemberIdentity
 from pegel.protocol.messages.offset_commit import OffsetCommitRequest
 from pegel.protocol.messages.sync_group import SyncGroupRequest, SyncGroupResponse
 from pegel.protocol.messages.txn_offset_commit import TxnOffsetCommitRequest
+from pegel_broker.addons.queues.group.group import ShareGroup
+from pegel_broker.addons.queues.group.groups import ShareGroupMembers
+from pegel_broker.addons.queues.group.options import ShareGroupOptions
 from pegel_broker.coordinator.group.caller import Caller
 from pegel_broker.coordinator.group.classic import requests
 from pegel_broker.coordinator.group.classic.group import ClassicGroup
@@ -52,9 +55,6 @@ from pegel_broker.coordinator.group.records import (
 )
 from pegel_broker.coordinator.group.registry import Group, Groups, exists, is_empty
 from pegel_broker.coordinator.group.sessions import Session
-from pegel_broker.coordinator.group.share.group import ShareGroup
-from pegel_broker.coordinator.group.share.groups import ShareGroupMembers
-from pegel_broker.coordinator.group.share.options import ShareGroupOptions
 from pegel_broker.coordinator.group.timer_keys import TimerKey, TimerKind
 from pegel_broker.coordinator.runtime.effects import (
     TOO_LARGE,

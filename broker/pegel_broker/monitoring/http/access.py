@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from pegel.operations.live_page.guard import Access
 from pegel_broker.config.node_config import LOOPBACK_HOSTS, NodeConfig
+from pegel_tools.addons.page.guard import Access
 
 _OPEN = {
     Access.NONE: "see the state of the cluster",

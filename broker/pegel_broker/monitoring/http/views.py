@@ -10,7 +10,6 @@ import json
 from collections.abc import Iterable, Iterator
 
 from pegel.metrics.http import HttpRequest, Page, json_page
-from pegel.operations.writes import Accepted, accepted
 from pegel.runtime.clock import give_way
 from pegel.runtime.plurals import counted
 from pegel.runtime.version import current_version
@@ -22,6 +21,7 @@ from pegel_broker.monitoring.metrics.parts import Parts
 from pegel_broker.replication.partition.partition import Follower, Leader
 from pegel_broker.replication.partition.replica import LocalReplica
 from pegel_controller.node.node import ControllerNode
+from pegel_tools.health.writes import Accepted, accepted
 
 Entry = dict[str, object]
 # After this many partitions, the thread yields to the event loop.

@@ -14,13 +14,12 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from itertools import chain
 
 from pegel.metrics import Histogram, Metric, Point, Reading, read
-from pegel.operations.losses import cut_links
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.shared_state import LAST_BACKUP
 from pegel.runtime.version import current_version
 from pegel.security.acl.rules import Resource
-from pegel_broker.coordinator.share.groups import ShareGroups
-from pegel_broker.coordinator.share.partition import Acknowledge
+from pegel_broker.addons.queues.leader.groups import ShareGroups
+from pegel_broker.addons.queues.leader.partition import Acknowledge
 from pegel_broker.log.directory.log_directory import LogDirectory
 from pegel_broker.log.stats import ApiStats
 from pegel_broker.monitoring.metrics import declared as d
@@ -32,6 +31,7 @@ from pegel_broker.network.listener import ClientListener
 from pegel_controller.metadata import MetadataImage
 from pegel_controller.metadata.image import NO_LEADER
 from pegel_controller.node.node import ControllerNode
+from pegel_tools.health.losses import cut_links
 
 _EMPTY: Sequence[str] = ()
 # Partitions of the metadata to read without yielding.

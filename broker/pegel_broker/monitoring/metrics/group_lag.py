@@ -2,7 +2,7 @@
 
 Every few seconds, the committed offsets are compared with the log start offset and high watermark
 of their partitions. These come from local replicas that lead or are in sync, otherwise from the
-leaders. The lag is computed as in ``pegel exporter`` (``pegel.operations.exporter.lag``); if no
+leaders. The lag is computed as in ``pegel exporter`` (``pegel_tools.exporter.lag``); if no
 local replica has a record, its timestamp is requested from the leader. The progress of share groups
 comes from the coordinator of their state.
 """
@@ -20,22 +20,14 @@ from pegel.cluster.list_offsets import EARLIEST, LATEST
 from pegel.cluster.network.pool import ConnectionPool, Endpoint
 from pegel.config import ClientOptions
 from pegel.errors import PegelError
-from pegel.operations.exporter.lag import (
-    LagClock,
-    Readable,
-    Unread,
-    batch_written_at,
-    known_part,
-)
-from pegel.operations.exporter.leaders import Leader, LeaderQuestions, RecordAt
 from pegel.runtime import World
 from pegel.types import TopicPartition
+from pegel_broker.addons.queues.group.group import ShareGroup
+from pegel_broker.addons.queues.leader.persister import Persister
+from pegel_broker.addons.queues.state.records import SharePartitionKey
 from pegel_broker.coordinator.group.registry import Group
-from pegel_broker.coordinator.group.share.group import ShareGroup
 from pegel_broker.coordinator.inter_broker_client import CONNECT_TIMEOUT
 from pegel_broker.coordinator.manager import CoordinatorManager
-from pegel_broker.coordinator.share.persister import Persister
-from pegel_broker.coordinator.share_state.records import SharePartitionKey
 from pegel_broker.log.errors import LogError
 from pegel_broker.log.results import ReadResult
 from pegel_broker.quota.exempt import watcher_id
@@ -43,6 +35,14 @@ from pegel_broker.replication.manager import ReplicaManager
 from pegel_broker.replication.partition.partition import Follower
 from pegel_broker.replication.partition.replica import LocalReplica
 from pegel_broker.security.sasl.sasl import BrokerCredentials
+from pegel_tools.exporter.lag import (
+    LagClock,
+    Readable,
+    Unread,
+    batch_written_at,
+    known_part,
+)
+from pegel_tools.exporter.leaders import Leader, LeaderQuestions, RecordAt
 
 _log = logging.getLogger("pegel.broker")
 

@@ -8,9 +8,9 @@ from pegel.metrics.listener import ListenerCounters
 from pegel.metrics.visitors import Visitors
 from pegel.runtime.clock import Clock
 from pegel.security.x509 import Certificate
+from pegel_broker.addons.queues.leader.groups import ShareGroups
 from pegel_broker.config.node_config import NodeConfig
 from pegel_broker.coordinator.manager import CoordinatorManager
-from pegel_broker.coordinator.share.groups import ShareGroups
 from pegel_broker.log.manager.log_manager import LogManager
 from pegel_broker.membership.broker_lifecycle import BrokerSession
 from pegel_broker.membership.obstacles import obstacle

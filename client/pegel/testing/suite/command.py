@@ -11,8 +11,8 @@ from collections.abc import Sequence
 
 import click
 
-from pegel.cli.options import parse_pairs
-from pegel.cli.output import echo, print_json
+from pegel_tools.cli.options import parse_pairs
+from pegel_tools.cli.output import echo, print_json
 
 _PORT = 9080
 

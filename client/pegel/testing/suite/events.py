@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 
-from pegel.consumer.queue.job import Outcome
+from pegel.addons.queues.job import Outcome
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.record_batch import (
     BatchHeader,

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Mapping
 from contextlib import suppress
 
+from pegel.addons.queues.offsets import share_positions
 from pegel.admin.types import ConfigResourceType, ConfigSource
 from pegel.client import AsyncClient
-from pegel.consumer.queue.offsets import share_positions
 from pegel.errors import PegelError
 from pegel.runtime.plurals import counted
 from pegel.testing.suite.events import Place

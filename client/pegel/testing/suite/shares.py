@@ -7,7 +7,7 @@ from contextlib import contextmanager
 from typing import Any
 from uuid import UUID
 
-from pegel.consumer.queue.job import Outcome
+from pegel.addons.queues.job import Outcome
 from pegel.errors import to_error_code
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.share_acknowledge import (

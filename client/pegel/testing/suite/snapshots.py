@@ -13,10 +13,10 @@ from bisect import bisect_left
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 
+from pegel.addons.queues.offsets import set_start_offsets
 from pegel.admin.describe_groups import SHARE
 from pegel.admin.types import ConfigResourceType, ConfigSource
 from pegel.client import AsyncClient
-from pegel.consumer.queue.offsets import set_start_offsets
 from pegel.errors import PegelError
 from pegel.testing.suite.contents import committed_contents
 from pegel.testing.suite.names import Names

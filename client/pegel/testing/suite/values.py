@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
+from pegel.addons.locks.requests import StateRequests
 from pegel.client import AsyncClient
-from pegel.cluster.state.requests import StateRequests
 from pegel.errors import PegelError, UnsupportedFeatureError
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.state_transaction import (

@@ -14,11 +14,11 @@ from pegel.protocol.messages.share_group_heartbeat import (
     ShareGroupHeartbeatRequest,
     ShareGroupHeartbeatResponse,
 )
+from pegel_broker.addons.queues.group import groups
+from pegel_broker.addons.queues.group.options import ShareGroupOptions
 from pegel_broker.coordinator.group.assignors.shared import assign_shared, place_for_one_more
 from pegel_broker.coordinator.group.assignors.spec import Numbered, Subscriber
 from pegel_broker.coordinator.group.caller import Caller
-from pegel_broker.coordinator.group.share import groups
-from pegel_broker.coordinator.group.share.options import ShareGroupOptions
 from tests.broker.coordinator.group.consumers import Cluster, topic_id
 from tests.broker.coordinator.group.harness import GROUP, Call
 

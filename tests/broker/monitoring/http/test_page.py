@@ -11,8 +11,8 @@ from urllib.parse import urljoin
 
 import pytest
 
-from pegel.operations.live_page import live
 from pegel_controller.metadata import MetadataImage
+from pegel_tools.addons.page import live
 from tests.support.node import NodeUnderTest, produce, records, run
 
 OWN = "x-pegel-page: 1\r\ncontent-type: application/json\r\n"
@@ -197,7 +197,7 @@ def test_a_node_without_known_brokers_shows_no_other_cluster(
     """It must not connect to whatever listens on localhost:9092."""
 
     async def main(node: NodeUnderTest) -> None:
-        monkeypatch.setattr("pegel_broker.monitoring.http.page._image", lambda _: MetadataImage())
+        monkeypatch.setattr("pegel_broker.addons.page.routes._image", lambda _: MetadataImage())
         head, told = await ask(node, "/page/api/health")
         assert " 502" in head
         assert "yet to hear of a broker" in json.loads(told)["error"]

@@ -13,15 +13,15 @@ from uuid import UUID
 import pytest
 
 from pegel import AsyncClient, Plain
-from pegel.operations.live_page.guard import Access
-from pegel.operations.live_page.serve import new_page_server
 from pegel.runtime.clock import RealClock
 from pegel.runtime.network import RealNetwork
 from pegel_broker.config.node_config import ListenerConfig
 from pegel_controller.config.broker_keys import STANDARD_AUTHORIZER
+from pegel_tools.addons.page.guard import Access
+from pegel_tools.addons.page.serve import new_page_server
 from tests.broker.handlers.test_fenced_topics import enter
 from tests.broker.monitoring.http.test_page import OWN, ask
-from tests.client.operations.schema_registry.written import ADDRESS, avro
+from tests.client.addons.schemas.written import ADDRESS, avro
 from tests.support.certificates import NODE
 from tests.support.disk_queue import LoopDiskQueues
 from tests.support.node import NodeUnderTest, produce, records, run

@@ -9,10 +9,10 @@ from typing import TYPE_CHECKING
 import pytest
 
 from pegel.admin.types import LogDir
-from pegel.operations.verdict import Facts, judge, verdict_document
-from tests.client.operations.test_losses import cluster, topic
+from pegel_tools.health.verdict import Facts, judge, verdict_document
 from tests.support.browser import find_browser, open_page
 from tests.support.node import NodeUnderTest, produce, records, run
+from tests.tools.health.test_losses import cluster, topic
 
 if TYPE_CHECKING:
     from playwright.async_api import Route

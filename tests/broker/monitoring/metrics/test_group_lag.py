@@ -13,11 +13,11 @@ import pytest
 
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.record_batch import encode_batch
+from pegel_broker.addons.queues.group.group import ShareGroup
+from pegel_broker.addons.queues.leader.persister import Persister, Summary
+from pegel_broker.addons.queues.state.records import SharePartitionKey
 from pegel_broker.coordinator.group.offsets import CommittedOffset, OffsetTable
-from pegel_broker.coordinator.group.share.group import ShareGroup
 from pegel_broker.coordinator.manager import CoordinatorManager
-from pegel_broker.coordinator.share.persister import Persister, Summary
-from pegel_broker.coordinator.share_state.records import SharePartitionKey
 from pegel_broker.monitoring.metrics import group_lag
 from pegel_broker.monitoring.metrics.group_lag import INTERVAL, GroupLag, Lag, Progress
 from pegel_broker.replication.results import PartitionProduceResult

@@ -14,7 +14,6 @@ import pegel
 from pegel.runtime.certificates import present, trust
 from pegel.runtime.encryption import EncryptedNetwork
 from pegel.runtime.network import RealNetwork
-from tests.client.cli.harness import pegel as command
 from tests.support.certificates import (
     ALICE,
     AUTHORITY,
@@ -25,6 +24,7 @@ from tests.support.certificates import (
     STRANGER,
 )
 from tests.support.fake_broker import FakeCluster
+from tests.tools.cli.harness import pegel as command
 
 Chosen = bool | str | pegel.Tls | None
 

@@ -9,8 +9,8 @@ from collections import defaultdict
 from collections.abc import Sequence
 from uuid import UUID
 
+from pegel.addons.queues.job import Outcome
 from pegel.consumer.group_protocol import encode_assignment
-from pegel.consumer.queue.job import Outcome
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages import share_acknowledge as sa
 from pegel.protocol.messages import share_fetch as sf

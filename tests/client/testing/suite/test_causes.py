@@ -10,7 +10,7 @@ from collections.abc import Callable
 
 import pytest
 
-from pegel.consumer.queue.job import Outcome
+from pegel.addons.queues.job import Outcome
 from pegel.protocol.errors import ErrorCode
 from pegel.testing.suite.causes import ALONE, BY_HAND, NOT_DONE
 from tests.client.testing.suite.histories import Story

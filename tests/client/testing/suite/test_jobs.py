@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from pegel.consumer.queue.job import Outcome
+from pegel.addons.queues.job import Outcome
 from pegel.protocol.errors import ErrorCode
 from pegel.testing.suite.events import Acquire, Settle
 from pegel.testing.suite.jobs import Jobs

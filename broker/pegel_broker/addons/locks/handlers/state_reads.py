@@ -1,0 +1,135 @@
+"""Reads shared state from this broker's copy, in turns with other work."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Sequence
+from itertools import islice
+
+from pegel.protocol.compiler import struct_codec
+from pegel.protocol.errors import ErrorCode
+from pegel.protocol.kept import EncodedList
+from pegel.protocol.messages.state_transaction import (
+    StateEntryData,
+    StateResult,
+    StateTransactionResponse,
+)
+from pegel_broker.addons.locks.access import StateAccess
+from pegel_broker.addons.locks.handlers.state_messages import (
+    LIMITS,
+    entry_data,
+    response_of,
+)
+from pegel_broker.addons.locks.handlers.state_rights import StateRights
+from pegel_broker.addons.locks.pacing import (
+    LOOKED_AT_PER_ENTRY,
+    SLICE,
+    Slices,
+    Spaced,
+    cost_of,
+)
+from pegel_broker.handlers.context import Request
+from pegel_controller.control.state_checks import (
+    StateError,
+    check_read,
+)
+from pegel_controller.metadata.shared_state import (
+    SharedState,
+    StateEntry,
+)
+from pegel_controller.metadata.state_transaction import (
+    ENTRIES_MAX,
+    Outcome,
+    TooManyEntriesError,
+    evaluate,
+    keys_in,
+)
+from pegel_controller.rpc.state_messages import (
+    ChangeStateRequest,
+    ChangeStateResponse,
+)
+
+# Seconds that a large read waits for others before it is refused; clients give up after three.
+LARGE_WAIT = 2.0
+
+
+async def read_current(
+    request: Request, rights: StateRights, asked: ChangeStateRequest, everywhere: Sequence[str]
+) -> StateTransactionResponse:
+    """A linearizable read. ``everywhere``: see ``StateAccess.current``.
+
+    Raises:
+        StateAccessError, StateError: it has no result.
+    """
+    access = request.broker.state
+    state = (await access.current(everywhere)).state
+    if is_large(state, asked):
+        found = _evaluated(state, rights, asked, await large_turn(access))
+        return await _in_slices(found, state, request.version)
+    await access.small_reads.turn()
+    return read(state, rights, asked, access.small_reads)
+
+
+def is_large(state: SharedState, asked: ChangeStateRequest) -> bool:
+    """Whether its ranges may be more work than a slice, counting entries beyond a limit too."""
+    returned, unseen = 0, SLICE * LOOKED_AT_PER_ENTRY + 1
+    for one in (*asked.success, *asked.failure):
+        if one.range_end is not None:
+            entries = state.entries.items(*keys_in(one.key, one.range_end))
+            count = len([*islice(entries, unseen if one.limit > 0 else min(unseen, SLICE + 1))])
+            returned += min(count, one.limit) if one.limit > 0 else count
+            unseen -= count
+    return returned > SLICE or not unseen
+
+
+async def large_turn(access: StateAccess) -> Spaced:
+    """Wait until a large read may be done; returns what to charge it to. Raises StateError."""
+    try:
+        async with asyncio.timeout(LARGE_WAIT):
+            await access.large_reads.turn()
+    except TimeoutError:
+        text = "This broker is busy with other large reads. Try again, or watch the keys instead."
+        raise StateError(ErrorCode.THROTTLING_QUOTA_EXCEEDED, text) from None
+    return access.large_reads
+
+
+def read(
+    state: SharedState, rights: StateRights, asked: ChangeStateRequest, turns: Slices
+) -> StateTransactionResponse:
+    """Raises StateError if that is too much."""
+    found = _evaluated(state, rights, asked, turns)
+    return response_of(
+        ChangeStateResponse(
+            succeeded=found.succeeded, revision=state.revision, results=found.results
+        )
+    )
+
+
+async def _in_slices(found: Outcome, state: SharedState, version: int) -> StateTransactionResponse:
+    """The response to a large read; other work gets a turn after each slice."""
+    is_flexible = version >= StateTransactionResponse.flexible_from
+    encode, results = struct_codec(StateEntryData, version, is_flexible).encode, []
+    for result in found.results:
+        entries = EncodedList[StateEntryData](encode)
+        for start in range(0, len(result.entries), SLICE):
+            await asyncio.sleep(0)
+            entries.add([entry_data(StateEntry(*e)) for e in result.entries[start : start + SLICE]])
+        results.append(StateResult(count=result.count, entries=entries))
+    return StateTransactionResponse(
+        succeeded=found.succeeded, revision=state.revision, results=results
+    )
+
+
+def _evaluated(
+    state: SharedState, rights: StateRights, asked: ChangeStateRequest, turns: Slices | Spaced
+) -> Outcome:
+    """Charges the whole read to ``turns``. Raises StateError if it is too much."""
+    try:
+        found = evaluate(state, asked.compares, asked.success, asked.failure, is_seen=rights.sees)
+    except TooManyEntriesError as error:
+        turns.charge(cost_of(looked_at=ENTRIES_MAX))
+        raise StateError(ErrorCode.MESSAGE_TOO_LARGE, str(error)) from None
+    entries = sum(len(result.entries) for result in found.results)
+    turns.charge(cost_of(entries, found.size, found.looked_at))
+    check_read(LIMITS, found)
+    return found

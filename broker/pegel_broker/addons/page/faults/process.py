@@ -1,0 +1,234 @@
+"""The page's own process, separate from the nodes of ``pegel up``."""
+
+from __future__ import annotations
+
+import asyncio
+import json
+import logging
+import random
+import socket
+from collections.abc import Callable, Mapping
+
+from pegel.client import AsyncClient
+from pegel.config import ClientOptions
+from pegel.errors import ConnectionFailedError
+from pegel.metrics.http import HttpServer, text_page
+from pegel.metrics.listener import ListenerCounters
+from pegel.runtime import World
+from pegel.runtime.clock import RealClock
+from pegel.runtime.disk import RealDisk, ThreadDiskQueue
+from pegel.runtime.network import Listener, RealNetwork, accept_at
+from pegel_broker.addons.page.faults.load import ACKS, TOPIC, Load
+from pegel_broker.addons.page.faults.orders import Act, Order, Reply
+from pegel_broker.addons.page.faults.owner import Owner
+from pegel_broker.addons.page.faults.story import tell_story
+from pegel_broker.addons.page.routes import schemas_of
+from pegel_broker.config.node_config import NodeConfig
+from pegel_broker.node.isolation import IS_POSSIBLE
+from pegel_broker.security.tls import NodeNetworks, NodeTls
+from pegel_controller.config import value_now
+from pegel_controller.metadata import MetadataImage
+from pegel_tools.addons.page.answers import Answer, answers
+from pegel_tools.addons.page.arguments import ArgumentError, Arguments
+from pegel_tools.addons.page.desk import Desk
+from pegel_tools.addons.page.guard import Access
+from pegel_tools.addons.page.live import Live
+from pegel_tools.addons.page.site import PageSite
+
+_log = logging.getLogger("pegel.page")
+
+# After this time, a producer that waits for a hanging broker tries another one.
+_REQUEST_TIMEOUT = 3.0
+
+
+class _InheritedNetwork(RealNetwork):
+    """Uses the socket on which ``pegel up`` already listens."""
+
+    def __init__(self, listening: socket.socket) -> None:
+        self._listening = listening
+
+    async def listen(
+        self, factory: Callable[[], asyncio.BaseProtocol], host: str, port: int
+    ) -> Listener:
+        return accept_at(factory, [self._listening])
+
+
+class NodeControl:
+    """Sends commands about nodes to ``pegel up``, one at a time."""
+
+    def __init__(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        self._reader, self._writer = reader, writer
+        self._lock = asyncio.Lock()
+        self._replies: asyncio.Queue[bytes] = asyncio.Queue()
+
+    async def listen(self) -> None:
+        """Run until ``pegel up`` has exited, or wants this process to exit."""
+        while line := await self._reader.readline():
+            self._replies.put_nowait(line)
+
+    async def order(self, act: str, node: int = 0) -> Reply:
+        async with self._lock:
+            self._writer.write(json.dumps(Order(act=act, node=node)).encode() + b"\n")
+            found: Reply = json.loads(await self._replies.get())
+            return found
+
+
+class FaultPage:
+    """The additional requests of a page that can break nodes."""
+
+    def __init__(self, foreman: NodeControl, load: Load, live: Live, clock: RealClock) -> None:
+        self._foreman, self._load, self._live, self._clock = foreman, load, live, clock
+        self._pressed: tuple[int, int, str] | None = None  # time, node, action
+
+    def answers(self) -> Mapping[str, Answer]:
+        return {
+            "workshop": Answer("GET", Access.LOOK, self._tell),
+            "order": Answer("POST", Access.CHANGE, self._order),
+            "load": Answer("POST", Access.CHANGE, self._switch),
+            "count": Answer("POST", Access.CHANGE, self._count),
+        }
+
+    async def _tell(self, _client: AsyncClient, given: Arguments) -> Mapping[str, object]:
+        """``since``: the page already has the points of the chart before this."""
+        self._load.on_look()
+        reply = await self._foreman.order(Act.TELL)
+        story = None
+        if self._pressed is not None:
+            at, node, act = self._pressed
+            # With acks=0, writes continue whatever happens.
+            heard = [] if self._load.acks == "0" else self._load.acknowledged_ms
+            steps = tell_story(at, node, TOPIC, self._live.news, heard)
+            story = {"at_ms": at, "node": node, "act": act, "steps": steps}
+        since = given.number("since", 0)
+        return {
+            "nodes": reply["nodes"],
+            "can_cut": IS_POSSIBLE,
+            "story": story,
+            "topic": TOPIC,
+            "load": {
+                "on": self._load.is_on,
+                "acks": self._load.acks,
+                "points": [point for point in self._load.points if point[0] >= since],
+            },
+        }
+
+    async def _order(self, _client: AsyncClient, given: Arguments) -> Mapping[str, object]:
+        act, node = given.text("act"), given.number("node")
+        if act not in set(Act):
+            raise ArgumentError(f"act is {', '.join(Act)}, not {act!r:.40}")
+        if breaks := act in {Act.KILL, Act.PAUSE, Act.CUT}:
+            self._load.listen_anew()
+            self._pressed = self._clock.wall_ms(), node, act
+        reply = await self._foreman.order(act, node)
+        if reply["error"]:
+            if breaks:
+                self._pressed = None
+            raise ArgumentError(reply["error"])
+        return {"nodes": reply["nodes"]}
+
+    async def _switch(self, _client: AsyncClient, given: Arguments) -> Mapping[str, object]:
+        if not given.has("on"):
+            await self._load.stop()
+            return {"on": False}
+        acks = given.text("acks", "all")
+        if acks not in ACKS:
+            raise ArgumentError(f"acks is {', '.join(ACKS)}, not {acks!r:.40}")
+        try:
+            await self._load.start(acks)
+        except ConnectionFailedError:
+            raise ArgumentError("no broker responds: start one, then the load") from None
+        return {"on": True}
+
+    async def _count(self, _client: AsyncClient, _given: Arguments) -> Mapping[str, object]:
+        try:
+            return {**await self._load.count()}
+        except (ConnectionFailedError, TimeoutError):
+            raise ArgumentError("the records cannot be read now: start the brokers first") from None
+
+
+async def _serve(
+    bootstrap: str,
+    config: NodeConfig,
+    owner: Owner | None,
+    listening: socket.socket,
+    orders: socket.socket,
+) -> None:
+    clock = RealClock()
+    world = World(
+        clock, _InheritedNetwork(listening), RealDisk(), ThreadDiskQueue, random.SystemRandom()
+    )
+    encryptions = NodeTls(
+        world.disk.read_small,
+        lambda name, listener: value_now(MetadataImage(), config.settings, name, listener=listener),
+    )
+    if config.has_certificate_at(""):
+        encryptions.at("").contexts  # noqa: B018 (from now on there is one to be shown)
+    networks = NodeNetworks(world, encryptions)
+    counters = ListenerCounters()
+    to_brokers = networks.of_broker(
+        config.listeners[0].name,
+        lambda _host, _port: config.encrypts_clients,
+        lambda: counters,
+        encrypted=False,
+    ).network
+
+    def open_client() -> AsyncClient:
+        """Raises PegelError."""
+        return AsyncClient(
+            bootstrap,
+            network=to_brokers,
+            credentials=None if owner is None else owner.credentials(config),
+            options=ClientOptions(client_id="page", request_timeout=_REQUEST_TIMEOUT),
+        )
+
+    reader, writer = await asyncio.open_connection(sock=orders)
+    live = Live(open_client, clock, shows_groups=True)
+    load = Load(open_client, clock)
+    foreman = NodeControl(reader, writer)
+    workshop = FaultPage(foreman, load, live, clock)
+    site = PageSite(
+        live,
+        Desk(open_client),
+        lambda: (Access.CHANGE, ()),
+        {"workshop": True},
+        {**answers(schemas_of(config, clock)), **workshop.answers()},
+    )
+    about = text_page("the live page of a cluster: open it in a browser\n")
+    server = HttpServer(
+        networks.of_pages(counters, encrypted=False).network,
+        ThreadDiskQueue,
+        {"/": lambda _request: about},
+        {},
+        counters,
+        None if owner is None else owner.visitors(world),
+        site=site,
+    )
+    await server.start("", 0)
+    # When the password changes, exit; the next browser starts a new process with new clients.
+    ends = [foreman.listen()] if owner is None else [foreman.listen(), owner.until_replaced()]
+    tasks = [asyncio.create_task(end) for end in ends]
+    try:
+        await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED)
+    finally:
+        for task in tasks:
+            task.cancel()
+        await site.close()
+        await server.close()
+        await load.close()
+
+
+def run_page(
+    bootstrap: str,
+    config: NodeConfig,
+    owner: Owner | None,
+    listening: socket.socket,
+    orders: socket.socket,
+) -> None:
+    """Run until the other end of ``orders`` is closed; ``config`` is that of any node.
+
+    ``owner``: the only user who may access the page, if clients must authenticate.
+    """
+    import uvloop
+
+    with asyncio.Runner(loop_factory=uvloop.new_event_loop) as runner:
+        runner.run(_serve(bootstrap, config, owner, listening, orders))

@@ -1,0 +1,97 @@
+"""The live page of a node: a client of the cluster that connects to the local broker first."""
+
+from __future__ import annotations
+
+import random
+from collections.abc import Callable, Collection
+from functools import cache
+
+from pegel.addons.schemas.reader import Schemas
+from pegel.addons.schemas.registry import Registry
+from pegel.client import AsyncClient
+from pegel.config import ClientOptions
+from pegel.errors import PegelError
+from pegel.metrics.listener import ListenerCounters
+from pegel.runtime import Clock, World
+from pegel.runtime.parsing.addresses import write_address
+from pegel.runtime.version import current_version
+from pegel.security.credentials import Credentials
+from pegel_broker.addons.page.viewers import ViewersClients
+from pegel_broker.config.node_config import (
+    REGISTRY_URL,
+    REGISTRY_USER,
+    NodeConfig,
+)
+from pegel_broker.monitoring.http.access import access_of, may_show_groups
+from pegel_broker.monitoring.metrics.parts import Parts
+from pegel_broker.security.sasl.sasl import BrokerCredentials
+from pegel_broker.security.tls import NodeNetworks
+from pegel_controller.metadata import MetadataImage
+from pegel_tools.addons.page.answers import answers
+from pegel_tools.addons.page.guard import Access
+from pegel_tools.addons.page.live import Live
+from pegel_tools.addons.page.site import PageSite
+
+
+def new_page(world: World, networks: NodeNetworks, look: Callable[[], Parts]) -> PageSite:
+    """``look`` returns the node's current components."""
+    config = look().config
+
+    def is_encrypted(host: str, port: int) -> bool:
+        brokers = _image(look()).brokers.values()
+        return any(b.encrypted for b in brokers if (b.host, b.port) == (host, port))
+
+    def open_client(credentials: Credentials | None) -> AsyncClient:
+        """Raises PegelError."""
+        brokers = sorted(
+            _image(look()).brokers.values(),
+            key=lambda b: (b.fenced, b.node_id != config.node_id, b.node_id),
+        )
+        if not brokers:
+            raise PegelError("this node has yet to hear of a broker")
+        encrypted = networks.of_broker(
+            config.listeners[0].name, is_encrypted, ListenerCounters, encrypted=False
+        )
+        return AsyncClient(
+            ",".join(write_address(b.host, b.port) for b in brokers),
+            options=ClientOptions(client_id="page", credentials=credentials),
+            network=encrypted.network,
+            clock=world.clock,
+            rng=random.Random(world.random.getrandbits(64)),
+        )
+
+    def open_own() -> AsyncClient:
+        return open_client(BrokerCredentials.of(_image(look())))
+
+    @cache  # each request asks, and these configs never change
+    def look_up() -> tuple[Access, Collection[str]]:
+        return access_of(config), _hosts(config)
+
+    clients = ViewersClients(config, open_own, open_client)
+    live = Live(
+        open_own,
+        world.clock,
+        shows_groups=may_show_groups(config),
+        is_outdated=lambda: look().is_out_of_touch,
+    )
+    about = {"node": config.node_id, "version": current_version()}
+    return PageSite(live, clients, look_up, about, answers(schemas_of(config, world.clock)))
+
+
+def schemas_of(config: NodeConfig, clock: Clock) -> Schemas | None:
+    """None if no schema registry is configured."""
+    url = config.value_at_start(REGISTRY_URL)
+    if not url:
+        return None
+    return Schemas(Registry(str(url), str(config.value_at_start(REGISTRY_USER) or "")), clock)
+
+
+def _image(parts: Parts) -> MetadataImage:
+    if parts.session is not None:
+        return parts.session.image
+    return parts.controller.image if parts.controller is not None else MetadataImage()
+
+
+def _hosts(config: NodeConfig) -> Collection[str]:
+    named = config.value_at_start("page.hosts")
+    return [str(name).lower() for name in named] if isinstance(named, list) else []

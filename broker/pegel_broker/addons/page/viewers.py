@@ -1,0 +1,89 @@
+"""The identity with which a node's live page accesses the cluster.
+
+The state of the cluster is requested as the node itself, as for its other pages. Records, groups
+and changes are requested with the viewer's own credentials, so that their ACLs apply.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import base64
+import binascii
+from collections.abc import Callable
+from contextlib import AbstractAsyncContextManager
+
+from pegel.client import AsyncClient
+from pegel.metrics.site import Asked
+from pegel.security.credentials import (
+    Credentials,
+    Plain,
+    Scram256,
+    Scram512,
+)
+from pegel_broker.config.node_config import NodeConfig
+from pegel_broker.monitoring.http.access import asks_who
+from pegel_tools.addons.page.desk import Desk, NotForYouError
+from pegel_tools.addons.page.guard import Access
+
+USERS_MAX = 16
+_WAYS: dict[str, Callable[[str, str], Credentials]] = {
+    "SCRAM-SHA-512": Scram512,
+    "SCRAM-SHA-256": Scram256,
+    "PLAIN": Plain,
+}
+_LOG_IN = (
+    "this cluster asks who reads and writes: set http.authentication=basic, and log in to this "
+    "page with a user's name and password"
+)
+
+
+def password_way(config: NodeConfig) -> Callable[[str, str], Credentials] | None:
+    """The best password mechanism that the brokers accept; None if there is none."""
+    return next((way for name, way in _WAYS.items() if name in config.mechanisms), None)
+
+
+class ViewersClients:
+    """``open_own`` opens the node's own client, ``open_client`` a user's or an anonymous one."""
+
+    def __init__(
+        self,
+        config: NodeConfig,
+        open_own: Callable[[], AsyncClient],
+        open_client: Callable[[Credentials | None], AsyncClient],
+    ) -> None:
+        self._config = config
+        self._open_client = open_client
+        self._own = Desk(open_own)
+        # Most recently used last.
+        self._users: dict[str, Desk] = {}
+
+    def client(self, asked: Asked, access: Access) -> AbstractAsyncContextManager[AsyncClient]:
+        if access is Access.LOOK:
+            return self._own.client(asked, access)
+        shown = asked.headers.get("authorization", "") if asks_who(self._config) else ""
+        desk = self._users.pop(shown, None)
+        if desk is None:
+            credentials = self._credentials(shown) if asks_who(self._config) else None
+            desk = Desk(lambda: self._open_client(credentials))
+        self._users[shown] = desk
+        return desk.client(asked, access)
+
+    def _credentials(self, shown: str) -> Credentials:
+        """Raises NotForYouError."""
+        way = password_way(self._config)
+        kind, _, text = shown.partition(" ")
+        if way is None or kind.lower() != "basic":
+            raise NotForYouError(_LOG_IN)
+        try:
+            user, _, password = base64.b64decode(text, validate=True).decode().partition(":")
+        except (binascii.Error, UnicodeDecodeError):
+            raise NotForYouError(_LOG_IN) from None
+        if len(self._users) >= USERS_MAX:
+            idle = next((name for name, desk in self._users.items() if not desk.is_open), None)
+            if idle is None:
+                raise NotForYouError(f"{USERS_MAX} users are at work here already")
+            del self._users[idle]
+        return way(user, password)
+
+    async def close(self) -> None:
+        await asyncio.gather(*(desk.close() for desk in (self._own, *self._users.values())))

@@ -1,0 +1,276 @@
+"""ShareFetch and ShareAcknowledge: share groups get records, and say what became of them.
+
+Version 2 adds the renewal of locks (KIP-1222) and a strict limit of records (KIP-1206).
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Iterable, Mapping
+from typing import Any, NamedTuple
+
+from pegel.protocol.api_keys import ApiKey
+from pegel.protocol.errors import ErrorCode
+from pegel.protocol.messages import share_acknowledge as a
+from pegel.protocol.messages import share_fetch as f
+from pegel.security.acl.rules import Operation, Resource
+from pegel_broker.addons.queues.handlers.share_groups import NOT_OFFERED, prepare_persister
+from pegel_broker.addons.queues.leader.fetch import Delivery
+from pegel_broker.addons.queues.leader.partition import (
+    Acknowledge,
+    AcknowledgeError,
+    Acknowledgement,
+)
+from pegel_broker.addons.queues.leader.sessions import FINAL, FIRST, Owner, Place, ShareSessionError
+from pegel_broker.addons.queues.state.records import SharePartitionKey
+from pegel_broker.coordinator.abilities import share_groups_offered
+from pegel_broker.handlers.context import Request
+from pegel_broker.handlers.registry import handles
+from pegel_broker.handlers.values import leader_endpoints
+
+# Acquire whole batches, even if they have more records than asked for.
+_WHOLE_BATCHES = 0
+_OFF = ErrorCode.UNSUPPORTED_VERSION
+_MOVED = (ErrorCode.NOT_LEADER_OR_FOLLOWER, ErrorCode.FENCED_LEADER_EPOCH)
+
+
+class _Outcome(NamedTuple):
+    error: ErrorCode
+    message: str | None = None
+
+
+_DONE = _Outcome(ErrorCode.NONE)
+Outcomes = dict[Place, _Outcome]
+
+
+@handles(ApiKey.SHARE_FETCH)
+async def share_fetch(request: Request) -> f.ShareFetchResponse:
+    message, broker = request.message, request.broker
+    assert isinstance(message, f.ShareFetchRequest)
+    if not share_groups_offered(broker.image):
+        return f.ShareFetchResponse(error_code=_OFF, error_message=NOT_OFFERED)
+    groups = broker.share_groups
+    owner = message.group_id or "", message.member_id or ""
+    epoch = message.share_session_epoch
+    await prepare_persister(broker)
+    try:
+        if epoch == FIRST and _said(message.topics):  # of a session that does not exist yet
+            raise ShareSessionError(ErrorCode.INVALID_REQUEST)
+        _follow(request, owner, epoch)
+    except ShareSessionError as error:
+        return f.ShareFetchResponse(error_code=error.code, error_message=str(error))
+    acknowledged = _acknowledge(request, owner, message.topics)
+    deliveries: Mapping[SharePartitionKey, Delivery] = {}
+    errors: dict[Place, ErrorCode] = {}
+    if epoch == FINAL:
+        _close(request, owner)
+    else:
+        named = _places(message.topics)
+        groups.sessions.change(owner, named, _forgotten(message))
+        allowed, errors = _readable(request, groups.sessions.places(owner))
+        if not message.is_renew_ack:
+            waiting, failed = groups.fetch(
+                *owner,
+                allowed,
+                max_records=message.max_records,
+                max_bytes=min(message.max_bytes, broker.replicas.options.answer_max_bytes),
+                max_wait=message.max_wait_ms / 1000,
+                whole=message.share_acquire_mode == _WHOLE_BATCHES,
+                waiting_from=message.waiting_from,
+            )
+            errors |= failed
+            deliveries = await waiting
+    outcomes = await _settled(acknowledged)
+    return _fetched(request, owner, deliveries, errors, outcomes)
+
+
+@handles(ApiKey.SHARE_ACKNOWLEDGE)
+async def share_acknowledge(request: Request) -> a.ShareAcknowledgeResponse:
+    message = request.message
+    assert isinstance(message, a.ShareAcknowledgeRequest)
+    if not share_groups_offered(request.broker.image):
+        return a.ShareAcknowledgeResponse(error_code=_OFF, error_message=NOT_OFFERED)
+    owner = message.group_id or "", message.member_id or ""
+    epoch = message.share_session_epoch
+    try:
+        if epoch == FIRST:
+            why = ErrorCode.INVALID_SHARE_SESSION_EPOCH if all(owner) else ErrorCode.INVALID_REQUEST
+            raise ShareSessionError(why)
+        _follow(request, owner, epoch)
+    except ShareSessionError as error:
+        return a.ShareAcknowledgeResponse(error_code=error.code, error_message=str(error))
+    acknowledged = _acknowledge(request, owner, message.topics)
+    if epoch == FINAL:
+        _close(request, owner)
+    outcomes = await _settled(acknowledged)
+    response = a.ShareAcknowledgeResponse(acquisition_lock_timeout_ms=_lock_ms(request, owner))
+    leaders: set[int] = set()
+    for (topic_id, partition), outcome in outcomes.items():
+        data = a.PartitionData(
+            partition_index=partition, error_code=outcome.error, error_message=outcome.message
+        )
+        if outcome.error in _MOVED:
+            data.current_leader = _leader(request, (topic_id, partition), leaders)
+        response.responses.append(
+            a.ShareAcknowledgeTopicResponse(topic_id=topic_id, partitions=[data])
+        )
+    response.node_endpoints = leader_endpoints(request, leaders, f.NodeEndpoint)
+    return response
+
+
+# -- sessions
+
+
+def _follow(request: Request, owner: Owner, epoch: int) -> None:
+    """Raises ShareSessionError."""
+    if not all(owner):
+        raise ShareSessionError(ErrorCode.INVALID_REQUEST)
+    groups = request.broker.share_groups
+    if epoch == FIRST:
+        most = request.broker.number_now("group.share.max.share.sessions")
+        ended = groups.sessions.open(owner, request.peer, most)
+        if ended is not None:
+            groups.release(ended)
+    else:
+        groups.sessions.follow(owner, epoch, request.peer)
+
+
+def _close(request: Request, owner: Owner) -> None:
+    groups = request.broker.share_groups
+    ended = groups.sessions.close(owner)
+    if ended is not None:
+        groups.release(ended)
+
+
+def _places(topics: Iterable[Any]) -> list[Place]:
+    return [(topic.topic_id, p.partition_index) for topic in topics for p in topic.partitions]
+
+
+def _forgotten(message: f.ShareFetchRequest) -> list[Place]:
+    return [(t.topic_id, p) for t in message.forgotten_topics_data for p in t.partitions]
+
+
+def _readable(
+    request: Request, places: Iterable[Place]
+) -> tuple[list[Place], dict[Place, ErrorCode]]:
+    """What the client is authorized to read, and the rest."""
+    authorizer, topics = request.broker.authorizer, request.broker.image.topics_by_id
+    allowed, refused = [], {}
+    for place in places:
+        topic = topics.get(place[0])
+        if (
+            authorizer is None
+            or topic is None
+            or authorizer.allows(
+                request.principal, request.address, Operation.READ, Resource.TOPIC, topic.name
+            )
+        ):
+            allowed.append(place)
+        else:
+            refused[place] = ErrorCode.TOPIC_AUTHORIZATION_FAILED
+    return allowed, refused
+
+
+# -- acknowledgements
+
+
+def _said(topics: Iterable[Any]) -> dict[Place, list[Acknowledgement]]:
+    """Only partitions with acknowledgements."""
+    return {
+        (topic.topic_id, p.partition_index): [
+            Acknowledgement(b.first_offset, b.last_offset, b.acknowledge_types, b.is_waiting)
+            for b in p.acknowledgement_batches
+        ]
+        for topic in topics
+        for p in topic.partitions
+        if p.acknowledgement_batches
+    }
+
+
+def _acknowledge(
+    request: Request, owner: Owner, topics: Iterable[Any]
+) -> dict[Place, _Outcome | asyncio.Future[ErrorCode]]:
+    found: dict[Place, _Outcome | asyncio.Future[ErrorCode]] = {}
+    message: Any = request.message
+    said = _said(topics)
+    allowed, refused = _readable(request, said)
+    found.update({place: _Outcome(error, error.message) for place, error in refused.items()})
+    for place in allowed:
+        renews = any(Acknowledge.RENEW in each.kinds for each in said[place])
+        if renews and not message.is_renew_ack:
+            found[place] = _Outcome(
+                ErrorCode.INVALID_REQUEST, "the request does not allow renewals"
+            )
+            continue
+        try:
+            found[place] = request.broker.share_groups.acknowledge(
+                SharePartitionKey(owner[0], *place), owner[1], said[place]
+            )
+        except AcknowledgeError as error:
+            found[place] = _Outcome(error.code, str(error))
+    return found
+
+
+async def _settled(found: Mapping[Place, _Outcome | asyncio.Future[ErrorCode]]) -> Outcomes:
+    outcomes = {}
+    for place, outcome in found.items():
+        if isinstance(outcome, _Outcome):
+            outcomes[place] = outcome
+        else:
+            error = await outcome
+            outcomes[place] = _Outcome(error, error.message) if error else _DONE
+    return outcomes
+
+
+# -- responses
+
+
+def _lock_ms(request: Request, owner: Owner) -> int:
+    return round(request.broker.share_groups.options(owner[0]).limits.lock_seconds * 1000)
+
+
+def _leader(request: Request, place: Place, leaders: set[int]) -> f.LeaderIdAndEpoch:
+    """Who leads the partition now (KIP-951)."""
+    topic = request.broker.image.topics_by_id.get(place[0])
+    state = None if topic is None else request.broker.image.partition(topic.name, place[1])
+    if state is None or state.leader == request.broker.node_id:
+        return f.LeaderIdAndEpoch(leader_id=-1, leader_epoch=-1)
+    leaders.add(state.leader)
+    return f.LeaderIdAndEpoch(leader_id=state.leader, leader_epoch=state.leader_epoch)
+
+
+def _fetched(
+    request: Request,
+    owner: Owner,
+    deliveries: Mapping[SharePartitionKey, Delivery],
+    errors: Mapping[Place, ErrorCode],
+    outcomes: Outcomes,
+) -> f.ShareFetchResponse:
+    found = {key[1:]: delivery for key, delivery in deliveries.items()}
+    found |= {place: Delivery(error) for place, error in errors.items()}
+    response = f.ShareFetchResponse(acquisition_lock_timeout_ms=_lock_ms(request, owner))
+    leaders: set[int] = set()
+    for place in dict.fromkeys([*found, *outcomes]):
+        error, acquired, batches = found.get(place, Delivery(ErrorCode.NONE))
+        outcome = outcomes.get(place, _DONE)
+        data = f.PartitionData(
+            partition_index=place[1],
+            error_code=error,
+            error_message=error.message if error else None,
+            acknowledge_error_code=outcome.error,
+            acknowledge_error_message=outcome.message,
+            records=batches or b"",
+            acquired_records=[
+                f.AcquiredRecords(
+                    first_offset=first, last_offset=last, delivery_count=deliveries_so_far
+                )
+                for first, last, deliveries_so_far in acquired
+            ],
+        )
+        if error in _MOVED or outcome.error in _MOVED:
+            data.current_leader = _leader(request, place, leaders)
+        response.responses.append(
+            f.ShareFetchableTopicResponse(topic_id=place[0], partitions=[data])
+        )
+    response.node_endpoints = leader_endpoints(request, leaders, f.NodeEndpoint)
+    return response

@@ -1,0 +1,78 @@
+"""DescribeSharePartitions: who works on what, in the partitions that this broker leads."""
+
+from __future__ import annotations
+
+import asyncio
+
+from pegel.protocol.api_keys import ApiKey
+from pegel.protocol.errors import ErrorCode
+from pegel.protocol.messages.describe_share_partitions import (
+    DescribeSharePartitionsRequest,
+    DescribeSharePartitionsResponse,
+    Holder,
+    SharePartition,
+    ShareTopic,
+)
+from pegel_broker.addons.queues.state.records import SharePartitionKey
+from pegel_broker.handlers.context import Broker, Request
+from pegel_broker.handlers.registry import handles
+
+
+@handles(ApiKey.DESCRIBE_SHARE_PARTITIONS)
+async def describe(request: Request) -> DescribeSharePartitionsResponse:
+    message = request.message
+    assert isinstance(message, DescribeSharePartitionsRequest)
+    return DescribeSharePartitionsResponse(
+        topics=[
+            await _topic(request.broker, message.group_id, name)
+            for name in dict.fromkeys(message.topics)
+        ]
+    )
+
+
+async def _topic(broker: Broker, group_id: str, name: str) -> ShareTopic:
+    topic = broker.image.topics_by_name.get(name)
+    if topic is None:
+        error = ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
+        return ShareTopic(topic_name=name, error_code=error, error_message=error.message)
+    keys = [
+        SharePartitionKey(group_id, topic.topic_id, number)
+        for number, state in enumerate(topic.partitions)
+        if state.leader == broker.node_id
+    ]
+    await asyncio.gather(*map(broker.share_groups.check_failures, keys))
+    return ShareTopic(topic_name=name, partitions=[_partition(broker, key) for key in keys])
+
+
+def _partition(broker: Broker, key: SharePartitionKey) -> SharePartition:
+    found = broker.share_groups.progress(key)
+    now = broker.world.clock.monotonic()
+    failing_offset, failed_deliveries = found.most_failed
+    return SharePartition(
+        partition_index=key.partition,
+        in_flight=found.in_flight,
+        max_in_flight=found.limits.max_locks,
+        given_up=found.failures.given_up,
+        last_given_up=found.failures.last_given_up,
+        redelivered=found.failures.redelivered,
+        rejected=found.failures.rejected,
+        lock_timeouts=found.failures.lock_timeouts,
+        idle_ms=-1 if found.acquired_at is None else int(1000 * (now - found.acquired_at)),
+        failing_offset=failing_offset,
+        failed_deliveries=failed_deliveries,
+        max_deliveries=found.limits.max_deliveries,
+        held_back=found.held_back,
+        skipped=found.failures.skipped,
+        dead_letter_topic=broker.share_groups.options(key.group_id).dead_letters.topic,
+        archiving=found.archiving,
+        archiving_problem=found.archiving_problem,
+        holders=[
+            Holder(
+                member_id=member_id,
+                records=held.records,
+                longest_offset=held.longest,
+                longest_ms=int(1000 * (now - held.since)),
+            )
+            for member_id, held in sorted(found.held.items())
+        ],
+    )

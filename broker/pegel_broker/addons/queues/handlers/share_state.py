@@ -1,0 +1,191 @@
+"""The persister of share groups (KIP-932): requests between brokers.
+
+InitializeShareGroupState, ReadShareGroupState, WriteShareGroupState, DeleteShareGroupState and
+ReadShareGroupStateSummary. Leaders of partitions read and write; group coordinators do the rest.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable
+from typing import Any
+
+from pegel.protocol.api_keys import ApiKey
+from pegel.protocol.errors import ErrorCode
+from pegel.protocol.messages import delete_share_group_state as d
+from pegel.protocol.messages import initialize_share_group_state as i
+from pegel.protocol.messages import read_share_group_state as r
+from pegel.protocol.messages import read_share_group_state_summary as s
+from pegel.protocol.messages import write_share_group_state as w
+from pegel.protocol.schema import Message
+from pegel_broker.addons.queues.state.records import (
+    SharePartitionKey,
+    ShareStateBatch,
+    ShareUpdateValue,
+)
+from pegel_broker.addons.queues.state.shard import Answer, ShareStateShard
+from pegel_broker.coordinator.runtime.effects import Effects, Moment
+from pegel_broker.coordinator.runtime.kinds import SHARE_STATES
+from pegel_broker.handlers.context import Broker, Request
+from pegel_broker.handlers.registry import handles
+
+# With the moment, the key, the partition's part of the request, and who waits.
+Operation = Callable[[ShareStateShard, Moment, SharePartitionKey, Any, object], Effects]
+
+
+async def _each(
+    request: Request,
+    operation: Operation,
+    topic_result: Callable[..., Any],
+    partition_result: Callable[[Any, Answer], Any],
+) -> list[Any]:
+    """Run the operation for every partition of the request, and collect the results in order."""
+    message: Any = request.message
+    asked = [
+        (topic.topic_id, p, SharePartitionKey(message.group_id, topic.topic_id, p.partition))
+        for topic in message.topics
+        for p in topic.partitions
+    ]
+    if request.is_for_brokers:
+        answers = await asyncio.gather(
+            *(_ask(request.broker, key, operation, p) for _, p, key in asked)
+        )
+    else:
+        answers = [Answer(ErrorCode.CLUSTER_AUTHORIZATION_FAILED)] * len(asked)
+    return [
+        topic_result(topic_id=topic_id, partitions=[partition_result(p, answer)])
+        for (topic_id, p, _), answer in zip(asked, answers, strict=True)
+    ]
+
+
+def _ask(
+    broker: Broker, key: SharePartitionKey, operation: Operation, asked: Any
+) -> asyncio.Future[Answer]:
+    coordinators = broker.coordinators
+    handle: asyncio.Future[Answer] = asyncio.get_running_loop().create_future()
+    error = coordinators.share_states.call(
+        coordinators.partition_of(SHARE_STATES, key.name),
+        lambda shard, now: operation(shard, now, key, asked, handle),
+    )
+    if error:
+        handle.set_result(Answer(error))
+    return handle
+
+
+def _result(cls: Callable[..., Any]) -> Callable[[Any, Answer], Any]:
+    def result(asked: Any, answer: Answer) -> Any:
+        return cls(
+            partition=asked.partition,
+            error_code=answer.error,
+            error_message=answer.error.message if answer.error else None,
+        )
+
+    return result
+
+
+@handles(ApiKey.READ_SHARE_GROUP_STATE)
+async def read_state(request: Request) -> Message:
+    def result(asked: r.PartitionData, answer: Answer) -> r.PartitionResult:
+        told: r.PartitionResult = _result(r.PartitionResult)(asked, answer)
+        if answer.stored is not None:
+            told.state_epoch = answer.stored.state_epoch
+            told.start_offset = answer.stored.start
+            told.state_batches = [
+                r.StateBatch(
+                    first_offset=b.first,
+                    last_offset=b.last,
+                    delivery_state=b.state,
+                    delivery_count=b.deliveries,
+                )
+                for b in answer.stored.batches
+            ]
+        return told
+
+    return r.ReadShareGroupStateResponse(
+        results=await _each(
+            request,
+            lambda shard, now, key, p, handle: shard.read(now, key, p.leader_epoch, handle),
+            r.ReadStateResult,
+            result,
+        )
+    )
+
+
+@handles(ApiKey.WRITE_SHARE_GROUP_STATE)
+async def write_state(request: Request) -> Message:
+    def write(
+        shard: ShareStateShard,
+        now: Moment,
+        key: SharePartitionKey,
+        p: w.PartitionData,
+        handle: object,
+    ) -> Effects:
+        value = ShareUpdateValue(
+            leader_epoch=p.leader_epoch,
+            start_offset=p.start_offset,
+            delivery_complete_count=p.delivery_complete_count,
+            state_batches=[
+                ShareStateBatch(
+                    first_offset=b.first_offset,
+                    last_offset=b.last_offset,
+                    delivery_state=b.delivery_state,
+                    delivery_count=b.delivery_count,
+                )
+                for b in p.state_batches
+            ],
+        )
+        return shard.write(now, key, p.state_epoch, value, handle)
+
+    return w.WriteShareGroupStateResponse(
+        results=await _each(request, write, w.WriteStateResult, _result(w.PartitionResult))
+    )
+
+
+@handles(ApiKey.INITIALIZE_SHARE_GROUP_STATE)
+async def initialize_state(request: Request) -> Message:
+    return i.InitializeShareGroupStateResponse(
+        results=await _each(
+            request,
+            lambda shard, now, key, p, handle: shard.initialize(
+                now, key, p.state_epoch, p.start_offset, handle
+            ),
+            i.InitializeStateResult,
+            _result(i.PartitionResult),
+        )
+    )
+
+
+@handles(ApiKey.DELETE_SHARE_GROUP_STATE)
+async def delete_state(request: Request) -> Message:
+    return d.DeleteShareGroupStateResponse(
+        results=await _each(
+            request,
+            lambda shard, _now, key, _p, handle: shard.delete(key, handle),
+            d.DeleteStateResult,
+            _result(d.PartitionResult),
+        )
+    )
+
+
+@handles(ApiKey.READ_SHARE_GROUP_STATE_SUMMARY)
+async def read_summary(request: Request) -> Message:
+    def result(asked: s.PartitionData, answer: Answer) -> s.PartitionResult:
+        told: s.PartitionResult = _result(s.PartitionResult)(asked, answer)
+        told.start_offset = -1
+        if answer.stored is not None:
+            told.state_epoch = answer.stored.state_epoch
+            told.leader_epoch = answer.stored.leader_epoch
+            told.start_offset = answer.stored.start
+            told.delivery_complete_count = answer.stored.completed
+        return told
+
+    def summary(
+        shard: ShareStateShard, _now: Moment, key: SharePartitionKey, _p: object, handle: object
+    ) -> Effects:
+        effects = Effects()
+        effects.reply(handle, shard.summary(key))
+        return effects
+
+    return s.ReadShareGroupStateSummaryResponse(
+        results=await _each(request, summary, s.ReadStateSummaryResult, result)
+    )

@@ -1,0 +1,84 @@
+"""Completes the records that a share partition has given up, once their dead letters are written.
+
+The order is what keeps a job from vanishing: the persister learns that it is being archived, its
+letter is written, and only then is it complete. The next leader repeats whatever is left, so a job
+may have two letters, but never none. Apache Kafka completes it after some failed attempts; here it
+waits for as long as it takes.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from collections.abc import Awaitable, Callable, Sequence
+
+from pegel.protocol.errors import ErrorCode
+from pegel_broker.addons.queues.leader.dead_letters import DeadLetterError
+from pegel_broker.addons.queues.leader.partition import GivenUp, SharePartition
+
+_log = logging.getLogger("pegel.broker")
+
+# Letters in one batch.
+LETTERS_MAX = 500
+# Seconds between attempts, which double up to the limit.
+RETRY_MIN, RETRY_MAX = 0.1, 2.0
+
+
+class Archiver:
+    """Works for the leader of the share partition ``name``.
+
+    Args:
+        persisted: completes when the persister has all changes so far, or with an error.
+        write: writes the letters of the first jobs and returns these; raises DeadLetterError.
+        on_change: called when records have become complete.
+
+    Attributes:
+        problem: why the last attempt has failed; "" if it has not.
+    """
+
+    def __init__(
+        self,
+        name: str,
+        persisted: Callable[[], Awaitable[ErrorCode]],
+        write: Callable[[Sequence[GivenUp]], Awaitable[Sequence[GivenUp]]],
+        on_change: Callable[[], None],
+    ) -> None:
+        self.problem = ""
+        self.task: asyncio.Task[None] | None = None
+        self._name = name
+        self._persisted = persisted
+        self._write = write
+        self._on_change = on_change
+
+    def start(self, core: SharePartition) -> None:
+        """If there is anything to do, and it is not running yet."""
+        if self.task is None and core.archiving:
+            self.task = asyncio.create_task(self._archive(core), name="write dead letters")
+            self.task.add_done_callback(self._on_done)
+
+    def _on_done(self, task: asyncio.Task[None]) -> None:
+        self.task = None
+        if not task.cancelled():
+            task.result()  # an unexpected error is logged by the event loop
+            self._on_change()
+
+    async def _archive(self, core: SharePartition) -> None:
+        pause = RETRY_MIN
+        while jobs := core.given_up(LETTERS_MAX):
+            try:
+                # Otherwise, the next leader could deliver a job again that has a dead letter.
+                if error := await self._persisted():
+                    raise DeadLetterError(f"the group's state cannot be stored: {error.message}")
+                written = await self._write(jobs)
+            except DeadLetterError as failure:
+                if str(failure) != self.problem:
+                    _log.warning("dead letters of %s wait: %s", self._name, failure)
+                self.problem = str(failure)
+                await asyncio.sleep(pause)
+                pause = min(2 * pause, RETRY_MAX)
+                continue
+            if self.problem:
+                _log.info("dead letters of %s no longer wait", self._name)
+            self.problem, pause = "", RETRY_MIN
+            core.on_archived(written)
+            self._on_change()

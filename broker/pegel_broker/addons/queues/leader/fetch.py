@@ -1,0 +1,106 @@
+"""A ShareFetch that waits until there are records for it, in any of its partitions."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Sequence
+from typing import NamedTuple, Protocol
+
+from pegel.protocol.errors import ErrorCode
+from pegel_broker.addons.queues.leader.partition import Acquired
+from pegel_broker.addons.queues.state.records import SharePartitionKey
+from pegel_broker.replication.purgatory import Delayed, Purgatory
+
+
+class Delivery(NamedTuple):
+    """From one partition: acquired records, and batches that contain them. Or an error."""
+
+    error: ErrorCode
+    acquired: Sequence[Acquired] = ()
+    batches: Sequence[memoryview] = ()
+
+
+class Queue(Protocol):
+    """Where a fetch waits for its turn."""
+
+    def leave(self, fetch: ShareFetch) -> None: ...
+
+
+class ShareFetch(Delayed):
+    """Partitions call ``deliver`` or ``refuse``; ``future`` has what they gave, by partition.
+
+    It takes from all partitions that have something when it is ``started``. If there are none, it
+    takes from the first that has.
+    """
+
+    __slots__ = ("_found", "_purgatory", "_queues", "future", "is_waiting", "max_bytes",
+                 "max_records", "member", "waiting_from", "whole")  # fmt: skip
+    kind = "share_fetch"
+
+    def __init__(
+        self,
+        purgatory: Purgatory,
+        deadline: float,
+        member: str,
+        *,
+        max_records: int,
+        max_bytes: int,
+        whole: bool,
+        waiting_from: int = 0,
+    ) -> None:
+        super().__init__(deadline)
+        self.member = member
+        # What it still takes.
+        self.max_records = max_records
+        self.max_bytes = max_bytes
+        self.whole = whole
+        # From this delivery on, the member says when it begins a record; 0: it never does.
+        self.waiting_from = waiting_from
+        self.is_waiting = False
+        self._purgatory = purgatory
+        self._queues: list[Queue] = []
+        self._found: dict[SharePartitionKey, Delivery] = {}
+        self.future: asyncio.Future[dict[SharePartitionKey, Delivery]] = (
+            purgatory.loop.create_future()
+        )
+
+    @property
+    def takes_more(self) -> bool:
+        return not (self.done or self.future.done()) and self.max_records > 0 and self.max_bytes > 0
+
+    @property
+    def has_records(self) -> bool:
+        return any(delivery.acquired for delivery in self._found.values())
+
+    def join(self, queue: Queue) -> None:
+        self._queues.append(queue)
+
+    def deliver(self, key: SharePartitionKey, delivery: Delivery) -> None:
+        self._found[key] = delivery
+        self.max_records -= sum(each.last - each.first + 1 for each in delivery.acquired)
+        self.max_bytes -= sum(map(len, delivery.batches))
+        if self.is_waiting:
+            self._finish()
+
+    def started(self) -> None:
+        """Every partition has been asked once."""
+        if self._found or self.deadline <= self._purgatory.loop.time() or not self._queues:
+            self._finish()
+            return
+        self.is_waiting = True
+        self._purgatory.add(self)
+        # The client may disconnect before there is anything.
+        self.future.add_done_callback(lambda _: self._finish())
+
+    def on_timeout(self) -> None:
+        self._finish(in_purgatory=False)
+
+    def _finish(self, *, in_purgatory: bool = True) -> None:
+        if self.is_waiting and in_purgatory and not self.done:
+            self._purgatory.finished()
+        self.done = True
+        queues, self._queues = self._queues, []
+        for queue in queues:
+            queue.leave(self)
+        if not self.future.done():
+            self.future.set_result(self._found)

@@ -1,0 +1,85 @@
+"""Elections: one of several candidates is in charge, and all can see which."""
+
+from __future__ import annotations
+
+from collections.abc import AsyncGenerator
+from typing import NamedTuple
+
+from pegel.addons.locks import places
+from pegel.addons.locks.exclusive import Exclusive
+from pegel.addons.locks.ownership import Ownership
+from pegel.addons.locks.watching import Watch
+from pegel.errors import OffsetOutOfRangeError
+from pegel.protocol.messages.watch_state import StateRange
+from pegel.protocol.shared_state import prefix_end, queue_prefix
+
+
+class Leader(NamedTuple):
+    """Who is in charge: ``me`` as that candidate gave it, and the fencing token."""
+
+    me: str
+    token: int
+
+
+class Election(Exclusive):
+    """An office that one of several candidates has. Use it with ``async with``::
+
+        async with client.election("scheduler", me="host-1") as leadership:  # waits to be elected
+            await lead()
+
+    Leaving the block resigns. If the office may be lost, the task in the block is cancelled, and
+    the block ends with a ``LockLostError``: see ``Lock``, which works the same way.
+    """
+
+    async def campaign(self, timeout: float | None = None) -> Ownership:
+        """Wait to be elected where a block does not fit the code; ``resign()`` what it returns.
+
+        Args:
+            timeout: seconds to wait while another candidate is in charge; by default, that of
+                ``client.election``.
+
+        Raises:
+            LockTimeoutError: another candidate is still in charge after ``timeout`` seconds.
+            PegelError: the cluster refuses, or does not respond.
+        """
+        return await self._turns.take(self._contest, timeout)
+
+    async def leader(self) -> Leader | None:
+        """Who is in charge now; ``None``: nobody."""
+        _, leader, _ = await self._first()
+        return leader
+
+    async def observe(self) -> AsyncGenerator[Leader | None, None]:
+        """Who is in charge now, and then each time that changes; needs no candidacy.
+
+        A leader that was in charge for a moment only may be left out.
+        """
+        prefix = queue_prefix(self._contest.kind.value, self._contest.name)
+        known: Leader | None = None
+        is_first = True
+        while True:
+            key, leader, revision = await self._first()
+            if is_first or leader != known:
+                yield leader
+            is_first, known = False, leader
+            whole = StateRange(key=prefix, range_end=prefix_end(prefix))
+            with Watch(self._turns.watches, StateRange(key=key) if key else whole) as watch:
+                await _until_changed(watch, revision + 1)
+
+    async def _first(self) -> tuple[str, Leader | None, int]:
+        """The key of the one in charge, who that is, and the revision of the state."""
+        contest = self._contest
+        request = places.members(contest.kind, contest.name, limit=1)
+        response = await self._turns.requests.transact(request, str(contest))
+        for entry in response.results[0].entries:
+            leader = Leader(entry.value.decode(errors="replace"), entry.create_revision)
+            return entry.key, leader, response.revision
+        return "", None, response.revision
+
+
+async def _until_changed(watch: Watch, revision: int) -> None:
+    """Return at the first change, and after some seconds, as the broker may be behind."""
+    try:
+        await watch.poll(revision)
+    except OffsetOutOfRangeError:
+        return

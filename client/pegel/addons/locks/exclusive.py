@@ -1,0 +1,30 @@
+"""What locks and elections have in common: a block that only one owner is in at a time."""
+
+from __future__ import annotations
+
+from types import TracebackType
+
+from pegel.addons.locks.ownership import Ownership
+from pegel.addons.locks.turns import Contest, Turns
+
+
+class Exclusive:
+    """Something that one owner has at a time, for the length of an ``async with`` block."""
+
+    def __init__(self, turns: Turns, contest: Contest) -> None:
+        self._turns, self._contest = turns, contest
+
+    async def __aenter__(self) -> Ownership:
+        return await self._turns.enter(self._contest)
+
+    async def __aexit__(
+        self,
+        kind: type[BaseException] | None,
+        error: BaseException | None,
+        traceback: TracebackType | None,
+    ) -> None:
+        await self._turns.exit(self._contest, error)
+
+    async def abandon(self, ownership: Ownership) -> None:
+        """Give back what ``__aenter__`` has returned, as there will be no block."""
+        await self._turns.abandon(ownership)

@@ -1,0 +1,165 @@
+"""What the owner of a lock has: its token, and the news that the lock may be lost."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Awaitable, Callable
+from contextlib import suppress
+
+from pegel.addons.locks.places import Place
+from pegel.addons.locks.session import Session
+from pegel.errors import LockError, LockLostError
+
+
+class Loss:
+    """An event: the lock may belong to somebody else soon. It is set before that can happen."""
+
+    def __init__(self, session: Session) -> None:
+        self._session, self._decided = session, asyncio.Event()
+        self._is_lost = False
+
+    def is_set(self) -> bool:
+        """Whether the lock may be lost. Reads the clock, so it is right even after a pause."""
+        return self._is_lost or (not self._decided.is_set() and self._session.is_over)
+
+    async def wait(self, timeout: float | None = None) -> bool:
+        """Wait until it is set.
+
+        ``False``: it is not set after ``timeout`` seconds, or the lock was released.
+        """
+        with suppress(TimeoutError):
+            async with asyncio.timeout(timeout):
+                await self._decided.wait()
+        return self.is_set()
+
+    def mark_set(self) -> None:
+        self._is_lost = True
+        self._decided.set()
+
+    def mark_released(self) -> None:
+        """It can no longer be lost: nobody has to wait for that."""
+        self._decided.set()
+
+
+class Ownership:
+    """A lock that this client has, or an office that it was elected to.
+
+    Attributes:
+        name: of the lock or election.
+        key: its entry in shared state.
+        token: the fencing token; each owner has a higher one than all before.
+        lost: an event (``is_set``, ``wait``) that is set before anybody else can be the owner.
+    """
+
+    def __init__(
+        self,
+        what: str,
+        name: str,
+        place: Place,
+        session: Session,
+        leave: Callable[[], Awaitable[None]],
+    ) -> None:
+        self.name, self.token, self.lost = name, place.revision, Loss(session)
+        self.key = place.key
+        self._what, self._session, self._leave = what, session, leave
+        self.is_released = self._is_gone = False
+        # Who runs the block, and how often each was being cancelled when it began.
+        self._tasks: dict[asyncio.Task[object], int] = {}
+        self._cancelled: asyncio.Task[object] | None = None
+        session.on_end(self._on_lost)
+
+    def __repr__(self) -> str:
+        return f"<{self._what}, token {self.token}{', lost' * self.lost.is_set()}>"
+
+    def check(self) -> None:
+        """Do nothing while this client is the owner; call it before each step that needs the lock.
+
+        It costs no request. A process can still be stopped right after it, so let what you write to
+        check the token as well.
+
+        Raises:
+            LockLostError: somebody else may be the owner soon, or is already.
+            LockError: it was released.
+            ClosedError: this process is a fork of the one that has the lock.
+        """
+        self._session.check_process()
+        if self.is_released:
+            raise LockError(f"{self._what} was released: take it again before you go on")
+        if self.lost.is_set():
+            raise self._lost_error()
+
+    def time_left(self) -> float:
+        """Seconds in which nobody else can be the owner, even if this client cannot reach anybody.
+
+        After ``lost`` is set, this is the time to stop work in; 0: somebody else may be the owner.
+        """
+        return 0.0 if self.is_released or self._is_gone else self._session.time_left
+
+    async def release(self) -> None:
+        """Let the next one have it. If no controller responds, that is done in the background."""
+        if not self.is_released:
+            self.is_released = True
+            self._session.forget(self._on_lost)
+            self.lost.mark_released()
+            await self._leave()
+
+    async def resign(self) -> None:
+        """``release``, as it is called in elections."""
+        await self.release()
+
+    def on_gone(self) -> LockLostError:
+        """The cluster says that somebody else may be the owner; the error for it."""
+        self._is_gone = True
+        self._on_lost()
+        return self._lost_error()
+
+    # -- blocks
+
+    def cancel_when_lost(self, *tasks: asyncio.Task[object]) -> None:
+        """From now on, the first of ``tasks`` that goes on must not do so without the lock."""
+        self._tasks = {task: task.cancelling() for task in tasks}
+        if self.lost.is_set():  # the process stood still just now
+            self._cancel()
+
+    async def leave_block(self, error: BaseException | None) -> None:
+        """The block has ended, perhaps with an error.
+
+        Raises:
+            LockLostError: the block went on, or was cancelled, after the lock was lost.
+        """
+        was_lost = self.lost.is_set() and not self.is_released
+        tasks, self._tasks = self._tasks, {}
+        was_ours = is_unwanted = False
+        if self._cancelled in tasks:
+            if error is None:  # the cancellation may still be on its way
+                with suppress(asyncio.CancelledError):
+                    await asyncio.sleep(0)
+            # Whether somebody else has cancelled it too.
+            is_unwanted = self._cancelled.uncancel() > tasks[self._cancelled]
+            was_ours = isinstance(error, asyncio.CancelledError) and not is_unwanted
+        await self.release()
+        if is_unwanted and error is None:
+            raise asyncio.CancelledError
+        if was_lost and (error is None or was_ours):
+            raise self._lost_error() from error
+        if was_lost and error is not None:
+            error.add_note(str(self._lost_error()))
+
+    def _on_lost(self) -> None:
+        self.lost.mark_set()
+        if asyncio.current_task() not in self._tasks:
+            self._cancel()
+
+    def _cancel(self) -> None:
+        """Once: ``leave_block`` takes back one cancellation, and others are somebody else's."""
+        task = next((task for task in self._tasks if not task.done()), None)
+        if task is not None and self._cancelled is None:
+            self._cancelled = task
+            task.cancel()
+
+    def _lost_error(self) -> LockLostError:
+        reason = "the cluster has taken it away" if self._is_gone else self._session.reason
+        return LockLostError(
+            f"{self._what} is lost: {reason}. Somebody else may have it now, so stop, check what "
+            "was left half done, and take it again"
+        )

@@ -1,0 +1,85 @@
+"""Writes the jobs that a worker gives up to a topic."""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Awaitable, Callable
+from typing import Protocol
+
+from pegel.addons.queues.job import Headers, Job
+from pegel.errors import RecordTooLargeError
+from pegel.protocol import dead_letters as names
+from pegel.types import RecordMetadata
+
+_log = logging.getLogger("pegel.consumer")
+
+# Characters of an error that a dead letter has at most.
+_ERROR_MAX = 1_000
+
+
+class LetterProducer(Protocol):
+    """What is needed of a producer."""
+
+    def send(
+        self, topic: str, value: bytes | None, *, key: bytes | None, headers: Headers
+    ) -> Awaitable[RecordMetadata]: ...
+
+    async def close(self) -> None: ...
+
+
+def describe_error(error: BaseException) -> str:
+    """As in the last line of a traceback."""
+    try:
+        return f"{type(error).__name__}: {error}".removesuffix(": ")
+    except Exception:  # its ``__str__`` is the user's code
+        return type(error).__name__
+
+
+def letter_headers(job: Job, group: str, error: str, attempts: int) -> Headers:
+    """Pegel's own, and those that brokers write (KIP-1191): one reader understands both kinds."""
+    texts = {
+        names.ORIGIN: job.origin,
+        names.ATTEMPTS: attempts,
+        names.TOPIC: job.topic,
+        names.PARTITION: job.partition,
+        names.OFFSET: job.offset,
+        names.GROUP: group,
+        names.DELIVERY_COUNT: job.deliveries,
+        names.MESSAGE: error[:_ERROR_MAX],
+    }
+    return tuple((name, str(text).encode(errors="replace")) for name, text in texts.items())
+
+
+class DeadLetters:
+    """The topic for the dead letters of one group. ``new_producer`` is called for the first."""
+
+    def __init__(self, topic: str, group: str, new_producer: Callable[[], LetterProducer]) -> None:
+        self.topic = topic
+        self._group = group
+        self._new_producer = new_producer
+        self._producer: LetterProducer | None = None
+
+    async def write(self, job: Job, error: str, attempts: int) -> None:
+        """A copy of the job; if that is too large, a letter that only says where the job is.
+
+        Raises:
+            PegelError: no letter may have been written.
+        """
+        if self._producer is None:
+            self._producer = self._new_producer()
+        send = self._producer.send
+        headers = letter_headers(job, self._group, error, attempts)
+        try:
+            await send(self.topic, job.value, key=job.key, headers=(*job.headers, *headers))
+        except RecordTooLargeError:
+            await send(self.topic, None, key=None, headers=headers)
+            _log.warning(
+                "the job %s is too large for %r, so its dead letter only says where it is. Raise "
+                "max.message.bytes of that topic to get copies of such jobs",
+                job.origin,
+                self.topic,
+            )
+
+    async def close(self) -> None:
+        if self._producer is not None:
+            await self._producer.close()

@@ -1,0 +1,165 @@
+"""Keeps the jobs that a worker has from one broker: renews their locks, and says what they do.
+
+A worker that dies loses all of its jobs, and the broker counts a delivery for each. Only those that
+it was working on can be the cause. So the broker is told which jobs merely wait, and counts no
+delivery for these. That costs a request before each job, and is therefore not done for first
+deliveries: they count in any case.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from contextlib import suppress
+from dataclasses import dataclass
+
+from pegel.addons.queues.job import Job, Outcome
+from pegel.addons.queues.member import Place
+from pegel.addons.queues.share_session import Said, ShareSession
+from pegel.errors import PegelError
+from pegel.runtime.patience import Bell
+
+_log = logging.getLogger("pegel.consumer")
+
+# Seconds until locks of unknown length are looked at.
+_LOOK = 1.0
+# Of the time that a lock lasts, when it is renewed.
+_RENEWED_AFTER = 1 / 3
+
+
+@dataclass(slots=True, eq=False)
+class Held:
+    """A job that a broker has locked for this worker.
+
+    Attributes:
+        losses: those of its session and partition when it came.
+        is_waiting: the broker knows, or is about to hear, that nobody works on it.
+        has_waited: that is so, or has been.
+    """
+
+    job: Job
+    keeper: Keeper
+    losses: int
+    is_waiting: bool
+    has_waited: bool
+
+    @property
+    def place(self) -> Place:
+        return self.job.topic_id, self.job.partition
+
+    @property
+    def key(self) -> tuple[Place, int]:
+        return self.place, self.job.offset
+
+    @property
+    def is_lost(self) -> bool:
+        """Whether the broker has taken it back."""
+        return not self.keeper.holds(self)
+
+
+class Keeper:
+    """The jobs of one session; ``run`` it in a task."""
+
+    def __init__(self, session: ShareSession) -> None:
+        self.session = session
+        self._held: dict[tuple[Place, int], Held] = {}
+        # Jobs that have begun or ceased to wait, and the broker does not know yet.
+        self._changed: dict[tuple[Place, int], Held] = {}
+        # How many changes the broker has to know before the next job begins, and how many it does.
+        self._urgent = self._told = 0
+        self._has_news = asyncio.Event()
+        self._on_told = Bell()
+        self._is_stopped = False
+
+    def add(self, job: Job, *, is_waiting: bool) -> Held:
+        """A job that has just come. If it was here before, that delivery is lost."""
+        losses = self.session.losses_in((job.topic_id, job.partition))
+        held = Held(job, self, losses, is_waiting, has_waited=is_waiting)
+        self._held[held.key] = held
+        return held
+
+    def holds(self, held: Held) -> bool:
+        is_latest = self._held.get(held.key) is held
+        return is_latest and held.losses == self.session.losses_in(held.place)
+
+    def set_waiting(self, held: Held, *, is_waiting: bool) -> None:
+        if held.is_waiting != is_waiting and not held.is_lost:
+            held.is_waiting, held.has_waited = is_waiting, True
+            self._changed[held.key] = held
+            self._urge()
+
+    def settle(self, held: Held, outcome: Outcome, *, is_waiting: bool = False) -> None:
+        """A broker refuses all that it is told about a partition if one of the jobs is lost."""
+        if held.is_lost:
+            _log.info("%s has given %s to others meanwhile", self.session.node, held.job.origin)
+            return
+        del self._held[held.key]
+        self.session.say(held.place, held.job.offset, Said(outcome, is_waiting))
+        if held.has_waited:  # or a crash in the next job would count against this one
+            self._urge()
+
+    def give_back_all(self) -> None:
+        """Nobody has failed at them, so these deliveries do not count."""
+        for held in list(self._held.values()):
+            self.settle(held, Outcome.RELEASE, is_waiting=True)
+
+    def tell_soon(self) -> None:
+        """Otherwise, outcomes go with the next request for jobs or the next renewal."""
+        self._has_news.set()
+
+    def _urge(self) -> None:
+        self._urgent += 1
+        self.tell_soon()
+
+    @property
+    def is_behind(self) -> bool:
+        """Whether the broker would count the wrong deliveries if this worker died now."""
+        return self._told < self._urgent
+
+    async def catch_up(self) -> None:
+        """Wait until the broker knows what is urgent now, or the jobs are lost."""
+        urgent = self._urgent
+        while self._told < urgent and not self._is_stopped:
+            await self._on_told.wait()
+
+    async def run(self) -> None:
+        """Long work, and jobs that wait for it, must not look as if this worker had died.
+
+        Nor must jobs that are done: it may be long until this broker is asked for more.
+        """
+        now = asyncio.get_running_loop().time
+        renewed = now()
+        while not self._is_stopped:
+            due = renewed + (self.session.lock_seconds * _RENEWED_AFTER or _LOOK)
+            with suppress(TimeoutError):
+                async with asyncio.timeout_at(due):
+                    await self._has_news.wait()
+            self._has_news.clear()
+            is_due = now() >= due
+            if is_due:
+                renewed = now()
+            if not self._is_stopped:
+                await self._tell(renew_all=is_due)
+
+    async def _tell(self, *, renew_all: bool) -> None:
+        urgent = self._urgent
+        try:
+            await self.session.tell()
+            if renew_all or self._changed:
+                await self.session.renew(lambda: self._take_renewals(everything=renew_all))
+        except PegelError as error:
+            _log.info("cannot renew locks at %s: %s", self.session.node, error)
+        self._told = urgent
+        self._on_told.ring()
+
+    def _take_renewals(self, *, everything: bool) -> list[tuple[Place, int, bool]]:
+        chosen, self._changed = self._changed, {}
+        if everything:
+            chosen = self._held = {k: held for k, held in self._held.items() if not held.is_lost}
+        return [(*key, held.is_waiting) for key, held in chosen.items() if not held.is_lost]
+
+    def stop(self) -> None:
+        """Let ``run`` end after the request that is on its way."""
+        self._is_stopped = True
+        self._has_news.set()
+        self._on_told.ring()

@@ -1,0 +1,205 @@
+"""A topic as a work queue: a loop over the jobs for one worker of a share group.
+
+A job is accepted only on evidence that it was done. Without any, it is given back.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import sys
+from collections.abc import AsyncIterator
+from contextlib import suppress
+from types import TracebackType
+
+from pegel.addons.queues.dead_letters import describe_error
+from pegel.addons.queues.job import Job, Outcome
+from pegel.addons.queues.keeper import Held
+from pegel.addons.queues.loop import AsyncJobIterator, Loop, Progress
+from pegel.addons.queues.supply import Supply
+from pegel.errors import ClosedError, ConcurrentReadError, PegelError
+from pegel.runtime.patience import retrieve
+
+_log = logging.getLogger("pegel.consumer")
+
+_INTERRUPTED = "the loop over the queue was interrupted, probably by an exception"
+_INTERCEPTED = (
+    "the loop ended before it got the job, perhaps by an exception in map() or the like; loop over "
+    "the queue itself, or use client.work"
+)
+_STILL_IN_BODY = "the loop that got it has not come back for the next job"
+_NOT_CLOSED = "the queue was not closed; use it in a `with` block"
+
+
+class Queue:
+    """Jobs from topics, which any number of workers share.
+
+    Use it with ``async with``, and loop over it::
+
+        async with client.queue("jobs", group="workers") as queue:
+            async for job in queue:
+                await work(job.value)
+
+    A job is done when the loop comes back for the next one, or is left with ``break`` or
+    ``return``. An exception that ends the loop gives it back, and another worker gets it; so does
+    ``job.release()``. After ``job.reject()`` nobody does. While a job takes long, its lock is
+    renewed.
+
+    So do not hand jobs to tasks or threads: ``client.work`` runs several at a time.
+    """
+
+    def __init__(self, supply: Supply, *, prefetch: int) -> None:
+        self._supply = supply
+        self._prefetch = prefetch
+        self._current: Held | None = None  # being worked on
+        self._loop = Loop()  # that has it
+        self._event_loop: asyncio.AbstractEventLoop | None = None  # None: it was never used
+        self._is_reading = False
+        self._stopped = False
+        self._closing: asyncio.Task[None] | None = None
+
+    def __del__(self) -> None:
+        """Otherwise its tasks would keep its jobs locked for as long as the process lives."""
+        if self._event_loop is not None and self._closing is None and not self._supply.is_foreign:
+            with suppress(RuntimeError):  # the event loop is closed
+                self._event_loop.call_soon_threadsafe(self._start_closing, _NOT_CLOSED)
+
+    async def __aenter__(self) -> Queue:
+        return self
+
+    async def __aexit__(
+        self,
+        kind: type[BaseException] | None,
+        error: BaseException | None,
+        traceback: TracebackType | None,
+    ) -> None:
+        await self._close(error=error)
+
+    def __aiter__(self) -> AsyncIterator[Job]:
+        return AsyncJobIterator(self.next_job)
+
+    async def __anext__(self) -> Job:
+        """The next job; calling this means that the previous one is done.
+
+        Raises:
+            PegelError: the group or a topic cannot be used.
+        """
+        return await self.next_job(Loop())
+
+    async def next_job(self, loop: Loop) -> Job:
+        """As ``__anext__``, for this loop."""
+        if self._closing is not None:
+            raise ClosedError("the queue is closed")
+        if self._is_reading:
+            raise ConcurrentReadError("each worker needs a queue of its own")
+        self._event_loop = asyncio.get_running_loop()
+        self._is_reading = True
+        try:
+            # The body of a loop may take more jobs with ``next``.
+            if (self._loop.progress, loop.progress) == (Progress.IN_BODY, Progress.UNSEEN):
+                loop = self._loop
+            await self._finish(doubt="" if loop is self._loop else self._doubt(""))
+            self._loop = loop
+            self._current = await self._begin_next()
+            return self._current.job
+        finally:
+            self._is_reading = False
+
+    async def _begin_next(self) -> Held:
+        supply = self._supply
+        while not self._stopped:
+            if not supply.fetched:
+                await supply.fetch(self._prefetch)
+                continue
+            held = supply.fetched[0]  # it stays there if this call is cancelled
+            if supply.is_used_up(held):
+                await supply.give_up_lost(held)
+            elif await supply.begin(held) and not self._stopped:
+                return supply.fetched.popleft()
+            supply.fetched.popleft()
+        raise StopAsyncIteration
+
+    # -- what became of a job
+
+    def _doubt(self, if_unseen: str) -> str:
+        """Why the current job may not be done; empty if it is."""
+        match self._loop.progress:
+            case Progress.LEFT_BY_BREAK:
+                return ""
+            case Progress.UNSEEN:
+                return if_unseen
+            case Progress.IN_BODY:
+                return _STILL_IN_BODY
+            case Progress.INTERRUPTED:
+                return _INTERRUPTED
+            case Progress.INTERCEPTED:
+                return _INTERCEPTED
+
+    async def _finish(self, doubt: str, error: BaseException | None = None) -> None:
+        """Decide what became of the current job; the next request tells the broker."""
+        held, self._current = self._current, None
+        if held is None:
+            return
+        job, supply = held.job, self._supply
+        why = (
+            "the worker rejected it" if job.outcome is Outcome.REJECT else "the worker released it"
+        )
+        if job.outcome is Outcome.ACCEPT and (doubt or error is not None):
+            job.outcome, why = Outcome.RELEASE, doubt
+            if error is None:
+                _log.warning("the job %s does not count as done: %s", job.origin, doubt)
+        job.is_settled = True
+        is_used_up = supply.has_dead_letters and supply.is_last_delivery(held)
+        if job.outcome is Outcome.REJECT or (job.outcome is Outcome.RELEASE and is_used_up):
+            try:
+                why = why if error is None else describe_error(error)
+                await supply.give_up(held, why, job.deliveries)
+            except BaseException:
+                supply.give_back(held)
+                raise
+        else:
+            supply.settle(held, job.outcome)
+
+    # -- the end
+
+    def stop(self) -> None:
+        """End the loop once it asks for the next job; from any thread, or a signal.
+
+        So the job that it has is done. A loop that waits for jobs ends within a second.
+        """
+        self._stopped = True
+
+    async def close(self) -> None:
+        """Tell what became of the current job, give back those that wait, and leave the group.
+
+        While an exception is being handled, as in a ``finally`` block, the job is not done.
+        """
+        await self._close(error=sys.exception())
+
+    async def close_with_client(self) -> None:
+        """Close a queue that may have been forgotten."""
+        await self._close(if_unseen=_NOT_CLOSED)
+
+    async def _close(self, *, error: BaseException | None = None, if_unseen: str = "") -> None:
+        closing = self._start_closing(if_unseen, error)
+        if not closing.done():
+            await closing
+
+    def _start_closing(
+        self, if_unseen: str, error: BaseException | None = None
+    ) -> asyncio.Task[None]:
+        if self._closing is None:
+            self._stopped = True  # a loop that waits for jobs ends
+            ending = self._end(self._doubt(if_unseen), error)
+            self._closing = asyncio.create_task(ending, name="close a queue")
+            self._closing.add_done_callback(retrieve)
+        return self._closing
+
+    async def _end(self, doubt: str, error: BaseException | None) -> None:
+        try:
+            await self._finish(doubt, error)
+        except PegelError as failure:
+            _log.warning("a job stays in the queue, as it has no dead letter: %s", failure)
+            raise
+        finally:
+            await self._supply.close()

@@ -1,0 +1,371 @@
+"""A share session with one broker: takes jobs from the partitions that it leads.
+
+Requests of a session follow each other; what became of earlier jobs goes with the next one. The
+session belongs to its connection: if that breaks, the broker gives the jobs to others.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import uuid
+from collections import Counter
+from collections.abc import Callable, Iterable, Mapping
+from typing import Any, NamedTuple
+
+from pegel.addons.queues.job import Job, Outcome
+from pegel.addons.queues.member import Place
+from pegel.cluster.cluster import Cluster
+from pegel.cluster.network.pool import Endpoint
+from pegel.errors import (
+    PegelError,
+    UnsupportedVersionError,
+    broker_error,
+    error_name,
+    to_error_code,
+)
+from pegel.protocol.errors import ErrorCode
+from pegel.protocol.messages import share_acknowledge as a
+from pegel.protocol.messages import share_fetch as f
+from pegel.protocol.record_batch import decode_batch
+from pegel.protocol.record_batch.batch import iter_batches
+from pegel.runtime.plurals import counted
+
+_log = logging.getLogger("pegel.consumer")
+
+_FIRST, _FINAL = 0, -1
+_HIGHEST = 2**31 - 1
+_MAX_BYTES = 50 << 20
+# The first version that can renew locks.
+_RENEWS_FROM = 2
+_STRICT = 1  # never more records than asked for
+_LOST = (
+    ErrorCode.SHARE_SESSION_NOT_FOUND,
+    ErrorCode.INVALID_SHARE_SESSION_EPOCH,
+    ErrorCode.SHARE_SESSION_LIMIT_REACHED,
+)
+_MOVED = (
+    ErrorCode.NOT_LEADER_OR_FOLLOWER,
+    ErrorCode.FENCED_LEADER_EPOCH,
+    ErrorCode.UNKNOWN_TOPIC_ID,
+    ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
+    ErrorCode.KAFKA_STORAGE_ERROR,
+)
+
+
+class Said(NamedTuple):
+    """About one job. ``is_waiting``: nobody works on it, so its delivery need not count."""
+
+    outcome: Outcome
+    is_waiting: bool = False
+
+
+class ShareSession:
+    """Begins anew after each problem.
+
+    Attributes:
+        losses: how often that happened. The broker has given all jobs from before to others.
+        lock_seconds: how long a job may take without ``renew``; 0 if it is not known yet.
+        asked: partitions for which the broker has been asked for jobs, and had no problem.
+    """
+
+    def __init__(self, cluster: Cluster, group: str, member_id: str, node: Endpoint) -> None:
+        self.node = node
+        self.losses = 0
+        self.lock_seconds = 0.0
+        self.asked: frozenset[Place] = frozenset()
+        self._cluster = cluster
+        self._group = group
+        self._member_id = member_id
+        self._purpose = f"queue {member_id}"
+        self._epoch = _FIRST
+        self._places: frozenset[Place] = frozenset()
+        # By partition and offset: what to tell the broker.
+        self._said: dict[Place, dict[int, Said]] = {}
+        # How often the broker has refused to renew the locks in a partition.
+        self._refusals: Counter[Place] = Counter()
+        self._turn = asyncio.Lock()
+        self._renews = True
+        self._failures = 0
+
+    def losses_in(self, place: Place) -> int:
+        """When this changes, the jobs from that partition are lost."""
+        return self.losses + self._refusals[place]
+
+    def say(self, place: Place, offset: int, said: Said) -> None:
+        """Tell the broker with the next request."""
+        self._said.setdefault(place, {})[offset] = said
+
+    async def fetch(
+        self,
+        places: frozenset[Place],
+        names: Mapping[Any, str],
+        most: int,
+        wait: float,
+        waiting_from: int,
+    ) -> list[Job]:
+        """Up to ``most`` jobs, after at most ``wait`` seconds; a little later after a problem.
+
+        From the delivery ``waiting_from`` on, a job waits until ``renew`` says otherwise.
+
+        Raises:
+            PegelError: asking again will not help.
+        """
+        try:
+            jobs, is_stale = await self._fetch(places, names, most, wait, waiting_from)
+        except PegelError as error:
+            if not error.retriable:
+                raise
+            _log.info("no jobs from %s: %s", self.node, error)
+            jobs, is_stale = [], True
+        if is_stale:
+            self._cluster.metadata.request_refresh()
+            self._failures += 1
+            await asyncio.sleep(self._cluster.retry_pause(self._failures - 1))
+        else:
+            self._failures = 0
+        return jobs
+
+    async def _fetch(
+        self,
+        places: frozenset[Place],
+        names: Mapping[Any, str],
+        most: int,
+        wait: float,
+        waiting_from: int,
+    ) -> tuple[list[Job], bool]:
+        """The jobs, and whether another broker has some of the partitions now."""
+        async with self._turn:
+            said = self._take_news()
+            first = self._epoch == _FIRST
+            added = places if first else places - self._places
+            # The broker adds partitions that have news.
+            gone = frozenset() if first else (self._places | said.keys()) - places
+            request = f.ShareFetchRequest(
+                group_id=self._group,
+                member_id=self._member_id,
+                share_session_epoch=self._epoch,
+                max_wait_ms=round(wait * 1000),
+                min_bytes=1,
+                max_bytes=_MAX_BYTES,
+                max_records=most,
+                batch_size=most,
+                share_acquire_mode=_STRICT,
+                waiting_from=waiting_from,
+                topics=_topics(f.FetchTopic, f.FetchPartition, f, added, said),
+                forgotten_topics_data=[
+                    f.ForgottenTopic(topic_id=topic_id, partitions=[number])
+                    for topic_id, number in sorted(gone)
+                ],
+            )
+            response = await self._ask(request, f.ShareFetchResponse, wait)
+            if response is None:
+                return [], False
+            self._places = places
+        self.lock_seconds = response.acquisition_lock_timeout_ms / 1000
+        jobs: list[Job] = []
+        is_stale = False
+        self.asked |= places
+        for topic in response.responses:
+            for data in topic.partitions:
+                place = topic.topic_id, data.partition_index
+                self._report(place, names, data.acknowledge_error_code)
+                if data.error_code:
+                    _check_moved(place, names, data.error_code)
+                    is_stale = True
+                    self.asked -= {place}
+                else:
+                    jobs += self._jobs(place, names.get(topic.topic_id, ""), data)
+        return jobs, is_stale and not jobs
+
+    async def tell(self, *, final: bool = False) -> None:
+        """Send the news; ``final`` ends the session. Raises PegelError."""
+        async with self._turn:
+            said = self._take_news()
+            if self._epoch == _FIRST or not (said or final):
+                return
+            request = a.ShareAcknowledgeRequest(
+                group_id=self._group,
+                member_id=self._member_id,
+                share_session_epoch=_FINAL if final else self._epoch,
+                topics=_topics(a.AcknowledgeTopic, a.AcknowledgePartition, a, (), said),
+            )
+            response = await self._ask(request, a.ShareAcknowledgeResponse, 0.0)
+        for topic in () if response is None else response.responses:
+            for data in topic.partitions:
+                self._report((topic.topic_id, data.partition_index), {}, data.error_code)
+
+    async def end(self) -> None:
+        """Send the news, and end the session with its connection. Raises PegelError."""
+        try:
+            await self.tell(final=True)
+        finally:
+            self._cluster.pool.drop(self.node.node_id, self._purpose)
+
+    async def renew(self, held: Callable[[], Iterable[tuple[Place, int, bool]]]) -> None:
+        """Keep the locks of the jobs that are ``held`` when it is its turn. Raises PegelError.
+
+        ``held`` returns the partition and offset of each, and whether it is waiting.
+        """
+        async with self._turn:
+            said: dict[Place, dict[int, Said]] = {}
+            for place, offset, is_waiting in held():
+                said.setdefault(place, {})[offset] = Said(Outcome.RENEW, is_waiting)
+            if self._epoch == _FIRST or not said or not self._renews:
+                return
+            request = a.ShareAcknowledgeRequest(
+                group_id=self._group,
+                member_id=self._member_id,
+                share_session_epoch=self._epoch,
+                is_renew_ack=True,
+                topics=_topics(a.AcknowledgeTopic, a.AcknowledgePartition, a, (), said),
+            )
+            try:
+                response = await self._ask(request, a.ShareAcknowledgeResponse, 0.0, _RENEWS_FROM)
+            except UnsupportedVersionError:
+                self._renews = False
+                _log.warning(
+                    "%s cannot renew locks: work on a job ends in time or is repeated", self.node
+                )
+                return
+        for topic in () if response is None else response.responses:
+            for data in topic.partitions:
+                if data.error_code:  # another broker leads, or a lock has run out
+                    self._refusals[topic.topic_id, data.partition_index] += 1
+                    _log.info("%s renews no locks: %s", self.node, error_name(data.error_code))
+
+    # -- requests
+
+    def _take_news(self) -> dict[Place, dict[int, Said]]:
+        said, self._said = self._said, {}
+        if self._epoch == _FIRST and said:
+            _log.info("%s has given %s to others", self.node, counted(_count(said), "job"))
+            return {}
+        return said
+
+    async def _ask(
+        self, request: Any, response_type: Any, wait: float, min_version: int = 0
+    ) -> Any:
+        """None if the session is over, and a new one begins with the next request."""
+        timeout = wait + self._cluster.options.request_timeout
+        epoch, self._epoch = self._epoch, _FIRST  # unless it succeeds
+        try:
+            response = await self._cluster.pool.ask(
+                self.node,
+                request,
+                response_type,
+                purpose=self._purpose,
+                timeout=timeout,
+                min_version=min_version,
+            )
+        except UnsupportedVersionError:
+            self._epoch = epoch  # nothing was sent
+            raise
+        except PegelError:
+            self.losses += 1
+            raise
+        code = to_error_code(response.error_code)
+        self.losses += code is not ErrorCode.NONE
+        if code in _LOST:
+            _log.info("share session with %s: %s", self.node, code.message)
+            return None
+        if code:
+            raise broker_error(
+                code,
+                f"share group {self._group!r}",
+                response.error_message,
+                needs="read",
+                name=self._group,
+            )
+        self._epoch = 1 if epoch == _HIGHEST else epoch + 1
+        return response
+
+    def _report(self, place: Place, names: Mapping[Any, str], error: int) -> None:
+        if error:
+            what = f"{names.get(place[0], 'a queue')}-{place[1]}"
+            _log.warning(
+                "%s",
+                broker_error(
+                    error,
+                    what,
+                    "work came too late to count, and may be done again by somebody else",
+                ),
+            )
+
+    def _jobs(self, place: Place, name: str, data: f.PartitionData) -> list[Job]:
+        """The records that were acquired; offsets without one are reported as such."""
+        deliveries = {
+            offset: acquired.delivery_count
+            for acquired in data.acquired_records
+            for offset in range(acquired.first_offset, acquired.last_offset + 1)
+        }
+        jobs = []
+        buffer = memoryview(bytes(data.records or b""))  # type: ignore[arg-type]
+        for position, header in iter_batches(buffer):
+            if header.is_control:
+                continue
+            for record in decode_batch(buffer, position).records():
+                count = deliveries.pop(record.offset, 0)
+                if count:
+                    jobs.append(
+                        Job(
+                            name,
+                            *place,
+                            record.offset,
+                            record.timestamp,
+                            record.key,
+                            record.value,
+                            record.headers,
+                            count,
+                        )
+                    )
+        for offset in deliveries:
+            self.say(place, offset, Said(Outcome.GAP))
+        return jobs
+
+
+def _check_moved(place: Place, names: Mapping[Any, str], error: int) -> None:
+    """Raises PegelError if waiting will not help."""
+    if to_error_code(error) not in _MOVED:
+        name = names.get(place[0], "")
+        raise broker_error(error, f"{name or 'a topic'}-{place[1]}", needs="read", name=name)
+
+
+def _count(said: Mapping[Place, Mapping[int, Said]]) -> int:
+    return sum(map(len, said.values()))
+
+
+def _together(said: Mapping[int, Said]) -> list[tuple[int, int, Said]]:
+    """Neighbouring offsets with the same outcome: brokers limit how much a request may list."""
+    found: list[tuple[int, int, Said]] = []
+    for offset, outcome in sorted(said.items()):
+        if found and found[-1][1:] == (offset - 1, outcome):
+            found[-1] = (found[-1][0], offset, outcome)
+        else:
+            found.append((offset, offset, outcome))
+    return found
+
+
+def _topics(
+    topic: Any,
+    partition: Any,
+    module: Any,
+    places: Iterable[Place],
+    said: Mapping[Place, Mapping[int, Said]],
+) -> list[Any]:
+    """These partitions, and all that have news."""
+    found: dict[uuid.UUID, list[Any]] = {}
+    for place in sorted({*places, *said}):
+        batches = [
+            module.AcknowledgementBatch(
+                first_offset=first,
+                last_offset=last,
+                acknowledge_types=[outcome],
+                is_waiting=is_waiting,
+            )
+            for first, last, (outcome, is_waiting) in _together(said.get(place, {}))
+        ]
+        found.setdefault(place[0], []).append(
+            partition(partition_index=place[1], acknowledgement_batches=batches)
+        )
+    return [topic(topic_id=topic_id, partitions=parts) for topic_id, parts in found.items()]

@@ -1,0 +1,303 @@
+"""The jobs that one member of a share group gets from all leaders, and what becomes of them.
+
+Both kinds of workers are built on this: the loop over a ``Queue``, and ``client.work``.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import math
+from collections import deque
+from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
+from contextlib import suppress
+
+from pegel.addons.queues.configs import begins_at_the_end
+from pegel.addons.queues.dead_letters import DeadLetters
+from pegel.addons.queues.job import Outcome
+from pegel.addons.queues.keeper import Held, Keeper
+from pegel.addons.queues.member import Place, ShareMember
+from pegel.addons.queues.offsets import share_positions
+from pegel.addons.queues.share_session import ShareSession
+from pegel.cluster.cluster import Cluster
+from pegel.errors import ClosedError, PegelError
+from pegel.runtime.patience import end_tasks
+from pegel.runtime.plurals import counted
+from pegel.types import TopicPartition
+
+_log = logging.getLogger("pegel.consumer")
+
+# Seconds that all leaders together wait for jobs, and that a member waits for partitions.
+_WAIT = 0.5
+_LOOK = 1.0
+# Seconds to find out where the group is.
+_BEGIN = 5.0
+
+
+class Supply:
+    """Fetches jobs, and keeps each one locked until it is settled, given up or given back.
+
+    Args:
+        find_last_delivery: returns after which delivery a job becomes a dead letter; 0: never.
+        on_new: runs beside the work for partitions in which the group begins at the end.
+
+    Attributes:
+        fetched: jobs that have come, for the caller to take.
+    """
+
+    def __init__(
+        self,
+        cluster: Cluster,
+        topics: Sequence[str],
+        group: str,
+        *,
+        dead_letters: DeadLetters | None,
+        find_last_delivery: Callable[[], Awaitable[int]],
+        on_new: Callable[[Collection[TopicPartition]], Awaitable[None]],
+    ) -> None:
+        self.fetched: deque[Held] = deque()
+        self._cluster = cluster
+        self._topics = topics
+        self._member = ShareMember(cluster, group, topics)
+        self._dead_letters = dead_letters
+        self._find_last_delivery = find_last_delivery
+        self._last_delivery: int | None = None  # not known before the first job
+        self._on_new = on_new
+        self._keepers: dict[int, Keeper] = {}  # by leader
+        self._keeping: dict[Keeper, asyncio.Task[None]] = {}  # also those of former addresses
+        self._fetches: dict[int, asyncio.Task[None]] = {}
+        self._asked = -1  # the leader that was asked last
+        self._begun: set[Place] = set()  # where the group was not new
+        self._new: set[TopicPartition] = set()  # where it was
+        self._reports: list[asyncio.Future[None]] = []
+        self._is_closed = False
+
+    @property
+    def is_foreign(self) -> bool:
+        """Whether this is a forked child process: the jobs are the parent's."""
+        try:
+            self._cluster.pool.check_process()
+        except ClosedError:
+            return True
+        return False
+
+    @property
+    def has_dead_letters(self) -> bool:
+        return self._dead_letters is not None
+
+    # -- a job
+
+    def is_last_delivery(self, held: Held) -> bool:
+        return 0 < (self._last_delivery or 0) <= held.job.deliveries
+
+    def is_used_up(self, held: Held) -> bool:
+        """Whether it has come only to become a dead letter: its last worker did not live to."""
+        return self.has_dead_letters and 0 < (self._last_delivery or 0) < held.job.deliveries
+
+    async def begin(self, held: Held) -> bool:
+        """Call this before working on a job; False if it is lost.
+
+        Afterwards, the brokers know whose deliveries count if this worker dies. Only those that do
+        not respond, and do not have this job, are not waited for.
+        """
+        held.keeper.set_waiting(held, is_waiting=False)
+        await held.keeper.catch_up()
+        for keeper in [keeper for keeper in self._keepers.values() if keeper.is_behind]:
+            with suppress(TimeoutError):
+                async with asyncio.timeout(_WAIT):
+                    await keeper.catch_up()
+        return not held.is_lost
+
+    def pause(self, held: Held) -> None:
+        """Nobody works on it until the next ``begin``."""
+        held.keeper.set_waiting(held, is_waiting=True)
+
+    def settle(self, held: Held, outcome: Outcome) -> None:
+        held.keeper.settle(held, outcome)
+
+    def give_back(self, held: Held) -> None:
+        """Release it, and do not count this delivery."""
+        held.keeper.settle(held, Outcome.RELEASE, is_waiting=True)
+
+    async def give_up(self, held: Held, error: str, attempts: int) -> None:
+        """Write its dead letter, if there is a topic for them, and then reject it.
+
+        Raises:
+            PegelError: the letter was not written, and the job is still held.
+        """
+        if self._dead_letters is not None and not held.is_lost:
+            await self._dead_letters.write(held.job, error, attempts)
+        self.settle(held, Outcome.REJECT)
+
+    async def give_up_lost(self, held: Held) -> None:
+        """As ``give_up``, for a job that ``is_used_up``."""
+        before = held.job.deliveries - 1
+        error = (
+            f"it was delivered {counted(before, 'time')} and not done; its last worker died, lost "
+            "its connection, or gave it back"
+        )
+        await self.give_up(held, error, before)
+        _log.warning("the job %s is given up: %s", held.job.origin, error)
+
+    # -- fetching
+
+    async def fetch(self, most: int, within: float = math.inf) -> None:
+        """Ask the next leader for up to ``most`` jobs, and wait a moment or ``within`` seconds.
+
+        One after the other: a job that this worker takes and does not begin has been delivered for
+        nothing, and after some deliveries nobody gets it any more. Only a leader that does not
+        respond is not waited for.
+
+        Raises:
+            PegelError: the group or a topic cannot be used.
+        """
+        if self._last_delivery is None:
+            self._last_delivery = await self._find_last_delivery()
+        if self._is_closed:
+            return
+        self._member.start()
+        if self._member.failure is not None:
+            raise self._member.failure
+        self._member.changed.clear()
+        places = await self._by_leader()
+        await self._begin_group(places)
+        wait = min(within, _WAIT)
+        idle = sorted(places.keys() - self._fetches.keys())
+        if idle and not self._is_closed:
+            self._asked = next((node_id for node_id in idle if node_id > self._asked), idle[0])
+            mine = places[self._asked]
+            self._ask(self._asked, mine, most=most, wait=wait / len(places))
+        if self._fetches:
+            await asyncio.wait(
+                self._fetches.values(), timeout=_WAIT, return_when=asyncio.FIRST_COMPLETED
+            )
+        else:
+            with suppress(TimeoutError):
+                async with asyncio.timeout(min(within, _LOOK)):
+                    await self._member.changed.wait()
+        self._check_fetches()
+
+    async def _begin_group(self, places: Mapping[int, frozenset[Place]]) -> None:
+        """If the group is new, ask all leaders for a job at once.
+
+        It begins where a partition ends when its leader is first asked, and has read that the group
+        is new. What is written while this worker is busy with a job of another leader would be
+        skipped.
+        """
+        names = self._cluster.metadata.view.names_by_id
+        unknown = {
+            TopicPartition(names[place[0]], place[1]): (node_id, place)
+            for node_id, mine in places.items()
+            if node_id not in self._fetches
+            for place in mine - self._begun - self._keepers[node_id].session.asked
+        }
+        if not unknown:
+            return
+        group = self._member.group
+        begun = set(unknown)
+        try:
+            found = await share_positions(self._cluster, group, _BEGIN, unknown)
+            if len(found) < len(unknown) and await begins_at_the_end(self._cluster, group, _BEGIN):
+                begun = set(found)
+        except PegelError as error:
+            _log.info("it is not known whether share group %r is new: %s", group, error)
+        if self._is_closed:
+            return
+        self._begun |= {place for tp, (_, place) in unknown.items() if tp in begun}
+        new = {node_id for tp, (node_id, _) in unknown.items() if tp not in begun}
+        if unreported := unknown.keys() - begun - self._new:
+            self._new |= unreported
+            self._reports.append(asyncio.ensure_future(self._on_new(unreported)))
+        for node_id in sorted(new):
+            self._ask(node_id, places[node_id], most=1, wait=_WAIT / 2)
+        if new:
+            await asyncio.wait([self._fetches[node_id] for node_id in new], timeout=_WAIT)
+
+    def _ask(self, node_id: int, places: frozenset[Place], *, most: int, wait: float) -> None:
+        keeper = self._keepers[node_id]
+        # A first delivery is worth telling about only if it is the last as well.
+        waiting_from = 1 if self._last_delivery == 1 else 2
+
+        async def take() -> None:
+            names = self._cluster.metadata.view.names_by_id
+            # Requests follow each other, and a job may be waiting for the next one.
+            seconds = 0.0 if keeper.is_behind else wait
+            for job in await keeper.session.fetch(places, names, most, seconds, waiting_from):
+                self.fetched.append(keeper.add(job, is_waiting=job.deliveries >= waiting_from))
+
+        self._fetches[node_id] = asyncio.create_task(take(), name="fetch jobs")
+
+    def _check_fetches(self) -> None:
+        """Raises PegelError if there are no jobs, and asking again will not help."""
+        done = [node_id for node_id, fetch in self._fetches.items() if fetch.done()]
+        errors = [self._fetches.pop(node_id).exception() for node_id in done]
+        for error in errors:
+            if error is not None and not self.fetched:
+                raise error
+
+    async def _by_leader(self) -> dict[int, frozenset[Place]]:
+        """The partitions of this member, by the broker that leads them now."""
+        view = self._cluster.metadata.view
+        # Not only when the first job has failed: that there is no topic for dead letters.
+        needed = dict.fromkeys(self._topics, "read")
+        if self._dead_letters is not None:
+            needed[self._dead_letters.topic] = "write"
+        for topic, operation in needed.items():
+            if topic not in view.topics:
+                await self._cluster.metadata.topic(topic, needs=operation)
+        found: dict[int, set[Place]] = {}
+        for place in () if self._is_closed else self._member.places:
+            name = view.names_by_id.get(place[0])
+            leader = None if name is None else view.leader(name, place[1])
+            if leader is None:
+                self._cluster.metadata.request_refresh()
+                continue
+            known = self._keepers.get(leader.node_id)
+            if known is None or known.session.node != leader:
+                member = self._member
+                session = ShareSession(self._cluster, member.group, member.member_id, leader)
+                self._keepers[leader.node_id] = keeper = Keeper(session)
+                self._keeping[keeper] = asyncio.create_task(keeper.run(), name="keep jobs locked")
+            found.setdefault(leader.node_id, set()).add(place)
+        return {node_id: frozenset(places) for node_id, places in found.items()}
+
+    # -- the end
+
+    async def close(self) -> None:
+        """Give back all jobs that are not settled, and leave the group."""
+        self._is_closed = True
+        try:
+            if self._dead_letters is not None:
+                with suppress(PegelError):  # whoever wrote a letter has got its error
+                    await self._dead_letters.close()
+        finally:
+            await self._end_tasks()
+            for keeper in self._keepers.values():
+                keeper.give_back_all()
+            # At the same time: while one broker hangs, nobody else would get the partitions that
+            # this worker has at the others.
+            await asyncio.gather(
+                self._member.close(),
+                *(self._end(keeper.session) for keeper in self._keepers.values()),
+            )
+
+    async def _end(self, session: ShareSession) -> None:
+        try:
+            await session.end()
+        except PegelError as error:
+            _log.info("%s was not told what became of jobs: %s", session.node, error)
+
+    async def _end_tasks(self) -> None:
+        """Requests are about to be answered: jobs that they bring are given back.
+
+        To cancel one would end its session, and what became of the last job would not be told.
+        """
+        for keeper in self._keeping:
+            keeper.stop()
+        await end_tasks(self._reports)
+        tasks = [*self._keeping.values(), *self._fetches.values()]
+        if tasks:
+            _, late = await asyncio.wait(tasks, timeout=4 * _WAIT)
+            for task in late:
+                task.cancel()
+            await asyncio.gather(*tasks, return_exceptions=True)

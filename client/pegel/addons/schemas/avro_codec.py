@@ -1,0 +1,97 @@
+"""Functions that write and read Avro with fastavro, as confluent-kafka does."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Callable
+from io import BytesIO
+from typing import Any
+
+from fastavro import _read_py, parse_schema, schemaless_reader, schemaless_writer
+
+from pegel.addons.schemas.registry import Source
+
+Parsed = Any  # as fastavro returns it
+
+
+def parse(source: Source) -> Parsed:
+    """Raises whatever the library does."""
+    named: dict[str, Any] = {}
+    for _, text in source.references:
+        parse_schema(json.loads(text), named)
+    return parse_schema(json.loads(source.text), named)
+
+
+def avro_writer(schema: Parsed, before: bytes) -> Callable[[Any], bytes]:
+    """A function that encodes values, and puts ``before`` in front of them."""
+    if _is_bytes(schema):
+
+        def add(value: Any) -> bytes:
+            if not isinstance(value, bytes):
+                raise TypeError(f"bytes are expected, not {value!r:.100}")
+            return before + value
+
+        return add
+
+    def encode(value: Any) -> bytes:
+        stream = BytesIO()
+        stream.write(before)
+        schemaless_writer(stream, schema, value)
+        return stream.getvalue()
+
+    return encode
+
+
+def avro_reader(schema: Parsed, wanted: Parsed | None, start: int) -> Callable[[bytes], Any]:
+    """A function that decodes data from ``start`` on, to values of the schema ``wanted``."""
+    if _is_bytes(schema):
+        return lambda data: data[start:]
+    read: Any = schemaless_reader
+    if contains_itself(schema):
+        read = _read_py.schemaless_reader
+
+    def decode(data: bytes) -> Any:
+        stream = BytesIO(data)
+        stream.seek(start)
+        return read(stream, schema, wanted)
+
+    return decode
+
+
+def _is_bytes(schema: Parsed) -> bool:
+    """Confluent's serializers write such values as they are, without the length that Avro has."""
+    kind: object = schema["type"] if isinstance(schema, dict) else schema
+    return kind == "bytes"
+
+
+def contains_itself(schema: Parsed) -> bool:
+    """Whether values can be nested without limit.
+
+    A few thousand levels, which take as many bytes, crash the process if compiled code reads them;
+    code in Python raises a RecursionError.
+    """
+    named: dict[str, Any] = {}
+    if isinstance(schema, dict):
+        named = schema.get("__named_schemas", {})
+    flat: set[str] = set()  # these are known not to
+
+    def visit(part: Any, inside: frozenset[str]) -> bool:
+        if isinstance(part, str):
+            if part in inside:
+                return True
+            return part in named and part not in flat and visit(named[part], inside)
+        if isinstance(part, list):
+            return any(visit(each, inside) for each in part)
+        name = part.get("name")
+        below = inside if name is None else inside | {name}
+        parts = [field["type"] for field in part.get("fields", ())]
+        parts += [part[place] for place in ("items", "values") if place in part]
+        if not isinstance(part["type"], str):
+            parts.append(part["type"])
+        if any(visit(each, below) for each in parts):
+            return True
+        if name is not None:
+            flat.add(name)
+        return False
+
+    return visit(schema, frozenset())

@@ -1,0 +1,234 @@
+"""Serializers and deserializers for data whose schemas are in a schema registry.
+
+They write and read the same bytes as those of Confluent, for Java and for Python.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Iterable, Iterator
+from contextlib import contextmanager
+from typing import TYPE_CHECKING, Any, TypeVar
+
+from pegel.addons.schemas.framing import frame, framed, message_place, place_bytes
+from pegel.addons.schemas.registry import Registry, SilentRegistryError, Source
+from pegel.consumer.deserialized import SchemaDeserializer
+from pegel.errors import SchemaRegistryError
+from pegel.producer.serializers import Field, TopicSerializer
+from pegel.runtime.clock import RealClock
+from pegel.runtime.formats import from_json
+
+if TYPE_CHECKING:
+    from google.protobuf.message import Message
+
+    M = TypeVar("M", bound=Message)
+else:
+    M = TypeVar("M")
+
+T = TypeVar("T")
+_START = len(frame(0))
+# Seconds until a schema that could not be fetched is requested again.
+_ASK_AGAIN = 1.0
+# Schemas that could not be fetched: their ids come from the data, and may be wrong.
+_FAILURES_MAX = 10_000
+
+
+class SchemaRegistry:
+    """Makes serializers and deserializers for Avro, JSON Schema and Protobuf.
+
+    ::
+
+        registry = pegel.SchemaRegistry("http://localhost:8081")
+        client.producer(value_serializer=registry.avro_serializer(schema))
+        client.consumer("orders", value_deserializer=registry.avro_deserializer())
+
+    A serializer looks up its schema when it is first used for a topic, in the subject
+    ``orders-value`` or ``orders-key``. An Avro deserializer does so for each new schema that it
+    comes across. These calls wait for the registry for up to 3 seconds. They raise a
+    ``SchemaRegistryError``, which is ``retriable`` if the registry did not respond.
+
+    Arguments that all serializers have in common:
+
+    - ``subject``: another name than that after the topic.
+    - ``register``: add the schema to the subject if it is not there. Otherwise, that is an error.
+    """
+
+    def __init__(self, url: str, user_info: str = "") -> None:
+        """``user_info`` is the user and the password, with a colon between them.
+
+        Raises ValueError: an invalid URL, or one that would send the password unencrypted.
+        """
+        self._registry = Registry(url, user_info)
+
+    def avro_serializer(
+        self, schema: str | None = None, *, subject: str | None = None, register: bool = True
+    ) -> TopicSerializer[Any]:
+        """Writes what Avro's schema in JSON allows; without one, the subject's newest is used.
+
+        Raises ImportError: without the package fastavro.
+        """
+        with _extra():
+            from pegel.addons.schemas import avro_codec as codec
+
+        def begin(name: str) -> Callable[[Any], bytes]:
+            number, source = self._find("AVRO", name, schema, register)
+            return codec.avro_writer(codec.parse(source), frame(number))
+
+        return _Registered(begin, subject)
+
+    def avro_deserializer(self, schema: str | None = None) -> Callable[[bytes], Any]:
+        """Reads Avro with any schema; if you pass one, values are converted to it.
+
+        Raises ImportError: without the package fastavro.
+        """
+        with _extra():
+            from pegel.addons.schemas import avro_codec as codec
+
+        wanted = None if schema is None else codec.parse(Source("AVRO", schema))
+
+        def begin(source: Source) -> Callable[[bytes], Any]:
+            if source.kind != "AVRO":
+                raise ValueError(f"it was written with a schema for {source.kind}, not for Avro")
+            return codec.avro_reader(codec.parse(source), wanted, _START)
+
+        return _AnySchema(self._registry, begin)
+
+    def json_serializer(
+        self, schema: str | None = None, *, subject: str | None = None, register: bool = True
+    ) -> TopicSerializer[Any]:
+        """Writes JSON that matches a JSON Schema; without one, the subject's newest is used.
+
+        Raises ImportError: without the package jsonschema.
+        """
+        with _extra():
+            from pegel.addons.schemas.json_codec import json_writer
+
+        def begin(name: str) -> Callable[[Any], bytes]:
+            number, source = self._find("JSON", name, schema, register)
+            return json_writer(source, frame(number))
+
+        return _Registered(begin, subject)
+
+    def json_deserializer(self) -> Callable[[bytes], Any]:
+        """Reads JSON, whose schema was checked when it was written."""
+        return lambda data: from_json(_body(data))
+
+    def protobuf_serializer(
+        self, message: type[M], *, subject: str | None = None, register: bool = True
+    ) -> TopicSerializer[M]:
+        """Writes messages of a class that protoc has generated."""
+        from pegel.addons.schemas.protobuf_codec import enter_file, place_of
+
+        place = place_bytes(place_of(message.DESCRIPTOR))
+
+        def begin(name: str) -> Callable[[M], bytes]:
+            file = message.DESCRIPTOR.file
+            before = frame(enter_file(self._registry, name, file, register=register)) + place
+
+            def encode(value: M) -> bytes:
+                if not isinstance(value, message):
+                    raise TypeError(f"a {message.__name__} is expected, not {value!r:.100}")
+                return before + value.SerializeToString()
+
+            return encode
+
+        return _Registered(begin, subject)
+
+    def protobuf_deserializer(self, message: type[M]) -> Callable[[bytes], M]:
+        """Reads messages of a class that protoc has generated."""
+        return lambda data: message.FromString(message_place(_body(data))[1])
+
+    def _find(
+        self, kind: str, subject: str, schema: str | None, register: bool
+    ) -> tuple[int, Source]:
+        if schema is None:
+            return self._registry.latest(subject)
+        number, _ = self._registry.enter(
+            subject, {"schema": schema, "schemaType": kind, "references": []}, register=register
+        )
+        return number, Source(kind, schema)
+
+
+@contextmanager
+def _extra() -> Iterator[None]:
+    """Says where a package that is missing comes from."""
+    try:
+        yield
+    except ImportError as error:
+        error.add_note("it comes with: pip install 'pegel[schemas]'")
+        raise
+
+
+class _Registered(TopicSerializer[T]):
+    """``begin`` makes the function that serializes for a subject."""
+
+    def __init__(self, begin: Callable[[str], Callable[[T], bytes]], subject: str | None) -> None:
+        self._begin, self._subject = begin, subject
+
+    def for_topic(self, topic: str, field: Field) -> Callable[[T], bytes]:
+        return self._begin(self._subject or f"{topic}-{field}")
+
+
+class _AnySchema(SchemaDeserializer[Any]):
+    """Decodes data with the schema that it was written with."""
+
+    def __init__(
+        self, registry: Registry, begin: Callable[[Source], Callable[[bytes], Any]]
+    ) -> None:
+        self._registry, self._begin = registry, begin
+        # By what precedes the data; errors with the time until which they count.
+        self._known: dict[bytes, Callable[[bytes], Any]] = {}
+        self._failures: dict[bytes, tuple[Exception, float]] = {}
+
+    def __call__(self, data: bytes) -> Any:
+        if data[:_START] not in self._known:
+            self.fetch(self.missing((data,)))
+        return self.read(data)
+
+    def missing(self, column: Iterable[bytes | None]) -> Collection[bytes]:
+        starts = {data[:_START] for data in column if data is not None}
+        return [start for start in starts if start not in self._known and self._is_wanted(start)]
+
+    def _is_wanted(self, start: bytes) -> bool:
+        _, until = self._failures.get(start, (None, 0.0))
+        return framed(start) is not None and until <= RealClock().monotonic()
+
+    def fetch(self, missing: Collection[bytes]) -> None:
+        if len(self._failures) > _FAILURES_MAX:
+            self._failures.clear()
+        silence: SilentRegistryError | None = None  # then it is asked only once
+        for start in missing:
+            try:
+                if silence is not None:
+                    raise silence
+                self._known[start] = self._begin(self._registry.schema(_number(start)))
+            except Exception as error:
+                if isinstance(error, SilentRegistryError):
+                    silence = error
+                self._failures[start] = error, RealClock().monotonic() + _ASK_AGAIN
+
+    def read(self, data: bytes) -> Any:
+        known = self._known.get(data[:_START])
+        if known is not None:
+            return known(data)
+        number = _number(data)
+        error, _ = self._failures.get(data[:_START], (None, 0.0))
+        if error is None:
+            raise SchemaRegistryError(f"schema {number} has not been fetched yet", retriable=True)
+        raise error.with_traceback(None)
+
+
+def _number(data: bytes) -> int:
+    """The id of the schema. Raises ValueError."""
+    found = framed(data)
+    if found is None or not isinstance(found.schema, int):
+        raise ValueError(
+            "it does not begin with the id of a schema: it was written without a schema registry, "
+            "or has the id in a header"
+        )
+    return found.schema
+
+
+def _body(data: bytes) -> bytes:
+    """What follows the id of the schema. Raises ValueError."""
+    _number(data)
+    return data[_START:]

@@ -1,0 +1,169 @@
+"""How changes of shared state are repeated, with the time and the responses passed in."""
+
+from __future__ import annotations
+
+import asyncio
+import random
+from collections.abc import AsyncGenerator
+from contextlib import asynccontextmanager
+from types import SimpleNamespace
+
+import pytest
+
+from pegel.addons.locks.places import Kind, leave, members
+from pegel.addons.locks.requests import StateRequests
+from pegel.cluster.cluster import Cluster
+from pegel.config import ClientOptions, parse_bootstrap
+from pegel.protocol.api_keys import APIS, ApiKey
+from pegel.protocol.errors import ErrorCode
+from pegel.protocol.messages.state_transaction import (
+    StateTransactionRequest,
+    StateTransactionResponse,
+)
+from pegel.runtime.clock import RealClock
+from pegel.runtime.network import RealNetwork
+from tests.support.fake_broker import FakeCluster, Fault
+
+
+@pytest.mark.parametrize(
+    "refused", [ErrorCode.THROTTLING_QUOTA_EXCEEDED, ErrorCode.UNSUPPORTED_VERSION]
+)
+def test_a_change_keeps_its_id_when_it_was_refused_for_now(refused: ErrorCode) -> None:
+    """Otherwise it would happen twice if a broker that hung has the first attempt."""
+    ids: list[bytes] = []
+    codes = [refused, refused, ErrorCode.NONE]
+
+    async def ask_any(request: StateTransactionRequest, *_: object, **__: object) -> object:
+        ids.append(request.request_id)
+        return StateTransactionResponse(error_code=codes[len(ids) - 1])
+
+    cluster = SimpleNamespace(
+        ask_any=ask_any,
+        clock=SimpleNamespace(monotonic=lambda: 0.0),
+        metadata=SimpleNamespace(view=SimpleNamespace(brokers={1: None})),
+        options=ClientOptions(),
+        random=random.Random(1),
+        retry_pause=lambda _: 0.0,
+    )
+    asyncio.run(StateRequests(cluster).transact(StateTransactionRequest(), "x"))  # type: ignore[arg-type]
+    assert len(ids) == 3
+    assert len({*ids}) == 1
+
+
+@asynccontextmanager
+async def three_brokers(
+    seed: int = 0, versions: dict[ApiKey, int] | None = None
+) -> AsyncGenerator[tuple[FakeCluster, Cluster], None]:
+    """Brokers that answer changes of shared state, and a client that knows all of them."""
+    async with FakeCluster(brokers=3) as brokers:
+        api = ApiKey.STATE_TRANSACTION
+        brokers.versions.update({api: APIS[api].max_version, **(versions or {})})
+        brokers.script(api, *[StateTransactionResponse()] * 10)
+        cluster = Cluster(
+            parse_bootstrap(brokers.bootstrap),
+            network=RealNetwork(),
+            clock=RealClock(),
+            rng=random.Random(seed),
+            options=ClientOptions(),
+        )
+        try:
+            await cluster.metadata.refresh()
+            yield brokers, cluster
+        finally:
+            await cluster.close()
+
+
+def test_requests_stay_with_one_broker() -> None:
+    """A connection to another one takes longer than the request. Clients choose different ones."""
+
+    async def ask(seed: int) -> set[int]:
+        async with three_brokers(seed) as (brokers, cluster):
+            for _ in range(4):
+                await StateRequests(cluster).transact(StateTransactionRequest(), "x")
+            return {node for node, m in brokers.log if isinstance(m, StateTransactionRequest)}
+
+    asked = [asyncio.run(ask(seed)) for seed in range(8)]
+    assert [len(nodes) for nodes in asked] == [1] * 8
+    assert len(set().union(*asked)) > 1
+
+
+def test_they_leave_a_broker_that_does_not_answer() -> None:
+    """Even if callers wait for less time than it takes to give up a connection."""
+
+    async def main() -> None:
+        async with three_brokers() as (brokers, cluster):
+            requests = StateRequests(cluster)
+            await requests.transact(StateTransactionRequest(), "x")
+            used = cluster.metadata.endpoints("state")[0]
+            brokers.brokers[used.node_id].hung = True
+            asking = asyncio.create_task(requests.transact(StateTransactionRequest(), "x"))
+            while cluster.pool.ready(used, "state").in_flight == 0:
+                await asyncio.sleep(0)
+            asking.cancel()
+            await asyncio.wait([asking])
+            others = {cluster.metadata.endpoints("state")[0].node_id for _ in range(20)}
+            assert others - {used.node_id}
+
+    asyncio.run(main())
+
+
+def test_reads_of_ranges_have_connections_of_their_own() -> None:
+    """They may wait for seconds, and responses leave in order."""
+
+    async def main() -> None:
+        async with three_brokers() as (_, cluster):
+            await StateRequests(cluster).transact(members(Kind.LOCK, "a"), "x")
+            brokers = cluster.metadata.view.brokers.values()
+            assert not any(cluster.pool.ready(broker, "state") for broker in brokers)
+
+    asyncio.run(main())
+
+
+def asked(brokers: FakeCluster) -> list[tuple[int, bytes]]:
+    return [(n, m.request_id) for n, m in brokers.log if isinstance(m, StateTransactionRequest)]
+
+
+@pytest.mark.parametrize("seed", range(4))
+def test_changes_go_to_the_node_of_the_active_controller(seed: int) -> None:
+    async def main() -> None:
+        async with three_brokers(seed) as (brokers, cluster):
+            brokers.controller_id = 3
+            await cluster.metadata.refresh()
+            await StateRequests(cluster).transact(leave("a"), "x")
+            assert [node for node, _ in asked(brokers)] == [3]
+
+    asyncio.run(main())
+
+
+@pytest.mark.parametrize("fault", [Fault.DROP, Fault.SILENCE])
+def test_if_that_node_fails_the_same_change_goes_to_another_and_so_does_the_next(
+    fault: Fault, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("pegel.addons.locks.requests.CONTROLLER_AVOIDED", 3_600.0)
+
+    async def main() -> None:
+        async with three_brokers() as (brokers, cluster):
+            brokers.clear_scripts()
+            brokers.script(ApiKey.STATE_TRANSACTION, fault, *[StateTransactionResponse()] * 2)
+            requests = StateRequests(cluster)
+            for _ in range(2):
+                await requests.transact(leave("a"), "x")
+            nodes, ids = zip(*asked(brokers), strict=True)
+            assert [node == brokers.controller_id for node in nodes] == [True, False, False]
+            assert ids[0] == ids[1] != ids[2]
+
+    asyncio.run(main())
+
+
+def test_a_client_that_was_throttled_leaves_that_node_alone() -> None:
+    """Its event loop is the one that elects the leaders of partitions."""
+
+    async def main() -> None:
+        async with three_brokers() as (brokers, cluster):
+            refused = StateTransactionResponse(error_code=ErrorCode.THROTTLING_QUOTA_EXCEEDED)
+            brokers.clear_scripts()
+            brokers.script(ApiKey.STATE_TRANSACTION, refused, StateTransactionResponse())
+            await StateRequests(cluster).transact(leave("a"), "x")
+            assert [node == brokers.controller_id for node, _ in asked(brokers)] == [True, False]
+
+    asyncio.run(main())

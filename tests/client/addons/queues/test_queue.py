@@ -1,0 +1,356 @@
+"""What a queue's worker tells the brokers about its jobs, and when."""
+
+from __future__ import annotations
+
+import asyncio
+from collections import defaultdict
+from contextlib import suppress
+
+import pytest
+
+from pegel import AsyncClient, ClientOptions
+from pegel.addons.queues import keeper, supply
+from pegel.protocol.api_keys import ApiKey
+from pegel.protocol.errors import ErrorCode
+from pegel.protocol.messages import describe_share_group_offsets as d
+from pegel.protocol.messages import share_acknowledge as a
+from pegel.protocol.messages import share_fetch as f
+from pegel.protocol.messages import share_group_heartbeat as h
+from pegel.protocol.record_batch import encode_batch
+from tests.support.fake_apis import HANDLERS
+from tests.support.fake_broker import FakeCluster, Fault
+
+ACCEPT, RELEASE, REJECT, RENEW = 1, 2, 3, 4
+LOCK_MS = 60
+
+
+class FakeShares:
+    """A share group with one member; ``told`` has what that said, by partition and offset."""
+
+    def __init__(self, monkeypatch: pytest.MonkeyPatch, jobs: int) -> None:
+        self.jobs = jobs  # in each partition
+        self.told: dict[tuple[int, int], list[int]] = defaultdict(list)
+        self.given: set[int] = set()  # partitions
+        self.asked: set[int] = set()  # the same
+        self.begun: set[int] = set()  # the same
+        self.deliveries = 1
+        monkeypatch.setattr(keeper, "_LOOK", LOCK_MS / 3000)
+        monkeypatch.setattr(supply, "_LOOK", LOCK_MS / 3000)
+        monkeypatch.setattr(supply, "_WAIT", 0.2)
+        monkeypatch.setitem(HANDLERS, ApiKey.SHARE_GROUP_HEARTBEAT, self._heartbeat)
+        monkeypatch.setitem(HANDLERS, ApiKey.SHARE_FETCH, self._fetch)
+        monkeypatch.setitem(HANDLERS, ApiKey.SHARE_ACKNOWLEDGE, self._acknowledge)
+        monkeypatch.setitem(HANDLERS, ApiKey.DESCRIBE_SHARE_GROUP_OFFSETS, self._describe)
+
+    async def hears(self, partition: int, offset: int, *kinds: int) -> None:
+        """Wait until this is the last that the member has said about the job."""
+        while self.told[partition, offset][-len(kinds) :] != [*kinds]:
+            await asyncio.sleep(0.001)
+
+    def _heartbeat(self, cluster, _node, _message, _version):
+        t = cluster.topics["t"]
+        everything = [
+            h.TopicPartitions(topic_id=t.topic_id, partitions=list(range(len(t.partitions))))
+        ]
+        return h.ShareGroupHeartbeatResponse(
+            member_epoch=1,
+            heartbeat_interval_ms=1000,
+            assignment=h.Assignment(topic_partitions=everything),
+        )
+
+    def _describe(self, _cluster, _node, message, _version):
+        (asked,) = message.groups
+        return d.DescribeShareGroupOffsetsResponse(
+            groups=[
+                d.DescribeShareGroupOffsetsResponseGroup(
+                    group_id=asked.group_id,
+                    topics=[
+                        d.DescribeShareGroupOffsetsResponseTopic(
+                            topic_name=topic.topic_name,
+                            partitions=[
+                                d.DescribeShareGroupOffsetsResponsePartition(
+                                    partition_index=n, start_offset=0 if n in self.begun else -1
+                                )
+                                for n in topic.partitions
+                            ],
+                        )
+                        for topic in asked.topics
+                    ],
+                )
+            ]
+        )
+
+    def _hear(self, message) -> None:
+        for topic in message.topics:
+            for partition in topic.partitions:
+                for batch in partition.acknowledgement_batches:
+                    for offset in range(batch.first_offset, batch.last_offset + 1):
+                        self.told[partition.partition_index, offset] += batch.acknowledge_types
+
+    def _fetch(self, cluster, node, message, _version):
+        self._hear(message)
+        response = f.ShareFetchResponse(acquisition_lock_timeout_ms=LOCK_MS)
+        if not message.max_records:
+            return response
+        topic = cluster.topics["t"]
+        for number, partition in enumerate(topic.partitions):
+            if partition.leader != node or number in self.given:
+                continue
+            is_first = number not in self.asked
+            self.asked.add(number)
+            if message.max_wait_ms:  # the leader reads where the group is, which takes a moment
+                self.begun.add(number)
+            if is_first:  # there are no jobs yet
+                continue
+            self.given.add(number)
+            acquired = f.AcquiredRecords(
+                first_offset=0, last_offset=self.jobs - 1, delivery_count=self.deliveries
+            )
+            data = f.PartitionData(
+                partition_index=number,
+                records=bytes(encode_batch([b"job"] * self.jobs, timestamps=0)),
+                acquired_records=[acquired],
+            )
+            response.responses.append(
+                f.ShareFetchableTopicResponse(topic_id=topic.topic_id, partitions=[data])
+            )
+        if response.responses:
+            return response
+        later = asyncio.get_running_loop().create_future()
+        asyncio.get_running_loop().call_later(0.02, later.set_result, response)
+        return later
+
+    def _acknowledge(self, _cluster, _node, message, _version):
+        self._hear(message)
+        return a.ShareAcknowledgeResponse()
+
+
+def test_a_worker_takes_one_job_at_a_time(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Another one might have waited for this one until nobody got it any more."""
+
+    async def main() -> None:
+        shares = FakeShares(monkeypatch, jobs=1)
+        monkeypatch.setattr(supply, "_WAIT", 20.0)  # no leader hangs
+        async with FakeCluster(3) as cluster, AsyncClient(cluster.bootstrap) as client:
+            cluster.add_topic("t", 3)
+            async with asyncio.timeout(60), client.queue("t", group="g") as queue:
+                for done in range(3):
+                    job = await anext(queue)
+                    # The group is new, and begins in all partitions before there is work.
+                    assert shares.begun == {0, 1, 2}
+                    await shares.hears(job.partition, 0, RENEW, RENEW)
+                    assert len(shares.given) == done + 1
+
+    asyncio.run(main())
+
+
+def test_a_broker_that_hangs_does_not_hold_up_the_others(monkeypatch: pytest.MonkeyPatch) -> None:
+    async def main() -> None:
+        shares = FakeShares(monkeypatch, jobs=1)
+        async with FakeCluster(2) as cluster, AsyncClient(cluster.bootstrap) as client:
+            cluster.add_topic("t", 2)
+            cluster.script(ApiKey.SHARE_FETCH, Fault.SILENCE)  # whichever broker is asked first
+            async with asyncio.timeout(60), client.queue("t", group="g") as queue:
+                job = await anext(queue)
+            assert shares.given == {job.partition}
+
+    asyncio.run(main())
+
+
+def test_a_worker_leaves_its_group_although_a_broker_hangs(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Until then, others would not get the partitions that it had at the other brokers."""
+
+    async def main() -> None:
+        shares = FakeShares(monkeypatch, jobs=1)
+        ends = asyncio.Event()
+
+        def acknowledge(cluster, node, message, version):
+            if message.share_session_epoch >= 0:
+                return shares._acknowledge(cluster, node, message, version)
+            ends.set()
+            return asyncio.get_running_loop().create_future()
+
+        monkeypatch.setitem(HANDLERS, ApiKey.SHARE_ACKNOWLEDGE, acknowledge)
+        options = ClientOptions(request_timeout=1000.0)
+        async with FakeCluster() as cluster, AsyncClient(cluster.bootstrap, options=options) as c:
+            cluster.add_topic("t")
+            async with asyncio.timeout(60):
+                queue = c.queue("t", group="g")
+                await anext(queue)
+                closing = asyncio.create_task(queue.close())
+                await ends.wait()
+                while not any(
+                    isinstance(message, h.ShareGroupHeartbeatRequest) and message.member_epoch < 0
+                    for _, message in cluster.log
+                ):
+                    await asyncio.sleep(0.001)
+                closing.cancel()
+                await asyncio.wait([closing])
+
+    asyncio.run(main())
+
+
+def test_a_job_that_is_done_is_told_while_the_next_takes_long(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    async def main() -> None:
+        shares = FakeShares(monkeypatch, jobs=3)
+        async with FakeCluster() as cluster, AsyncClient(cluster.bootstrap) as client:
+            cluster.add_topic("t")
+            async with asyncio.timeout(60), client.queue("t", group="g", prefetch=3) as queue:
+                await anext(queue)
+                await anext(queue)
+                await shares.hears(0, 0, ACCEPT)
+                await shares.hears(0, 2, RENEW)
+            assert shares.told[0, 1][-1] == ACCEPT
+
+    asyncio.run(main())
+
+
+def test_jobs_that_a_broker_gives_to_others_are_not_done(monkeypatch: pytest.MonkeyPatch) -> None:
+    """When its connection breaks, a worker has more of them than the one it works on."""
+
+    async def main() -> None:
+        shares = FakeShares(monkeypatch, jobs=3)
+        async with FakeCluster() as cluster, AsyncClient(cluster.bootstrap) as client:
+            cluster.add_topic("t")
+            async with asyncio.timeout(60), client.queue("t", group="g", prefetch=3) as queue:
+                await anext(queue)
+                gone = a.ShareAcknowledgeResponse(error_code=ErrorCode.SHARE_SESSION_NOT_FOUND)
+                cluster.script(ApiKey.SHARE_ACKNOWLEDGE, gone)
+                while not queue._supply._keepers[1].session.losses:
+                    await asyncio.sleep(0.001)
+                shares.deliveries = 2
+                shares.given.clear()
+                job = await anext(queue)
+                assert (job.offset, job.deliveries) == (0, 2)
+            assert shares.told[0, 0].count(ACCEPT) == 1
+
+    asyncio.run(main())
+
+
+def test_thousands_of_jobs_may_wait(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Brokers close the connection of a request that lists too much, and so end the session."""
+
+    async def main() -> None:
+        shares = FakeShares(monkeypatch, jobs=12_000)
+        async with FakeCluster() as cluster, AsyncClient(cluster.bootstrap) as client:
+            cluster.add_topic("t")
+            async with asyncio.timeout(60), client.queue("t", group="g", prefetch=12_000) as queue:
+                await anext(queue)
+                await shares.hears(0, 11_999, RENEW)
+
+    asyncio.run(main())
+
+
+def test_a_closed_queue_leaves_no_connection(monkeypatch: pytest.MonkeyPatch) -> None:
+    async def main() -> None:
+        shares = FakeShares(monkeypatch, jobs=1)
+        async with FakeCluster() as cluster, AsyncClient(cluster.bootstrap) as client:
+            cluster.add_topic("t")
+            async with asyncio.timeout(60):
+                for _ in range(5):
+                    shares.given.clear()
+                    async with client.queue("t", group="g") as queue:
+                        await anext(queue)
+                while len(cluster.brokers[1].connections) > 2:
+                    await asyncio.sleep(0.001)
+
+    asyncio.run(main())
+
+
+@pytest.mark.parametrize("end", ["stop", "close"])
+def test_a_loop_that_waits_for_jobs_can_be_ended(monkeypatch: pytest.MonkeyPatch, end: str) -> None:
+    async def main() -> None:
+        shares = FakeShares(monkeypatch, jobs=1)
+        async with FakeCluster() as cluster, AsyncClient(cluster.bootstrap) as client:
+            cluster.add_topic("t")
+            async with asyncio.timeout(60), client.queue("t", group="g") as queue:
+
+                async def work() -> list[int]:
+                    return [job.offset async for job in queue]
+
+                working = asyncio.create_task(work())
+                await shares.hears(0, 0, ACCEPT)  # it has come back for the next one
+                await asyncio.gather(getattr(queue, end)() or asyncio.sleep(0), working)
+                assert working.result() == [0]
+
+    asyncio.run(main())
+
+
+def test_a_worker_that_is_stopped_ends_the_job_that_it_has(monkeypatch: pytest.MonkeyPatch) -> None:
+    async def main() -> None:
+        shares = FakeShares(monkeypatch, jobs=2)
+        async with FakeCluster() as cluster, AsyncClient(cluster.bootstrap) as client:
+            cluster.add_topic("t")
+            async with asyncio.timeout(60):
+                async with client.queue("t", group="g", prefetch=2) as queue:
+                    async for _job in queue:
+                        queue.stop()
+                assert shares.told[0, 0][-1] == ACCEPT
+                assert shares.told[0, 1][-1] == RELEASE
+
+    asyncio.run(main())
+
+
+def test_a_job_fails_before_the_brokers_give_it_up(
+    monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
+) -> None:
+    """They would not write it to the topic for dead letters."""
+
+    async def main() -> None:
+        async with FakeCluster() as cluster, AsyncClient(cluster.bootstrap) as client:
+            cluster.add_topic("t")
+            cluster.add_topic("d")
+            cluster.configs["g"]["share.delivery.count.limit"] = "3"
+
+            async def fail(attempts: int | None) -> int:
+                shares = FakeShares(monkeypatch, jobs=1)
+                shares.deliveries = 2
+                with suppress(ZeroDivisionError):
+                    async with (
+                        asyncio.timeout(60),
+                        client.queue("t", group="g", attempts=attempts, dead_letters="d") as queue,
+                    ):
+                        await anext(queue)
+                        raise ZeroDivisionError
+                return shares.told[0, 0][-1]
+
+            assert await fail(attempts=None) == REJECT
+            assert not caplog.messages
+            assert await fail(attempts=3) == REJECT
+            assert "attempts=3 counts as 2" in caplog.messages[-1]
+            command = "`pegel groups configs g --set share.delivery.count.limit="
+            assert caplog.messages[-1].endswith(f"{command}4`, then restart the workers")
+            assert await fail(attempts=12) == REJECT
+            assert f"{command}10`, then restart the workers. Brokers allow" in caplog.messages[-1]
+            cluster.configs["g"]["share.delivery.count.limit"] = "10"
+            assert await fail(attempts=12) == RELEASE
+            assert command not in caplog.messages[-1]
+            cluster.script(ApiKey.DESCRIBE_CONFIGS, ErrorCode.GROUP_AUTHORIZATION_FAILED)
+            assert await fail(attempts=5) == RELEASE
+            assert "attempts=5 may be too much" in caplog.messages[-1]
+            assert "describe-configs --group g" in caplog.messages[-1]
+            with pytest.warns(UserWarning, match="attempts is ignored without dead_letters"):
+                client.queue("t", group="g", attempts=3)
+
+    asyncio.run(main())
+
+
+@pytest.mark.parametrize(
+    ("topics", "dead_letters", "says"),
+    [
+        (["jobs", "more"], "more", "dead_letters='more' is a topic of the queue itself"),
+        (["jobs", "^jo"], None, r"the names of topics, not a pattern: '\^jo'"),
+        (["jobs"], "^jo", "not a pattern"),
+    ],
+)
+def test_topics_that_a_queue_cannot_use(
+    topics: list[str], dead_letters: str | None, says: str
+) -> None:
+    async def main() -> None:
+        async with AsyncClient("localhost:1") as client:
+            with pytest.raises(ValueError, match=says):
+                client.queue(*topics, group="g", dead_letters=dead_letters)
+
+    asyncio.run(main())

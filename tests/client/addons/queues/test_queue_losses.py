@@ -1,0 +1,90 @@
+"""No job leaves a queue without being done, a dead letter, or reported as skipped."""
+
+from __future__ import annotations
+
+import asyncio
+import random
+
+import pytest
+
+import pegel
+from pegel_tools.addons.queues.explain import explain_share_group
+from tests.client.addons.queues.real_queue import RealQueue, crash, with_real_queue
+
+
+@pytest.mark.parametrize("attempts", [1, 3])
+def test_only_the_job_that_kills_its_workers_is_a_dead_letter(attempts: int) -> None:
+    """Neither those that wait behind it, nor those that were done before it."""
+    jobs = [b"before", b"poison", b"behind", b"last"]
+    begun: list[bytes | None] = []
+
+    async def body(real: RealQueue) -> None:
+        await real.write(*jobs)
+        while b"last" not in begun:
+            async with real.client.queue(
+                "jobs", group="g", dead_letters="failed", attempts=attempts, prefetch=10
+            ) as queue:
+                async for job in queue:
+                    begun.append(job.value)
+                    if job.value == b"poison":
+                        crash(real.client)
+                    if job.value in {b"poison", b"last"}:
+                        break
+        ((value, headers),) = await real.letters()
+        assert (value, headers["pegel.attempts"]) == (b"poison", b"%d" % attempts)
+        assert await real.left() == 0
+
+    with_real_queue(body)
+    assert (begun.count(b"poison"), begun.count(b"behind")) == (attempts, 1)
+
+
+def test_large_jobs_get_their_dead_letters(caplog: pytest.LogCaptureFixture) -> None:
+    """A copy if it fits when it is compressed; otherwise, where the job is."""
+    text, noise = b"two apples, " * 1_000, random.Random(0).randbytes(3_000)
+
+    async def body(real: RealQueue) -> None:
+        await real.client.admin.alter_config("topic", "failed", {"max.message.bytes": 2_000})
+        await real.write(text, noise)
+        async with real.client.queue("jobs", group="g", dead_letters="failed") as queue:
+            for _ in range(2):
+                (await anext(queue)).reject()
+        letters = [(value, headers["pegel.origin"]) for value, headers in await real.letters()]
+        assert letters == [(text, b"jobs-0@0"), (None, b"jobs-0@1")]
+
+    with_real_queue(body)
+    assert "jobs-0@1 is too large for 'failed'" in caplog.text
+
+
+def test_a_job_stays_for_as_long_as_its_dead_letter_is_refused() -> None:
+    async def body(real: RealQueue) -> None:
+        # A compacted topic takes no record without a key.
+        await real.client.admin.alter_config("topic", "failed", {"cleanup.policy": "compact"})
+        await real.client.admin.alter_config("group", "g", {"share.delivery.count.limit": 2})
+        await real.write(b"job")
+        for _ in range(3):
+            with pytest.raises(pegel.BrokerError):
+                async with real.client.queue("jobs", group="g", dead_letters="failed") as queue:
+                    (await anext(queue)).reject()
+        assert await real.left() == 1
+
+    with_real_queue(body)
+
+
+def test_skipped_jobs_are_reported(caplog: pytest.LogCaptureFixture) -> None:
+    said = "it has skipped 2 jobs written before its first worker started"
+
+    async def body(real: RealQueue) -> None:
+        admin = real.client.admin
+        await real.client.send_many("jobs", [b"early", b"early"])
+        async with real.client.queue("jobs", group="g") as queue:
+            first = asyncio.ensure_future(anext(queue))
+            while said not in caplog.text:
+                await asyncio.sleep(0.01)
+            await real.client.send("jobs", b"late")
+            assert (await first).value == b"late"
+            group = await admin.describe_group("g")
+        how, skipped = explain_share_group(group, await admin.group_lag("g"))
+        assert how.text.endswith("no jobs are left")
+        assert skipped.text.startswith(said)
+
+    with_real_queue(body)

@@ -1,0 +1,294 @@
+"""``client.work``: a job is done when its function has returned, and at no other time."""
+
+from __future__ import annotations
+
+import asyncio
+import random
+import sys
+import threading
+from collections import Counter
+from collections.abc import AsyncIterator, Callable
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import asynccontextmanager
+from typing import Any
+
+import pytest
+
+import pegel
+from pegel.addons.queues import supply, worker
+from pegel.addons.queues.work_options import WorkOptions
+from tests.client.addons.queues.real_queue import RealQueue, crash, with_real_queue
+
+AT_ONCE, NEVER = (0.0, 0.0), (3600.0, 3600.0)
+
+
+@pytest.fixture(autouse=True)
+def short_polls(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(worker, "_LOOK", 0.01)
+    monkeypatch.setattr(supply, "_WAIT", 0.05)
+
+
+async def until(condition: Callable[[], object]) -> None:
+    while not condition():
+        await asyncio.sleep(0.005)
+
+
+@asynccontextmanager
+async def working(real: RealQueue, handler: Any, **options: Any) -> AsyncIterator[asyncio.Event]:
+    """A worker that is stopped after the block, or earlier with the event."""
+    stop = asyncio.Event()
+    options = {"group": "g", "dead_letters": "failed", "stop": stop} | options
+    async with asyncio.TaskGroup() as tasks:
+        tasks.create_task(real.client.work("jobs", handler, **options))
+        yield stop
+        stop.set()
+
+
+async def drained(real: RealQueue) -> None:
+    """Wait until the group has begun, and has nothing left."""
+    while not await real.client.admin.group_offsets("g") or await real.left():
+        await asyncio.sleep(0.01)
+
+
+async def errors_of(real: RealQueue) -> dict[bytes | None, tuple[int, str]]:
+    return {
+        value: (int(headers["pegel.attempts"]), headers["__dlq.errors.message"].decode())
+        for value, headers in await real.letters()
+    }
+
+
+def test_every_way_in_which_a_function_can_fail() -> None:
+    """There are more attempts than deliveries, and the jobs are older than the group."""
+    calls: Counter[str] = Counter()
+
+    async def handle(job: pegel.Job[str]) -> None:
+        calls[job.value] += 1
+        assert job.deliveries == calls[job.value]
+        match job.value:
+            case "raises":
+                raise KeyError("x")
+            case "recovers" if job.deliveries < 7:
+                raise ConnectionError
+            case "exits":
+                sys.exit(0)
+            case "cancels":
+                raise asyncio.CancelledError
+            case "releases":
+                job.release()
+            case "rejects":
+                job.reject()
+
+    async def body(real: RealQueue) -> None:
+        names = ["good", "raises", "recovers", "exits", "cancels", "releases", "rejects"]
+        await real.client.send_many("jobs", [*map(pegel.to_json, names), b"{"])
+        options = {"attempts": 7, "backoff": AT_ONCE, "value_deserializer": pegel.from_json}
+        async with working(real, handle, concurrency=3, **options):
+            await drained(real)
+        found = await errors_of(real)
+        attempts, error = found.pop(b"{")
+        assert (attempts, error.split(":")[0]) == (1, "its value cannot be deserialized")
+        assert found == {
+            b'"raises"': (7, "KeyError: 'x'"),
+            b'"exits"': (7, "SystemExit: 0"),
+            b'"cancels"': (7, "CancelledError"),
+            b'"releases"': (7, "the worker released it"),
+            b'"rejects"': (1, "the worker rejected it"),
+        }
+
+    with_real_queue(body)
+    assert (calls["good"], calls["recovers"], calls["raises"]) == (1, 7, 7)
+
+
+def test_a_future_that_the_function_returns_is_waited_for(caplog: pytest.LogCaptureFixture) -> None:
+    def fail(job: pegel.Job) -> None:
+        raise ValueError(job.value.decode())
+
+    async def body(real: RealQueue) -> None:
+        await real.write(b"\x1b[2J")
+        async with working(real, lambda job: pool.submit(fail, job), attempts=2, backoff=AT_ONCE):
+            await drained(real)
+        assert await errors_of(real) == {b"\x1b[2J": (2, "ValueError: \x1b[2J")}
+
+    with ThreadPoolExecutor() as pool:
+        with_real_queue(body)
+    logged = [record.getMessage() for record in caplog.records if record.name == "pegel.worker"]
+    assert [text.rpartition(": ")[2] for text in logged] == [r"\x1b[2J"] * 2
+
+
+@pytest.mark.parametrize("kind", ["thread", "task", "task that hides it", "lambda"])
+def test_a_function_that_hangs_has_failed(kind: str) -> None:
+    over = threading.Event()
+
+    async def hang(_job: pegel.Job) -> None:
+        try:
+            await asyncio.Event().wait()
+        except asyncio.CancelledError:
+            if kind != "task that hides it":
+                raise
+
+    handlers = {"thread": lambda _job: over.wait(), "lambda": lambda job: hang(job)}  # noqa: PLW0108
+
+    async def body(real: RealQueue) -> None:
+        await real.write(b"job")
+        handler = handlers.get(kind, hang)
+        async with working(real, handler, attempts=2, backoff=AT_ONCE, timeout=0.1):
+            await drained(real)
+        ((attempts, error),) = (await errors_of(real)).values()
+        assert (attempts, error.split(":")[0]) == (2, "TimeoutError")
+
+    try:
+        with_real_queue(body)
+    finally:
+        over.set()
+
+
+def test_too_many_threads_that_hang_end_the_worker(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(worker, "STUCK_MAX", 3)
+    over = threading.Event()
+
+    async def body(real: RealQueue) -> None:
+        await real.write(b"job")
+        with pytest.raises(pegel.PegelError, match=r"3 calls .* are still running"):
+            await real.client.work(
+                "jobs", lambda _: over.wait(), group="g", backoff=AT_ONCE, timeout=0.01
+            )
+        assert await real.left() == 1
+
+    try:
+        with_real_queue(body)
+    finally:
+        over.set()
+
+
+def test_a_job_that_waits_holds_up_no_other_and_outlasts_deployments() -> None:
+    seen: list[tuple[bytes | None, int]] = []
+
+    def handle(job: pegel.Job) -> None:
+        seen.append((job.value, job.deliveries))
+        if job.value == b"fails":
+            raise ConnectionError
+
+    async def body(real: RealQueue) -> None:
+        await real.client.admin.alter_config("group", "g", {"share.delivery.count.limit": 3})
+        await real.write(b"fails", b"good")
+        for life in range(4):
+            async with working(real, handle, backoff=NEVER):
+                await until(lambda: len(seen) == 2 + life)  # noqa: B023
+        assert (await real.left(), await real.letters()) == (1, [])
+
+    with_real_queue(body)
+    assert seen == [(b"fails", 1), (b"good", 1), *[(b"fails", 1)] * 3]
+
+
+def test_a_worker_that_is_stopped_finishes_its_jobs_and_gives_back_the_others() -> None:
+    begun: list[bytes | None] = []
+
+    async def body(real: RealQueue) -> None:
+        go_on = asyncio.Event()
+
+        async def handle(job: pegel.Job) -> None:
+            begun.append(job.value)
+            await go_on.wait()
+
+        await real.write(b"1", b"2", b"3")
+        async with working(real, handle, concurrency=2, prefetch=3) as stop:
+            await until(lambda: len(begun) == 2)
+            stop.set()
+            async with real.client.queue("jobs", group="g") as queue:
+                job = await anext(queue)
+                assert (job.value, job.deliveries) == (b"3", 1)
+            go_on.set()
+        assert await real.left() == 0
+
+    with_real_queue(body)
+    assert begun == [b"1", b"2"]
+
+
+@pytest.mark.parametrize("end", ["cancel", "close"])
+def test_a_worker_that_is_ended_gives_back_its_jobs(end: str) -> None:
+    async def body(real: RealQueue) -> None:
+        begun = asyncio.Event()
+
+        async def handle(_job: pegel.Job) -> None:
+            begun.set()
+            try:
+                await asyncio.Event().wait()
+            except asyncio.CancelledError:
+                return
+
+        await real.write(b"job")
+        async with pegel.AsyncClient(real.bootstrap) as client:
+            task = asyncio.create_task(client.work("jobs", handle, group="g"))
+            await begun.wait()
+            if end == "cancel":
+                task.cancel()
+        with pytest.raises(asyncio.CancelledError if end == "cancel" else pegel.ClosedError):
+            await task
+        async with real.client.queue("jobs", group="g") as queue:
+            assert (await anext(queue)).deliveries == 1
+
+    with_real_queue(body)
+
+
+def test_a_job_that_runs_beside_one_that_kills_workers_is_no_dead_letter() -> None:
+    async def body(real: RealQueue) -> None:
+        running: set[bytes | None] = set()
+
+        async def handle(job: pegel.Job) -> None:
+            """The bystander is still at work whenever the other one runs."""
+            running.add(job.value)
+            await asyncio.sleep(0.05)
+            if b"poison" in running:
+                crash(real.client)
+            await asyncio.sleep(0.01)
+            running.remove(job.value)
+
+        await real.write(b"bystander", b"poison")
+        async with working(real, handle, concurrency=2, attempts=3):
+            await drained(real)
+        assert (await errors_of(real)).keys() == {b"poison"}
+
+    with_real_queue(body)
+
+
+def test_a_group_that_is_meant_to_begin_at_the_end_does(caplog: pytest.LogCaptureFixture) -> None:
+    async def body(real: RealQueue) -> None:
+        await real.client.admin.alter_config("group", "g", {"share.auto.offset.reset": "latest"})
+        await real.client.send("jobs", b"early")
+        async with working(real, lambda _job: None):
+            await until(lambda: "it has skipped 1 job" in caplog.text)
+
+    with_real_queue(body)
+
+
+@pytest.mark.parametrize("seed", range(5))
+def test_pauses_grow_from_the_first_to_the_last(seed: int) -> None:
+    rng = random.Random(seed)
+    pauses = [WorkOptions(1, 5, (1, 60), None, 1).pause(failures, rng) for failures in (1, 2, 3, 4)]
+    assert pauses == pytest.approx([1, 3.9, 15.3, 60], rel=0.11)
+    assert (min(pauses) >= 1, max(pauses) <= 60, sum(pauses) > 70) == (True, True, True)
+
+
+def generator(_job: pegel.Job) -> Any:
+    yield
+
+
+@pytest.mark.parametrize(
+    ("wrong", "says"),
+    [
+        ({"handler": None}, "handler is a function"),
+        ({"handler": generator}, "cannot be a generator"),
+        ({"handler": lambda: None}, "called with one argument"),
+        ({"value_deserializer": lambda: None}, "called with one argument, the bytes"),
+        ({"value_deserializer": asyncio.sleep}, "cannot be an `async def`"),
+        ({"topics": []}, "give a topic"),
+        ({"concurrency": 0}, "concurrency is 1 or more"),
+        ({"backoff": 5}, r"such as \(1, 60\)"),
+        ({"backoff": (60, 1)}, "the last pause of backoff is 60 to"),
+        ({"timeout": float("nan")}, "timeout is"),
+        ({"dead_letters": "jobs"}, "a topic of the queue itself"),
+    ],
+)
+def test_wrong_arguments_are_refused_at_once(wrong: dict[str, Any], says: str) -> None:
+    with pegel.Client("localhost:1") as client, pytest.raises((TypeError, ValueError), match=says):
+        client.work(**{"topics": "jobs", "handler": print, "group": "g"} | wrong)

@@ -1,0 +1,32 @@
+"""The client that answers single questions."""
+
+from __future__ import annotations
+
+import asyncio
+from typing import cast
+
+from pegel.client import AsyncClient
+from pegel.metrics.http_types import HttpRequest
+from pegel.metrics.site import Asked
+from pegel_tools.addons.page.desk import Desk
+from pegel_tools.addons.page.guard import Access
+
+
+class _Writing:
+    """It has a record that nobody acknowledges."""
+
+    async def close(self) -> None:
+        await asyncio.Event().wait()
+
+
+def test_a_record_that_nobody_takes_does_not_hold_up_the_end_of_a_node() -> None:
+    async def main() -> None:
+        desk = Desk(lambda: cast(AsyncClient, _Writing()))
+        asked = Asked("POST", HttpRequest("/", (), ""), {}, b"")
+        async with desk.client(asked, Access.CHANGE):
+            pass
+        async with asyncio.timeout(120):
+            await desk.close()
+        assert not desk.is_open
+
+    asyncio.run(main())

@@ -1,0 +1,48 @@
+"""``pegel topics trim`` deletes old records, and nothing if the time is ambiguous."""
+
+from __future__ import annotations
+
+from types import SimpleNamespace
+
+from pegel.protocol.record_batch.encode import encode_batch
+from tests.support.node import NodeUnderTest, produce, records, run
+from tests.tools.cli.harness import pegel
+
+
+def test_records_are_trimmed_by_each_kind_of_time() -> None:
+    async def main(node: NodeUnderTest) -> None:
+        assert node.node.addresses.client is not None
+        host, port = node.node.addresses.client
+        cluster = SimpleNamespace(bootstrap=f"{host}:{port}")
+
+        async def trim(topic: str, time: str) -> tuple[int, str]:
+            code, out, err = await pegel(
+                cluster,  # type: ignore[arg-type]
+                "topics",
+                "trim",
+                topic,
+                "--before-time",
+                time,
+            )
+            return code, (out + err).splitlines()[-1]
+
+        client = await node.connect()
+        await node.create("dated")
+        await produce(client, "dated", records(b"1", b"2", b"3"))  # in November 2023
+        await node.create("undated")
+        await produce(client, "undated", encode_batch([b"1"], timestamps=-1))
+        # As milliseconds, the first one is -1, which means the end, and the second a day in 1970.
+        for time, count in (
+            ("1969-12-31T23:59:59.999Z", 0),
+            ("1700000000", 0),
+            ("1700000001", 3),
+            ("1d", 3),
+        ):
+            assert await trim("dated", time) == (
+                0,
+                f"would delete {count} records: add --execute to do it",
+            )
+        code, told = await trim("undated", "1d")
+        assert (code, "the records of undated-0 have no timestamps" in told) == (1, True), told
+
+    run(main)

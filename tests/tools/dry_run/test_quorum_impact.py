@@ -1,0 +1,54 @@
+"""Advice when a node is removed: whether its files can be deleted, and what the quorum
+tolerates."""
+
+from __future__ import annotations
+
+import uuid
+
+import pytest
+
+from pegel.admin.types import QuorumDescription, QuorumReplica
+from pegel_tools.cli.quorum import _print
+from pegel_tools.dry_run.quorum_impact import after_leaving, files_of_removed
+
+ADD = "`pegel cluster add --controller`, then the `pegel cluster quorum add …` that it prints"
+
+
+@pytest.mark.parametrize(
+    ("voters", "more"),
+    [
+        ({1}, ""),
+        (
+            {1, 2},
+            f"; 2 still do, and the loss of either stops the whole cluster: add a vote with {ADD}",
+        ),
+        ({1, 2, 4}, ""),
+        (
+            {1, 2, 4, 5},
+            f"; 4 still do, and the loss of any 2 stops the whole cluster: add a vote with {ADD}",
+        ),
+    ],
+)
+def test_an_even_number_of_voters_is_pointed_out(voters: set[int], more: str) -> None:
+    assert after_leaving(3, voters) == f"controller 3 no longer votes{more}"
+
+
+def test_the_files_of_a_voter_must_be_kept() -> None:
+    keep = (
+        "its node still votes on the metadata, so keep its files. Before you delete them: {}"
+        "`pegel cluster quorum remove 3`"
+    )
+    assert files_of_removed(3, {1, 2, 3}) == keep.format(f"add another vote first ({ADD}), then ")
+    assert files_of_removed(3, {1, 2, 3, 4}) == keep.format("")
+    assert files_of_removed(4, {1, 2, 3}) == "its files stay where they are until you delete them"
+
+
+def test_a_voter_with_a_new_disk_is_not_dead(capsys: pytest.CaptureFixture[str]) -> None:
+    now = 1_700_000_000_000
+    voters = (QuorumReplica(1, "h:1", 100, now, now), QuorumReplica(3, "h:3", -1, -1, -1))
+    new_disk = QuorumReplica(3, "h:3", 40, now, -1, uuid.UUID(int=5))
+    _print(QuorumDescription(1, 4, 100, voters, (new_disk,)))
+    shown = capsys.readouterr().out
+    assert "has no vote yet" in shown
+    assert "does not answer" not in shown
+    assert "the disk of node 3 was replaced: it votes again once it has caught up" in shown

@@ -1,0 +1,82 @@
+"""``pegel exporter`` with a share group, on a real node."""
+
+from __future__ import annotations
+
+import asyncio
+import re
+import time
+from collections.abc import Callable, Coroutine
+
+import pytest
+
+import pegel
+from pegel.addons.queues.offsets import SharePosition, share_positions
+from pegel.cluster.cluster import Cluster
+from pegel_tools.exporter import collect
+from pegel_tools.exporter.collect import ClusterWatch
+from pegel_tools.exporter.readings import readings
+from tests.support.node import running_node
+
+Positions = dict[pegel.TopicPartition, SharePosition]
+
+
+def _run(body: Callable[[pegel.AsyncClient], Coroutine[None, None, None]]) -> None:
+    async def main() -> None:
+        async with running_node() as node:
+            assert node.node.addresses.client is not None
+            host, port = node.node.addresses.client
+            async with pegel.AsyncClient(f"{host}:{port}") as client:
+                await body(client)
+
+    asyncio.run(main())
+
+
+def test_a_share_group_has_lag_and_progress() -> None:
+    async def body(client: pegel.AsyncClient) -> None:
+        await client.create_topic("jobs", partitions=1)
+        beginning = {"share.auto.offset.reset": "earliest"}
+        await client.admin.alter_config("group", "workers", beginning)
+        await client.send_many("jobs", [b"%d" % i for i in range(10)])
+        everything = re.compile(".*")
+        watch = ClusterWatch(client._cluster, topics=everything, groups=everything, timeout=60.0)
+        async with client.queue("jobs", group="workers") as queue:
+            (await anext(queue)).reject()
+            await anext(queue)
+            await anext(queue)
+            page = {metric.name: dict(points) for metric, points in readings(await watch.look())}
+        labels = ("workers", "jobs", "0")
+        assert page["kafka_consumergroup_members"] == {("workers",): 1}
+        assert page["kafka_consumergroup_current_offset"] == {labels: 2}
+        assert page["kafka_consumergroup_lag"] == {labels: 8}
+        assert page["kafka_consumergroup_lag_seconds"][labels] > 0
+        assert page["kafka_sharegroup_in_flight_records"] == {labels: 1}
+        assert page["kafka_sharegroup_rejected_records_total"] == {labels: 1}
+        assert page["kafka_sharegroup_redelivered_records_total"] == {labels: 0}
+        assert page["kafka_sharegroup_given_up_records_total"] == {labels: 0}
+        assert watch.errors == 0
+
+    _run(body)
+
+
+def test_jobs_written_during_a_collection_do_not_look_old(monkeypatch: pytest.MonkeyPatch) -> None:
+    async def body(client: pegel.AsyncClient) -> None:
+        await client.create_topic("jobs", partitions=1)
+        beginning = {"share.auto.offset.reset": "earliest"}
+        await client.admin.alter_config("group", "workers", beginning)
+        hour_ago = int(1000 * (time.time() - 3600))
+        await client.send_many("jobs", [b"old"] * 5, timestamps=hour_ago)
+        async with client.queue("jobs", group="workers") as queue:
+            for _ in range(5):
+                await anext(queue)
+
+        async def late(cluster: Cluster, group: str, timeout: float) -> Positions:
+            await client.send_many("jobs", [b"new"] * 3)
+            return await share_positions(cluster, group, timeout)
+
+        monkeypatch.setattr(collect, "share_positions", late)
+        everything = re.compile(".*")
+        watch = ClusterWatch(client._cluster, topics=everything, groups=everything, timeout=60.0)
+        page = {metric.name: dict(points) for metric, points in readings(await watch.look())}
+        assert page["kafka_consumergroup_lag_seconds"] == {("workers", "jobs", "0"): 0}
+
+    _run(body)

@@ -1,0 +1,1 @@
+"""What operators run: the command line, health checks, balancing and the exporter."""

@@ -1,0 +1,56 @@
+"""Finds out what a store contains."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+
+from pegel.cluster.request_splitting import in_portions
+from pegel_tools.addons.backups.format import (
+    DATA,
+    MOMENTS,
+    DataFile,
+    Moment,
+    decode_data_file,
+    decode_moment,
+    number_of,
+)
+from pegel_tools.addons.backups.stores import Store
+
+# Requests to a store on the network.
+_AT_ONCE = 16
+_JSON = ".json"
+
+
+def moments(store: Store, newest: int | None = None) -> Iterator[Moment]:
+    """The moments that can be restored now, newest first; each is read when it is its turn.
+
+    Raises:
+        BackupError: a description is damaged, also later.
+    """
+    paths = [path for path in store.names(MOMENTS) if path.endswith(_JSON)]
+    return (decode_moment(store.read(path), path) for path in paths[::-1][:newest])
+
+
+def each_data_file(store: Store, after: int = 0) -> Iterator[DataFile]:
+    """The descriptions of data files with a higher number, a few at a time. Raises BackupError."""
+    paths = [
+        path
+        for path in store.names(DATA)
+        if path.endswith(_JSON) and (number_of(path) or 0) > after
+    ]
+    if not paths:
+        return
+    with ThreadPoolExecutor(_AT_ONCE) as threads:
+        for portion in in_portions(paths, _AT_ONCE):
+            yield from threads.map(lambda path: decode_data_file(store.read(path), path), portion)
+
+
+def data_files(store: Store, after: int = 0) -> list[DataFile]:
+    """All of them at once. Raises BackupError."""
+    return list(each_data_file(store, after))
+
+
+def next_number(store: Store) -> int:
+    """For the next data file; skips those that an interrupted backup has left without end."""
+    return 1 + max((number_of(path) or 0 for path in store.names(DATA)), default=0)

@@ -1,0 +1,71 @@
+"""Decides what has to be read: what is new, or a whole topic from its beginning."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass, field
+from typing import NamedTuple
+
+from pegel_tools.addons.backups.format import COMPACT, DataFile, Extent, Moment
+
+# How long compacted topics keep the records that delete a key, unless they are set otherwise.
+DELETE_RETENTION_MS = 86_400_000
+# Reading may take the rest of that time.
+_SHARE = 2
+
+
+@dataclass(slots=True)
+class Copy:
+    """What a backup has of a topic. ``began``: as in ``Piece.copy``; ``ends``: by partition.
+
+    ``complete_ms``: it had everything that was in the topic then.
+    """
+
+    topic_id: str
+    began: int
+    complete_ms: int
+    compacted: bool = False
+    ends: dict[int, int] = field(default_factory=dict)
+
+
+class Present(NamedTuple):
+    """A topic as it is now. ``delete_retention_ms`` is ``None`` if it is not compacted."""
+
+    topic_id: str
+    partitions: Mapping[int, Extent]
+    delete_retention_ms: int | None
+
+
+def copies(last: Moment | None, newer: Iterable[DataFile]) -> dict[str, Copy]:
+    """What there is already: the last moment, and what an interrupted backup has added."""
+    found: dict[str, Copy] = {}
+    for topic in last.topics if last is not None else ():
+        assert last is not None
+        ends = {number: extent.end for number, extent in enumerate(topic.partitions)}
+        compacted = COMPACT in {**topic.inherited, **topic.settings}.get("cleanup.policy", "")
+        found[topic.name] = Copy(topic.topic_id, topic.copy, last.began_ms, compacted, ends)
+    for file in newer:
+        for piece in file.pieces:
+            copy = found.get(piece.topic)
+            if copy is None or piece.copy > copy.began:
+                copy = found[piece.topic] = Copy(piece.topic_id, piece.copy, piece.copy)
+            if piece.copy == copy.began:
+                copy.ends[piece.partition] = max(piece.end, copy.ends.get(piece.partition, 0))
+    return found
+
+
+def why_again(copy: Copy, now: Present, now_ms: int) -> str:
+    """Why a topic has to be read from its beginning; "" if the copy can be continued."""
+    if copy.topic_id != now.topic_id:
+        return "it was deleted and created again"
+    for number, end in copy.ends.items():
+        extent = now.partitions.get(number)
+        if extent is None or extent.end < end:
+            return "it has lost records"
+    # A record that deletes a key may itself be gone by now: the copy would keep the key for ever.
+    retention = now.delete_retention_ms
+    if retention is None and copy.compacted:
+        retention = DELETE_RETENTION_MS
+    if retention is not None and (now_ms - copy.complete_ms) * _SHARE > retention:
+        return "it is compacted, and the last backup is too old"
+    return ""

@@ -1,0 +1,238 @@
+"""Asks a cluster for everything but its records: topics, groups, quotas, ACLs and users."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Awaitable, Callable, Collection, Iterable, Mapping
+from typing import NamedTuple, TypeVar
+
+from pegel.addons.queues.offsets import share_positions
+from pegel.admin.types import (
+    ConfigEntry,
+    ConfigResourceType,
+    ConfigSource,
+    GroupListing,
+    TopicDescription,
+)
+from pegel.client import AsyncClient
+from pegel.cluster.cluster import Cluster
+from pegel.cluster.list_offsets import EARLIEST, LATEST, list_offsets
+from pegel.cluster.request_splitting import in_portions
+from pegel.cluster.stored_batches import deleted_topics
+from pegel.errors import BrokerError, PegelError, TopicNotFoundError, UnsupportedVersionError
+from pegel.protocol.errors import ErrorCode
+from pegel.protocol.messages.describe_credentials import (
+    DescribeCredentialsRequest,
+    DescribeCredentialsResponse,
+)
+from pegel.security.acl.rules import Operation, Pattern, Permission, Resource, Rule
+from pegel.security.scram import Mechanism
+from pegel.types import TopicPartition
+from pegel_tools.addons.backups.copies import DELETE_RETENTION_MS, Present
+from pegel_tools.addons.backups.format import (
+    COMPACT,
+    CredentialBackup,
+    Extent,
+    GroupOffset,
+    QuotaBackup,
+    RuleBackup,
+)
+from pegel_tools.addons.backups.topic_settings import TopicSettings
+
+T = TypeVar("T")
+R = TypeVar("R")
+
+_AT_ONCE = 50
+# Settings that name brokers; they only limit a reassignment.
+_OF_BROKERS = ".replication.throttled.replicas"
+_READ_COMMITTED = 1
+
+
+class TopicNow(NamedTuple):
+    """A topic of the cluster, without the extent of its partitions."""
+
+    description: TopicDescription
+    settings: TopicSettings
+    delete_retention_ms: int | None
+
+    def present(self, extents: Mapping[TopicPartition, Extent]) -> Present:
+        name = self.description.name
+        partitions = {
+            p.partition: extents[TopicPartition(name, p.partition)]
+            for p in self.description.partitions
+        }
+        return Present(str(self.description.topic_id), partitions, self.delete_retention_ms)
+
+
+async def each(items: Iterable[T], ask: Callable[[T], Awaitable[R]]) -> list[R]:
+    """The answers for all items, in their order; asks for a few at a time."""
+    found: list[R] = []
+    for portion in in_portions(items, _AT_ONCE):
+        found += await asyncio.gather(*map(ask, portion))
+    return found
+
+
+async def topics_of(
+    client: AsyncClient, timeout: float, names: Collection[str] | None = None
+) -> list[TopicNow]:
+    """These topics, or all but Kafka's internal ones; one that is deleted meanwhile is left out."""
+    listed = await client.admin.list_topics(timeout=timeout)
+    described = [topic for topic in listed if names is None or topic.name in names]
+
+    async def ask(topic: TopicDescription) -> TopicNow | None:
+        try:
+            entries = await client.admin.describe_config(
+                ConfigResourceType.TOPIC, topic.name, timeout=timeout
+            )
+        except TopicNotFoundError:
+            return None
+        return _with_settings(topic, entries)
+
+    return [topic for topic in await each(described, ask) if topic is not None]
+
+
+def _with_settings(topic: TopicDescription, entries: Iterable[ConfigEntry]) -> TopicNow:
+    own: dict[str, str] = {}
+    inherited: dict[str, str] = {}
+    for entry in entries:
+        if entry.value is not None and not entry.name.endswith(_OF_BROKERS):
+            (own if entry.source is ConfigSource.TOPIC else inherited)[entry.name] = entry.value
+    settings = TopicSettings(own, inherited)
+    values = settings.in_effect
+    retention = None
+    if COMPACT in values.get("cleanup.policy", ""):
+        retention = int(values.get("delete.retention.ms") or DELETE_RETENTION_MS)
+    return TopicNow(topic, settings, retention)
+
+
+class OffsetsOfGroups(NamedTuple):
+    """By group; those without offsets are left out."""
+
+    committed: dict[str, tuple[GroupOffset, ...]]
+    share: dict[str, tuple[GroupOffset, ...]]
+
+
+async def offsets_of_groups(client: AsyncClient, timeout: float) -> OffsetsOfGroups:
+    """What each group has committed, and where each share group is."""
+    groups = await client.admin.list_groups(timeout=timeout)
+
+    async def ask(group: GroupListing) -> tuple[GroupOffset, ...]:
+        if _is_share(group):
+            positions = await share_positions(client._cluster, group.group, timeout)
+            return tuple(GroupOffset(*tp, at.start, "") for tp, at in positions.items())
+        found = await client.admin.group_offsets(group.group, timeout=timeout)
+        return tuple(GroupOffset(*tp, o.offset, o.metadata) for tp, o in sorted(found.items()))
+
+    found = OffsetsOfGroups({}, {})
+    for group, offsets in zip(groups, await each(groups, ask), strict=True):
+        if offsets:
+            (found.share if _is_share(group) else found.committed)[group.group] = offsets
+    return found
+
+
+def _is_share(group: GroupListing) -> bool:
+    return group.type.lower() == "share"
+
+
+async def extents_of(
+    client: AsyncClient, topics: Iterable[TopicNow], timeout: float, patience: float
+) -> tuple[dict[TopicPartition, Extent], list[TopicPartition]]:
+    """Where each partition begins, and where it ends for readers of committed records.
+
+    Whatever is acknowledged before the call is included: if a transaction is open, waits up to
+    ``patience`` seconds for its end. Also returns the partitions where that was too short. Topics
+    that are deleted meanwhile are left out.
+    """
+    cluster = client._cluster
+    deadline = cluster.clock.monotonic() + patience
+    left = {topic.description.name: topic.description for topic in topics}
+    ids = {name: str(topic.topic_id) for name, topic in left.items()}
+    while True:
+        wanted = [TopicPartition(t.name, p.partition) for t in left.values() for p in t.partitions]
+        try:
+            return await _extents(cluster, wanted, timeout, deadline)
+        except TopicNotFoundError:
+            gone = await deleted_topics(cluster, left, ids, timeout)
+            if not gone:
+                raise
+            left = {name: topic for name, topic in left.items() if name not in gone}
+
+
+async def _extents(
+    cluster: Cluster, wanted: list[TopicPartition], timeout: float, deadline: float
+) -> tuple[dict[TopicPartition, Extent], list[TopicPartition]]:
+    starts = await list_offsets(cluster, dict.fromkeys(wanted, EARLIEST), timeout=timeout)
+    acknowledged = await list_offsets(cluster, dict.fromkeys(wanted, LATEST), timeout=timeout)
+    ends: dict[TopicPartition, int] = {}
+    waiting, attempts = wanted, 0
+    while waiting:
+        found = await list_offsets(
+            cluster,
+            dict.fromkeys(waiting, LATEST),
+            timeout=timeout,
+            isolation_level=_READ_COMMITTED,
+        )
+        ends |= {tp: answer.offset for tp, answer in found.items()}
+        waiting = [tp for tp in waiting if ends[tp] < acknowledged[tp].offset]
+        if cluster.clock.monotonic() >= deadline:
+            break
+        if waiting:
+            await asyncio.sleep(cluster.retry_pause(attempts))
+            attempts += 1
+    extents = {tp: Extent(min(starts[tp].offset, end), end) for tp, end in ends.items()}
+    return extents, waiting
+
+
+async def quotas_of(client: AsyncClient, timeout: float) -> tuple[QuotaBackup, ...]:
+    quotas = await client.admin.describe_quotas(timeout=timeout)
+    return tuple(QuotaBackup(q.limits, q.user, q.client_id, q.address) for q in quotas)
+
+
+async def rules_of(client: AsyncClient, timeout: float) -> tuple[RuleBackup, ...]:
+    """All ACLs; none if the cluster has no authorizer."""
+    try:
+        return tuple(_named(rule) for rule in await client.admin.rules(timeout=timeout))
+    except BrokerError as error:
+        if error.code is not ErrorCode.SECURITY_DISABLED:
+            raise
+        return ()
+
+
+def _named(rule: Rule) -> RuleBackup:
+    return RuleBackup(
+        rule.principal,
+        rule.host,
+        Permission(rule.permission).name,
+        Operation(rule.operation).name,
+        Resource(rule.resource).name,
+        Pattern(rule.pattern).name,
+        rule.name,
+    )
+
+
+async def users_of(client: AsyncClient, timeout: float) -> tuple[CredentialBackup, ...]:
+    """All SCRAM credentials. Apache Kafka only tells that they exist."""
+    try:
+        response = await client._cluster.ask_any(
+            DescribeCredentialsRequest(), DescribeCredentialsResponse, timeout=timeout
+        )
+    except UnsupportedVersionError:
+        users = await client.admin.describe_users(timeout=timeout)
+        return tuple(
+            CredentialBackup(user.name, one.mechanism, one.iterations, "", "", "")
+            for user in users
+            for one in user.credentials
+        )
+    if response.error_code:
+        raise PegelError(response.error_message or "the users cannot be read")
+    return tuple(
+        CredentialBackup(
+            one.user,
+            Mechanism(one.mechanism).sasl_name,
+            one.iterations,
+            bytes(one.salt).hex(),
+            bytes(one.stored_key).hex(),
+            bytes(one.server_key).hex(),
+        )
+        for one in response.credentials
+    )

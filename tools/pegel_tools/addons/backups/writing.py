@@ -1,0 +1,79 @@
+"""Collects what was read into data files of a limited size."""
+
+from __future__ import annotations
+
+import asyncio
+
+from pegel.protocol.record_batch.compression import Buffer
+from pegel_tools.addons.backups.format import (
+    DataFile,
+    Piece,
+    batches_path,
+    checksum,
+    encode,
+    index_path,
+)
+from pegel_tools.addons.backups.stores import Store
+
+FILE_BYTES = 16 << 20
+
+
+class _Open:
+    """What one partition has in the file that is being collected."""
+
+    def __init__(self, key: tuple[str, str, int, int], start: int) -> None:
+        self.key = key
+        self.start = self.end = start
+        self.buffers: list[Buffer] = []
+
+
+class DataWriter:
+    """Writes data files from ``number`` on; each one is complete when its description exists."""
+
+    def __init__(self, store: Store, number: int, file_bytes: int = FILE_BYTES) -> None:
+        self._store, self._next, self._file_bytes = store, number, file_bytes
+        self._open: dict[tuple[str, str, int, int], _Open] = {}
+        self._size = 0
+        self.last_file = 0  # the newest file that is complete
+
+    async def add(
+        self,
+        topic: tuple[str, str, int],
+        partition: int,
+        start: int,
+        end: int,
+        buffers: list[memoryview],
+    ) -> None:
+        """Everything from ``start`` to ``end`` of a partition; ``topic``: name, id and copy."""
+        key = (*topic, partition)
+        piece = self._open.get(key)
+        if piece is None:
+            piece = self._open[key] = _Open(key, start)
+        assert piece.end == start
+        piece.end = end
+        piece.buffers += buffers
+        self._size += sum(map(len, buffers))
+        if self._size >= self._file_bytes:
+            await self.flush()
+
+    async def flush(self) -> None:
+        """Write what was collected, if there is anything."""
+        if not self._open:
+            return
+        pieces, buffers, position = [], [], 0
+        for key, piece in self._open.items():
+            size = sum(map(len, piece.buffers))
+            pieces.append(Piece(*key, piece.start, piece.end, position, size))
+            buffers += piece.buffers
+            position += size
+        self._open, self._size = {}, 0
+        number, self._next = self._next, self._next + 1
+        await asyncio.to_thread(self._write, number, position, tuple(pieces), buffers)
+        self.last_file = number
+
+    def _write(
+        self, number: int, size: int, pieces: tuple[Piece, ...], buffers: list[Buffer]
+    ) -> None:
+        file = DataFile(number, size, checksum(buffers), pieces)
+        self._store.create(batches_path(number), buffers)
+        self._store.create(index_path(number), [encode(file)])

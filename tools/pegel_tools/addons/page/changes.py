@@ -1,0 +1,157 @@
+"""Changes to topics and groups. Without ``execute``, they only return what would happen."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+
+from pegel.admin.types import ConfigResourceType
+from pegel.client import AsyncClient
+from pegel.runtime.parsing.settings import short_retention, without_unit
+from pegel.runtime.plurals import counted, span
+from pegel.security.acl import wording
+from pegel.types import TopicPartition
+from pegel_tools.addons.page.arguments import INT_MAX, ArgumentError, Arguments
+from pegel_tools.addons.page.group_topics import whole_lag
+
+TIMEOUT = 10.0
+
+# What a change does, line by line: a name, and its values before and after (null: none).
+Line = tuple[str, str | None, str | None]
+
+
+def _told(given: Arguments, lines: list[Line]) -> dict[str, object]:
+    return {"executed": given.has("execute"), "lines": lines}
+
+
+def _set(name: str, before: str | None, value: str) -> list[Line]:
+    """The lines for a config. Raises ArgumentError if the value has a unit."""
+    number = without_unit(name, value)
+    if number is not None:
+        raise ArgumentError(f"{name} takes no unit: write {number}")
+    kept = short_retention(name, value)
+    lines: list[Line] = [(name, before, value)]
+    return lines if kept is None else [*lines, ("records are deleted after", None, span(kept))]
+
+
+async def create_topic(client: AsyncClient, given: Arguments) -> Mapping[str, object]:
+    """``partitions`` and ``replicas`` are -1 for the cluster's defaults."""
+    name = given.text("topic")
+    partitions = given.number("partitions", -1, least=-1, most=100_000)
+    replicas = given.number("replicas", -1, least=-1, most=1_000)
+    settings = dict(given.pairs("settings"))
+    set_lines = [line for key, value in settings.items() for line in _set(key, None, value)]
+    # This also finds out whether the topic can be created.
+    await client.admin.create_topic(
+        name,
+        partitions=partitions,
+        replication=replicas,
+        config=settings,
+        validate_only=not given.has("execute"),
+        timeout=TIMEOUT,
+    )
+    lines: list[Line] = [("topic", None, name)]
+    lines += [
+        (what, None, str(number) if number > 0 else "default")
+        for what, number in (("partitions", partitions), ("replicas", replicas))
+    ]
+    return _told(given, [*lines, *set_lines])
+
+
+async def alter_topic(client: AsyncClient, given: Arguments) -> Mapping[str, object]:
+    """Set one config; without ``value``, the topic gets the default again."""
+    return await _alter(client, given, ConfigResourceType.TOPIC, given.text("topic"))
+
+
+async def alter_broker(client: AsyncClient, given: Arguments) -> Mapping[str, object]:
+    """The same for one broker."""
+    broker = given.number("broker", least=0, most=INT_MAX)
+    return await _alter(client, given, ConfigResourceType.BROKER, str(broker))
+
+
+async def _alter(
+    client: AsyncClient, given: Arguments, kind: ConfigResourceType, whose: str
+) -> Mapping[str, object]:
+    name = given.text("name")
+    value = None if given.is_null("value") else given.text("value")
+    before = await client.admin.describe_config(kind, whose, timeout=TIMEOUT)
+    known = {entry.name: entry.value for entry in before}
+    if name not in known:
+        raise ArgumentError(f"{kind.name.lower()}s have no setting {name!r:.80}")
+    default: list[Line] = [(name, known[name], "default")]
+    lines = default if value is None else _set(name, known[name], value)
+    await client.admin.alter_config(
+        kind, whose, {name: value}, validate_only=not given.has("execute"), timeout=TIMEOUT
+    )
+    return _told(given, lines)
+
+
+async def grow_topic(client: AsyncClient, given: Arguments) -> Mapping[str, object]:
+    """``partitions`` is how many it will have."""
+    topic, partitions = given.text("topic"), given.number("partitions", least=1, most=100_000)
+    before = len((await client.admin.describe_topic(topic, timeout=TIMEOUT)).partitions)
+    if partitions <= before:
+        raise ArgumentError(f"{topic} has {counted(before, 'partition')}, and can only get more")
+    if given.has("execute"):
+        await client.admin.grow_topic(topic, partitions, timeout=TIMEOUT)
+    moved = "new records may be in another partition than old ones with the same key"
+    return _told(given, [("partitions", str(before), str(partitions)), ("keys", None, moved)])
+
+
+async def _records(client: AsyncClient, topic: str) -> dict[TopicPartition, tuple[int, int]]:
+    """Start and end of each partition that has a leader."""
+    found = await client.admin.describe_topic(topic, offsets=True, timeout=TIMEOUT)
+    return {
+        TopicPartition(topic, p.partition): (p.start_offset or 0, p.end_offset)
+        for p in found.partitions
+        if p.end_offset is not None
+    }
+
+
+async def empty_topic(client: AsyncClient, given: Arguments) -> Mapping[str, object]:
+    """Delete all records that exist now, and keep the topic."""
+    topic = given.text("topic")
+    found = await _records(client, topic)
+    if given.has("execute"):
+        ends = {tp: end for tp, (_, end) in found.items()}
+        await client.admin.delete_records(ends, timeout=TIMEOUT)
+    count = sum(end - start for start, end in found.values())
+    return _told(given, [("records", f"{count:,}", "0")])
+
+
+async def delete_topic(client: AsyncClient, given: Arguments) -> Mapping[str, object]:
+    topic = given.text("topic")
+    count = sum(end - start for start, end in (await _records(client, topic)).values())
+    if given.has("execute"):
+        await client.admin.delete_topic(topic, timeout=TIMEOUT)
+    return _told(given, [("topic", topic, None), ("records", f"{count:,}", None)])
+
+
+async def delete_group(client: AsyncClient, given: Arguments) -> Mapping[str, object]:
+    """The group must not have members."""
+    group = given.text("group")
+    lags = await whole_lag(client, group, timeout=TIMEOUT)
+    if given.has("execute"):
+        await client.admin.delete_group(group, timeout=TIMEOUT)
+    offsets = sum(lag.committed is not None for lag in lags)
+    return _told(given, [("group", group, None), ("offsets", f"{offsets:,}", None)])
+
+
+async def forget_topic(client: AsyncClient, given: Arguments) -> Mapping[str, object]:
+    """Delete a group's offsets in a topic that it does not read any more."""
+    group, topic = given.text("group"), given.text("topic")
+    known = await client.admin.group_offsets(group, timeout=TIMEOUT)
+    chosen = {tp: found.offset for tp, found in sorted(known.items()) if tp.topic == topic}
+    if not chosen:
+        raise ArgumentError(f"group {group} has no offsets in {topic}")
+    if (await client.admin.describe_group(group, timeout=TIMEOUT)).type == "share":
+        text = f"{group} is a share group: its offsets can be reset here, but not deleted"
+        raise ArgumentError(text)
+    if given.has("execute"):
+        await client.admin.delete_group_offsets(group, list(chosen), timeout=TIMEOUT)
+    return _told(given, [(str(tp), f"{offset:,}", None) for tp, offset in chosen.items()])
+
+
+async def rights(client: AsyncClient, _given: Arguments) -> Mapping[str, object]:
+    """All rules of the authorizer, in words."""
+    found = await client.admin.rules(timeout=TIMEOUT)
+    return {"rules": [wording.sentence(rule) for rule in found]}

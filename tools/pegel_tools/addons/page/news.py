@@ -1,0 +1,89 @@
+"""Summarises events for the live page: one item per cause instead of one per partition. Pure."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import TypedDict
+
+from pegel.admin.events import PARTITION_CHANGED, ClusterEvent
+from pegel_tools.health.explain import CAUSES, describe_event
+
+# Partitions that change for the same reason within this many milliseconds are combined.
+_TOGETHER_MS = 1_000
+# How many of them are listed by name.
+_NAMED_MAX = 5
+# The prefix of internal topics.
+INTERNAL = "__"
+
+
+class News(TypedDict):
+    """An event as ``text`` and as separate fields, from which the page can create a translation.
+
+    ``partitions`` lists the first of ``count``; ``topic`` is set if there is only one. ``heard_ms``
+    is when it was reported, which may be long after ``at_ms``: without a majority, controllers
+    cannot commit what they have decided.
+    """
+
+    sequence: int
+    at_ms: int
+    heard_ms: int
+    kind: str
+    reason: str
+    cause: str
+    detail: str
+    text: str
+    broker: int
+    topic: str
+    partition: int
+    leader: int
+    old_leader: int
+    epoch: int
+    left: list[int]
+    joined: list[int]
+    count: int
+    partitions: list[str]
+
+
+def tell(events: Iterable[ClusterEvent], heard_ms: int = -1) -> list[News]:
+    """Convert events to news, oldest first. ``heard_ms``: now, or -1 for events of the past."""
+    found: list[News] = []
+    open_groups: dict[tuple[object, ...], News] = {}
+    for e in events:
+        left = tuple(r for r in e.old_isr if r not in e.isr)
+        joined = tuple(r for r in e.isr if r not in e.old_isr)
+        # Kept separate, because the dozens of partitions in internal topics would hide the user's
+        # topics.
+        is_internal = e.topic.startswith(INTERNAL)
+        key = (is_internal, e.reason, e.leader, e.old_leader, left, joined)
+        group = open_groups.get(key) if e.kind == PARTITION_CHANGED else None
+        if group is not None and e.at_ms - group["at_ms"] <= _TOGETHER_MS:
+            group["count"] += 1
+            group["sequence"] = e.sequence
+            if len(group["partitions"]) < _NAMED_MAX:
+                group["partitions"].append(f"{e.topic}-{e.partition}")
+            continue
+        news = News(
+            sequence=e.sequence,
+            at_ms=e.at_ms,
+            heard_ms=heard_ms,
+            kind=e.kind,
+            reason=e.reason,
+            cause=CAUSES.get(e.reason, e.reason),
+            detail=e.detail,
+            text=describe_event(e),
+            broker=e.broker,
+            topic=e.topic,
+            partition=e.partition,
+            leader=e.leader,
+            old_leader=e.old_leader,
+            epoch=e.leader_epoch,
+            left=list(left),
+            joined=list(joined),
+            count=1,
+            partitions=[],
+        )
+        if e.kind == PARTITION_CHANGED:
+            news["partitions"].append(f"{e.topic}-{e.partition}")
+            open_groups[key] = news
+        found.append(news)
+    return found

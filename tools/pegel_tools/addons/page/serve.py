@@ -1,0 +1,31 @@
+"""The live page as a separate server, for any Kafka cluster that can be reached."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+
+from pegel.addons.schemas.reader import Schemas
+from pegel.client import AsyncClient
+from pegel.metrics.http import HttpServer, text_page
+from pegel.runtime import Clock, DiskQueue, Network
+from pegel_tools.addons.page.answers import answers
+from pegel_tools.addons.page.desk import Desk
+from pegel_tools.addons.page.guard import Access
+from pegel_tools.addons.page.live import Live
+from pegel_tools.addons.page.site import PageSite
+
+
+def new_page_server(
+    open_client: Callable[[], AsyncClient],
+    access: Access,
+    clock: Clock,
+    network: Network,
+    new_queue: Callable[[str], DiskQueue],
+    schemas: Schemas | None = None,
+) -> tuple[HttpServer, PageSite]:
+    """Close the site before the server."""
+    live = Live(open_client, clock, shows_groups=access >= Access.READ)
+    site = PageSite(live, Desk(open_client), lambda: (access, ()), {}, answers(schemas))
+    about = text_page("the live page of a Kafka cluster: open it in a browser\n")
+    quick = {"/": lambda _request: about, "/healthz": lambda _request: text_page("ok\n")}
+    return HttpServer(network, new_queue, quick, {}, site=site), site

@@ -1,0 +1,121 @@
+"""Handles the browser's requests: the page's files, the live stream, and JSON requests."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Callable, Collection, Mapping
+
+from pegel.errors import PegelError
+from pegel.metrics.http_types import HttpRequest, Page, json_page
+from pegel.metrics.site import Asked, Stream
+from pegel_tools.addons.page.answers import Answer
+from pegel_tools.addons.page.arguments import ArgumentError, Arguments
+from pegel_tools.addons.page.desk import Clients, NotForYouError
+from pegel_tools.addons.page.files import Files
+from pegel_tools.addons.page.guard import Access, refusal
+from pegel_tools.addons.page.live import VIEWERS_MAX, Live
+
+ROOT = "/page/"
+_API = f"{ROOT}api/"
+_NO_STORE = (("cache-control", "no-store"), ("x-content-type-options", "nosniff"))
+
+
+class PageSite:
+    """Everything under ``/page/``, and ``/`` for browsers.
+
+    ``look_up`` is called for each request; it returns the access level and the page's host names.
+    """
+
+    body_max = 2 * 1024 * 1024
+
+    def __init__(
+        self,
+        live: Live,
+        clients: Clients,
+        look_up: Callable[[], tuple[Access, Collection[str]]],
+        about: Mapping[str, object],
+        answers: Mapping[str, Answer],
+    ) -> None:
+        self.live = live
+        self._clients = clients
+        self._look_up = look_up
+        self._about = about
+        self._answers = answers
+        self._files = Files()
+
+    def serves(self, request: HttpRequest) -> bool:
+        if self._look_up()[0] is Access.NONE:
+            return False
+        # Programs that request the JSON view at / do not ask for HTML; browsers do.
+        return request.path.startswith(ROOT) or (
+            request.path == "/" and "text/html" in request.accept
+        )
+
+    async def answer(self, asked: Asked) -> Page | Stream:
+        access, hosts = self._look_up()
+        refused = refusal(asked.method, asked.headers, hosts)
+        if refused:
+            return _json({"error": refused}, 403)
+        path = asked.request.path
+        if path.startswith(_API):
+            try:
+                return await self._api(asked, access, path.removeprefix(_API))
+            except ArgumentError as error:
+                return _json({"error": str(error)}, 400)
+        if asked.method not in {"GET", "HEAD"}:
+            return _json({"error": "only GET and HEAD"}, 405)
+        if path in {"/", ROOT}:
+            # Relative links, so that the page also works behind a path of a proxy.
+            return self._files.index("" if path == ROOT else ROOT.removeprefix("/"))
+        found = self._files.page(path.removeprefix(ROOT))
+        return found or _json({"error": f"there is no {path}"}, 404)
+
+    async def _api(self, asked: Asked, access: Access, name: str) -> Page | Stream:
+        if name == "updates" and asked.method == "GET":
+            after = _arguments(asked).number("after", -1)
+            return Page(200, "application/json", self.live.poll(after), _NO_STORE)
+        if name == "live" and asked.method == "GET":
+            stream = self.live.stream()
+            return stream or _json({"error": f"{VIEWERS_MAX} look on already"}, 503)
+        if name == "about":
+            return _json({**self._about, "access": access.name.lower()})
+        found = self._answers.get(name)
+        if found is None or found.method != asked.method:
+            return _json({"error": f"there is no {asked.method} {name}"}, 404)
+        if access < found.access:
+            return _json(
+                {"error": f"page.access allows no more than to {access.name.lower()}"}, 403
+            )
+        try:
+            async with self._clients.client(asked, found.access) as client:
+                told = await found.answer(client, _arguments(asked))
+                if isinstance(told, Page):
+                    return told._replace(headers=(*told.headers, *_NO_STORE))
+                return _json(told)
+        except NotForYouError as error:
+            return _json({"error": str(error)}, 403)
+        except ValueError as error:  # an ArgumentError, or invalid arguments reported by the client
+            return _json({"error": str(error)}, 400)
+        except PegelError as error:
+            return _json({"error": str(error)}, 502)
+
+    async def close(self) -> None:
+        await self.live.close()
+        await self._clients.close()
+
+
+def _json(value: object, status: int = 200) -> Page:
+    return json_page(value, status)._replace(headers=_NO_STORE)
+
+
+def _arguments(asked: Asked) -> Arguments:
+    """From the query string or a JSON object. Raises ArgumentError."""
+    if asked.method != "POST":
+        return Arguments(dict(asked.request.query))
+    try:
+        found = json.loads(asked.body or b"{}")
+    except (ValueError, RecursionError) as error:
+        raise ArgumentError(f"the body is no JSON: {error}") from None
+    if not isinstance(found, dict):
+        raise ArgumentError("the body is a JSON object")
+    return Arguments(found)

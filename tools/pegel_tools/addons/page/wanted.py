@@ -1,0 +1,159 @@
+"""What somebody searches for, and which batches of records may contain it. Pure.
+
+Most batches do not, and their bytes say so: such a batch is decompressed, but not divided into
+records.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+from bisect import bisect_left
+from collections.abc import Sequence
+from dataclasses import dataclass
+from functools import lru_cache
+from typing import NamedTuple
+
+from pegel.protocol.messages.fetch import AbortedTransaction
+from pegel.protocol.record_batch import BatchHeader, RecordColumns, check_batch
+from pegel.protocol.record_batch.batch import MAGIC
+from pegel.protocol.record_batch.compression import Buffer
+from pegel.protocol.record_batch.decode import records_section
+from pegel.protocol.record_batch.legacy import decode_stored, iter_stored
+from pegel.protocol.record_batch.varint import encode as varint
+from pegel.types import ConsumerRecord
+from pegel_tools.addons.page.arguments import ArgumentError
+
+# Text that programs write into JSON as it is. Other characters may be escaped, in .NET also "+".
+_PLAIN = re.compile(r"[\w .,:;@-]*", re.ASCII)
+# Decompressed bytes to look through at once: this blocks the event loop of a broker, and a few
+# kilobytes may hold gigabytes.
+_AT_ONCE = 16 << 20
+
+
+class Sifted(NamedTuple):
+    """``scanned`` records were read, up to ``next_offset``; those in ``batches`` may match."""
+
+    next_offset: int
+    scanned: int
+    batches: list[RecordColumns]
+
+
+@dataclass(frozen=True, slots=True)
+class Wanted:
+    """Records with this whole key, this text in key, value or headers, and this field.
+
+    ``text`` is in lower case. ``field`` is a path with dots and the value as it is written in JSON,
+    strings without quotes: ``customer.id=42``. With ``decodes``, text and field may also be in what
+    a schema registry makes of the bytes.
+    """
+
+    key: bytes = b""
+    text: bytes = b""
+    field: str = ""
+    decodes: bool = False
+
+    def __post_init__(self) -> None:
+        if self.field and not self.field.partition("=")[1]:
+            text = f"{self.field!r:.80}"
+            raise ArgumentError(f"field is PATH=VALUE, such as customer.id=42, not {text}")
+
+    def __bool__(self) -> bool:
+        return bool(self.key or self.text or self.field)
+
+    def sift(
+        self,
+        records: Buffer,
+        _aborted: Sequence[AbortedTransaction] | None,
+        position: int,
+        end: int,
+    ) -> Sifted:
+        """Look through the batches of a response, from one offset up to another.
+
+        Stops early after ``_AT_ONCE`` bytes.
+
+        Raises:
+            CorruptBatchError: a batch is damaged.
+        """
+        scanned, found, room = 0, [], _AT_ONCE
+        for at, header in iter_stored(records):
+            if header.next_offset <= position:
+                continue
+            if room <= 0:
+                break
+            if header.magic == MAGIC:
+                if header.base_offset >= end:
+                    position = end
+                    break
+                check_batch(records, at, header)
+                last = min(header.next_offset, end)
+                if header.is_control:
+                    position = last
+                    continue
+                section = records_section(records, at, header)
+                room -= len(section)
+                if not self._may_be_in(section):
+                    scanned += _within(header, position, last)
+                    position = last
+                    continue
+            columns = decode_stored(records, at, header)
+            offsets = columns.offsets
+            part = columns.part(bisect_left(offsets, position), bisect_left(offsets, end))
+            scanned += len(part)
+            found.append(part)
+            position = min(header.next_offset, end)
+        return Sifted(position, scanned, found)
+
+    def _may_be_in(self, section: bytes) -> bool:
+        """Whether the records of a batch, as they are stored, can contain a match."""
+        if self.key and varint(len(self.key)) + self.key not in section:
+            return False
+        if self.decodes:
+            return True
+        if self.text and self.text not in section.lower():
+            return False
+        return not self.field or _pattern(self.field).search(section) is not None
+
+    def matches(self, record: ConsumerRecord, decoded: Sequence[str]) -> bool:
+        """``decoded``: its key and value, if they were written with a schema registry."""
+        told = [text.encode() for text in decoded]
+        parts = [record.key, record.value, *(value for _, value in record.headers), *told]
+        if self.key and record.key != self.key:
+            return False
+        if self.text and not any(self.text in part.lower() for part in parts if part):
+            return False
+        return not self.field or any(map(self._has_field, (record.value, *told)))
+
+    def _has_field(self, value: bytes | None) -> bool:
+        if not value or not _pattern(self.field).search(value):
+            return False
+        try:
+            found = json.loads(value, parse_int=str, parse_float=str)
+        except (ValueError, RecursionError):
+            return False
+        path, _, wanted = self.field.partition("=")
+        for name in path.strip().split("."):
+            if isinstance(found, list) and name.isdecimal() and int(name) < len(found):
+                found = found[int(name)]
+            elif isinstance(found, dict) and name in found:
+                found = found[name]
+            else:
+                return False
+        text = found if isinstance(found, str) else json.dumps(found, ensure_ascii=False)
+        return text == wanted.strip()
+
+
+def _within(header: BatchHeader, start: int, end: int) -> int:
+    """How many records of the batch are there; exact unless compaction has removed some of it."""
+    return min(header.record_count, end - max(start, header.base_offset))
+
+
+@lru_cache(maxsize=16)
+def _pattern(field: str) -> re.Pattern[bytes]:
+    """Matches every JSON text that has the field, and few others."""
+    path, _, wanted = field.partition("=")
+    name, wanted = path.strip().split(".")[-1], wanted.strip()
+    if name.isdecimal() or not _PLAIN.fullmatch(name):  # in a list, or maybe escaped
+        return re.compile(rb"[\[{]")
+    value = re.escape(wanted.encode()) if _PLAIN.fullmatch(wanted) else b""
+    return re.compile(b'"%b"\\s*:\\s*"?%b' % (re.escape(name.encode()), value))

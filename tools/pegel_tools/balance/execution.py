@@ -1,0 +1,198 @@
+"""Executes a plan: reassigns a few partitions at a time, and reports the progress in bytes.
+
+Works with any cluster that supports KIP-455. If this process is stopped, reassignments that have
+started continue in the cluster.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections import deque
+from collections.abc import Callable, Sequence
+from contextlib import suppress
+from dataclasses import dataclass, field
+
+from pegel.admin.admin import Admin
+from pegel.errors import PegelError
+from pegel.runtime.clock import Clock
+from pegel.types import TopicPartition
+from pegel_tools.balance.limit import read_limit, set_limit
+from pegel_tools.balance.model import BrokerLoad, Move, PartitionLoad
+
+# Default number of partitions that move at the same time.
+CONCURRENT_MOVES = 10
+POLL_INTERVAL = 0.5
+# The remaining time is estimated from the bytes copied in this many seconds.
+RATE_WINDOW = 15.0
+
+Sizes = dict[tuple[str, int, int], int]
+
+
+@dataclass(frozen=True, slots=True)
+class Cluster:
+    """The input of the planner; ``moving`` are partitions with a reassignment in progress."""
+
+    brokers: tuple[BrokerLoad, ...]
+    partitions: tuple[PartitionLoad, ...]
+    moving: frozenset[TopicPartition]
+
+
+@dataclass(frozen=True, slots=True)
+class Progress:
+    """``rate`` is in bytes per second; ``seconds_left`` is None until it can be estimated."""
+
+    moves_done: int
+    moves_total: int
+    bytes_done: int
+    bytes_total: int
+    seconds_left: float | None = None
+    rate: float = 0.0
+
+
+@dataclass(slots=True)
+class Outcome:
+    """By partition, why it was rejected or did not end up as planned."""
+
+    failed: dict[TopicPartition, str] = field(default_factory=dict)
+
+
+async def look(admin: Admin, timeout: float) -> Cluster:
+    """The cluster as it will be after the current reassignments. Raises PegelError."""
+    described, topics, moves, sizes = await asyncio.gather(
+        admin.describe_cluster(timeout=timeout),
+        admin.list_topics(internal=True, timeout=timeout),
+        admin.list_reassignments(timeout=timeout),
+        replica_sizes(admin, timeout),
+    )
+    targets = {move.partition: move.target for move in moves}
+    brokers = tuple(BrokerLoad(b.node_id, b.rack, not b.fenced) for b in described.brokers)
+    partitions = []
+    for topic in topics:
+        for p in topic.partitions:
+            key = TopicPartition(topic.name, p.partition)
+            size = max((sizes.get((*key, broker), 0) for broker in p.replicas), default=0)
+            partitions.append(PartitionLoad(key, targets.get(key, p.replicas), size))
+    return Cluster(brokers, tuple(partitions), frozenset(targets))
+
+
+async def replica_sizes(admin: Admin, timeout: float) -> Sizes:
+    """Size in bytes of every replica on a live broker, by topic, partition and broker."""
+    return {
+        (replica.topic, replica.partition, directory.node_id): replica.size_bytes
+        for directory in await admin.describe_log_dirs(timeout=timeout)
+        for replica in directory.replicas
+    }
+
+
+async def carry_out(
+    admin: Admin,
+    clock: Clock,
+    moves: Sequence[Move],
+    timeout: float,
+    on_progress: Callable[[Progress], None],
+    *,
+    concurrent: int = CONCURRENT_MOVES,
+    limit: float | None = None,
+) -> Outcome:
+    """Execute the moves, wait for them, then elect the intended leaders.
+
+    Args:
+        limit: bytes per second that each broker may copy, until no partitions move any more.
+
+    Raises:
+        PegelError: the cluster did not respond within ``timeout`` seconds, or has no such throttle.
+    """
+    if limit is not None:
+        await read_limit(admin, timeout)
+    outcome = Outcome()
+    # Moves without copying take effect at once and unblock others.
+    waiting = deque(sorted(moves, key=lambda move: bool(move.added)))
+    running: dict[TopicPartition, Move] = {}
+    meter = _Meter(clock, moves)
+    sizes: Sizes = {}
+    while waiting or running:
+        begun: dict[TopicPartition, Move] = {}
+        while waiting and len(running) + len(begun) < concurrent:
+            move = waiting.popleft()
+            begun[move.partition] = move
+        if begun:
+            if limit is not None:  # repeated, as the cluster removes it when idle
+                await set_limit(admin, limit, timeout)
+            results = await admin.alter_reassignments(
+                {move.partition: move.after for move in begun.values()}, timeout=timeout
+            )
+            for result in results:
+                if result.error is not None:
+                    outcome.failed[result.partition] = result.error
+                    meter.drop(begun.pop(result.partition))
+            running |= begun
+        under_way = {m.partition for m in await admin.list_reassignments(timeout=timeout)}
+        for partition in [p for p in running if p not in under_way]:
+            meter.finish(running.pop(partition))
+        if _copies(running):
+            with suppress(PegelError):  # a broker is down; this is only needed for the progress
+                sizes = await replica_sizes(admin, timeout)
+        on_progress(meter.read(list(running.values()), sizes))
+        if running:
+            await asyncio.sleep(POLL_INTERVAL)
+    if limit is not None and not await admin.list_reassignments(timeout=timeout):
+        await set_limit(admin, None, timeout)
+    await _check(admin, moves, timeout, outcome)
+    done = [move.partition for move in moves if move.partition not in outcome.failed]
+    if done:
+        await admin.elect_leaders(done, timeout=timeout)
+    return outcome
+
+
+def _copies(running: dict[TopicPartition, Move]) -> bool:
+    return any(move.added for move in running.values())
+
+
+async def _check(admin: Admin, moves: Sequence[Move], timeout: float, outcome: Outcome) -> None:
+    """Moves that somebody else cancelled or changed have ended as well."""
+    topics = {t.name: t for t in await admin.list_topics(internal=True, timeout=timeout)}
+    for move in moves:
+        topic = topics.get(move.partition.topic)
+        if topic is None or move.partition in outcome.failed:
+            continue  # deleted in the meantime
+        replicas = topic.partitions[move.partition.partition].replicas
+        if set(replicas) != set(move.after):
+            outcome.failed[move.partition] = f"it ended with the replicas {list(replicas)}"
+
+
+class _Meter:
+    """Measures the bytes copied and the speed."""
+
+    def __init__(self, clock: Clock, moves: Sequence[Move]) -> None:
+        self._clock = clock
+        self._moves_total = len(moves)
+        self._bytes_total = sum(move.bytes_to_copy for move in moves)
+        self._moves_done = 0
+        self._bytes_done = 0
+        self._samples: deque[tuple[float, int]] = deque([(clock.monotonic(), 0)])
+
+    def finish(self, move: Move) -> None:
+        self._moves_done += 1
+        self._bytes_done += move.bytes_to_copy
+
+    def drop(self, move: Move) -> None:
+        self._moves_total -= 1
+        self._bytes_total -= move.bytes_to_copy
+
+    def read(self, running: Sequence[Move], sizes: Sizes) -> Progress:
+        copied = self._bytes_done + sum(
+            min(sizes.get((*move.partition, broker), 0), move.size_bytes)
+            for move in running
+            for broker in move.added
+        )
+        now = self._clock.monotonic()
+        self._samples.append((now, copied))
+        while now - self._samples[0][0] > RATE_WINDOW and len(self._samples) > 2:
+            self._samples.popleft()
+        began, before = self._samples[0]
+        rate = (copied - before) / (now - began) if now > began else 0.0
+        left = self._bytes_total - copied
+        seconds = left / rate if rate > 0 else (0.0 if not left else None)
+        return Progress(
+            self._moves_done, self._moves_total, copied, self._bytes_total, seconds, rate
+        )

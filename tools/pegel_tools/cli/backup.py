@@ -1,0 +1,478 @@
+"""``pegel backup``: backs up a cluster, and restores it."""
+
+from __future__ import annotations
+
+import os
+import sys
+import time
+from collections.abc import Callable
+from pathlib import Path
+from typing import TYPE_CHECKING, TypeVar
+
+import click
+
+from pegel.runtime.plurals import counted
+from pegel_tools.cli.carrying import pace_text
+from pegel_tools.cli.group import Group
+from pegel_tools.cli.options import (
+    cluster_options,
+    connect,
+    explain,
+    fail,
+    json_option,
+    parse_settings,
+    run,
+)
+from pegel_tools.cli.output import echo, print_json, print_table, show_progress
+from pegel_tools.cli.rates import size_text
+from pegel_tools.cli.salvage_report import report_salvaged
+from pegel_tools.cli.value_types import PAST_TIME, RATE, Directory
+
+if TYPE_CHECKING:
+    from pegel_tools.addons.backups.create import Created
+    from pegel_tools.addons.backups.format import Moment
+    from pegel_tools.addons.backups.pace import Progress
+    from pegel_tools.addons.backups.stores import Store
+
+T = TypeVar("T")
+
+# Between two lines if there is no terminal.
+_LINE_INTERVAL = 30.0
+_TERMINAL_INTERVAL = 0.2
+# Users' credentials are in the files, and records may be confidential.
+_ONLY_OWNER = 0o077
+_UNFINISHED = (
+    "the restore is unfinished, and its topics may reject producers: the same command continues it"
+)
+
+_place = click.argument("place", metavar="BACKUP")
+_limit_option = click.option(
+    "--limit",
+    type=RATE,
+    metavar="RATE",
+    help="Copy at most this much, such as 20MB/s. [default: as fast as possible]",
+)
+
+
+@click.group(cls=Group)
+def backup() -> None:
+    """Back up a cluster, and restore it to a chosen time.
+
+    BACKUP is a directory, or s3://BUCKET/FOLDER of an S3-compatible store. For that, install
+    pegel[s3] and set AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_ENDPOINT_URL.
+
+    \b
+    pegel backup create /backup/pegel          every hour, for example: copies only what is new
+    pegel backup list /backup/pegel
+    pegel backup restore /backup/pegel --until 2026-11-23T20:05
+    """
+
+
+@backup.command()
+@_place
+@cluster_options
+@click.option(
+    "--without-topics",
+    is_flag=True,
+    help="Only users, ACLs, quotas, settings of groups and shared state, to copy them to another "
+    "cluster.",
+)
+@_limit_option
+@json_option()
+def create(
+    place: str,
+    bootstrap: str,
+    timeout: float,
+    without_topics: bool,
+    limit: float | None,
+    as_json: bool,
+) -> None:
+    """Copy what is new since the last backup.
+
+    Saves topics with their records and settings, groups with their offsets and settings, quotas,
+    ACLs, users and shared state. Clients can continue to write. If the command is interrupted, run
+    it again: it continues. The files contain the users' SCRAM credentials: keep them secret. Only
+    their owner can read them.
+
+    \b
+    pegel backup create /backup/pegel
+    pegel backup create /backup/pegel --limit 20MB/s
+    pegel backup create s3://backups/pegel
+    """
+    os.umask(_ONLY_OWNER)
+    store = _open(place, create=True)
+
+    async def work() -> None:
+        from pegel_tools.addons.backups.create import create
+
+        async with connect(bootstrap, timeout) as client:
+            done = await create(
+                client,
+                store,
+                timeout=timeout,
+                with_topics=not without_topics,
+                limit=limit,
+                on_progress=_shown(as_json),
+            )
+        _report_created(done, as_json=as_json)
+
+    _with(store, lambda: run(work()))
+
+
+def _report_created(done: Created, *, as_json: bool) -> None:
+    from pegel_tools.addons.backups.format import time_text
+
+    if done.not_noted:
+        echo(f"the cluster's metric does not show this backup: {done.not_noted}", err=True)
+    topics = done.moment.topics
+    if as_json:
+        print_json(
+            {
+                **_described(done.moment),
+                "bytes_copied": done.bytes_copied,
+                "read_again": done.again,
+                "missed": [
+                    {"topic": tp.topic, "partition": tp.partition, "offsets": lost}
+                    for tp, lost in done.missed.items()
+                ],
+                "held_back": [
+                    {"topic": tp.topic, "partition": tp.partition} for tp in done.held_back
+                ],
+            }
+        )
+        return
+    for topic, why in sorted(done.again.items()):
+        echo(f"{topic}: copied from its beginning, because {why}")
+    for tp, lost in sorted(done.missed.items()):
+        echo(f"{tp}: retention has deleted {lost:,} offsets since the last backup; back up earlier")
+    for tp in sorted(done.held_back):
+        echo(
+            f"{tp}: the backup ends before a transaction that is still open; `pegel transactions` "
+            "shows it"
+        )
+    what = counted(len(topics), "topic") if topics else done.moment.access_text
+    echo(
+        f"backed up {what} as of {time_text(done.moment.taken_ms)}; "
+        f"copied {size_text(done.bytes_copied)}"
+    )
+
+
+@backup.command("list")
+@_place
+@json_option()
+def list_moments(place: str, as_json: bool) -> None:
+    """List the times at which backups were made.
+
+    Any time in between can be restored as well.
+    """
+    from pegel_tools.addons.backups.contents import moments
+
+    store = _open(place)
+    # One at a time: there may be thousands of them, with thousands of topics.
+    if as_json:
+        found = _with(store, lambda: [_described(moment) for moment in moments(store)])
+        print_json({"moments": found})
+        return
+    rows = _with(store, lambda: [_row(moment) for moment in moments(store)])
+    if not rows:
+        echo("no backup was finished; `pegel backup create` continues the last one")
+        return
+    columns = ["time", "topics", "partitions", "offsets", "groups", "users"]
+    print_table(columns, rows, right=range(1, 6))
+
+
+def _row(moment: Moment) -> list[object]:
+    from pegel_tools.addons.backups.format import time_text
+
+    partitions = [extent for topic in moment.topics for extent in topic.partitions]
+    return [
+        time_text(moment.taken_ms),
+        len(moment.topics),
+        len(partitions),
+        sum(extent.end - extent.start for extent in partitions),
+        _groups(moment),
+        len({user.user for user in moment.users}),
+    ]
+
+
+@backup.command(short_help="Make a backup from replicas that were set aside.")
+@_place
+@click.argument(
+    "directories",
+    metavar="DIRECTORY...",
+    nargs=-1,
+    required=True,
+    type=Directory(Path),
+)
+@click.option(
+    "--all", "everything", is_flag=True, help="Take all replicas: for the files of a stopped node."
+)
+@json_option()
+def salvage(place: str, directories: tuple[Path, ...], everything: bool, as_json: bool) -> None:
+    """Make a new backup from replicas that were set aside, to restore their records.
+
+    DIRECTORY is a broker's data directory, a copy of it, or the folder of one replica. It is only
+    read, and no cluster is needed. Of several replicas of a partition, the most recent is taken.
+    The files contain no settings and no offsets of groups, so restored topics keep all their
+    records until you change that. Exits with 1 if files are damaged.
+
+    \b
+    pegel backup salvage /backup/salvaged /var/lib/pegel          folders that end in -stray
+    pegel backup salvage /backup/salvaged node-1.old node-2.old --all
+    pegel backup restore /backup/salvaged
+    """
+    from pegel_tools.addons.backups.salvage import salvage
+
+    os.umask(_ONLY_OWNER)
+    store = _open(place, create=True)
+
+    async def work() -> None:
+        now_ms, show = time.time_ns() // 1_000_000, _shown(as_json)
+        done = await salvage(
+            directories, store, now_ms, only_strays=not everything, on_progress=show
+        )
+        report_salvaged(done, place, as_json=as_json)
+
+    _with(store, lambda: run(work()))
+
+
+@backup.command()
+@_place
+@json_option()
+def verify(place: str, as_json: bool) -> None:
+    """Read all backups in BACKUP, and check that each can be restored.
+
+    Exits with 1 if something is damaged or missing.
+    """
+    from pegel_tools.addons.backups.verify import verify
+
+    store = _open(place)
+
+    def show(done: int, total: int) -> None:
+        if sys.stderr.isatty() and not as_json:
+            show_progress(f"{size_text(done)} of {size_text(total)}")
+
+    found = _with(store, lambda: verify(store, show))
+    if sys.stderr.isatty() and not as_json:
+        show_progress("")
+    if as_json:
+        print_json(
+            {
+                "moments": found.moments,
+                "data_files": found.data_files,
+                "bytes": found.size,
+                "problems": found.problems,
+            }
+        )
+        sys.exit(bool(found.problems))
+    for problem in found.problems:
+        echo(problem)
+    if found.problems:
+        fail(f"{counted(len(found.problems), 'problem')}: keep a copy, and make a new backup")
+    echo(f"{counted(found.moments, 'backup')} can be restored; read {size_text(found.size)}")
+
+
+@backup.command()
+@_place
+@cluster_options
+@click.option(
+    "--until",
+    type=PAST_TIME,
+    metavar="TIME",
+    help="Leave out what was written later: 10m (ago), 2h, 2026-11-23T20:05. "
+    "[default: the last backup]",
+)
+@click.option(
+    "--topic",
+    "topics",
+    multiple=True,
+    metavar="TOPIC",
+    help="Only this topic, and the groups' offsets in it; may be repeated.",
+)
+@click.option(
+    "--as",
+    "new_name",
+    metavar="NAME",
+    help="Restore the one --topic under this name, without the groups' offsets.",
+)
+@click.option(
+    "--set",
+    "changes",
+    multiple=True,
+    metavar="KEY=VALUE",
+    help="Give all topics this setting, such as retention.ms=-1 to keep old records.",
+)
+@click.option("--unset", multiple=True, metavar="KEY", help="Leave out this setting of topics.")
+@click.option("--dry-run", is_flag=True, help="Check everything and show the plan; write nothing.")
+@_limit_option
+@json_option()
+def restore(
+    place: str,
+    bootstrap: str,
+    timeout: float,
+    until: int | None,
+    topics: tuple[str, ...],
+    new_name: str | None,
+    changes: tuple[str, ...],
+    unset: tuple[str, ...],
+    dry_run: bool,
+    limit: float | None,
+    as_json: bool,
+) -> None:
+    """Restore a backup into an empty cluster.
+
+    It first reads the backup and checks the cluster, and writes nothing if something is in the way.
+    Records keep their offsets. Only a cluster of Apache Kafka assigns new ones; the offsets of
+    groups are then adapted. If the command is interrupted, run it again: it continues. Topics
+    reject producers until it has finished. Users keep their passwords.
+
+    \b
+    pegel backup restore /backup/pegel --dry-run
+    pegel backup restore /backup/pegel
+    pegel backup restore /backup/pegel --until 2026-11-23T20:05
+    pegel backup restore /backup/pegel --topic orders --as orders-yesterday --until 1d
+    pegel backup restore /backup/pegel --topic orders --set retention.ms=-1
+    """
+    from pegel.errors import PegelError
+    from pegel_tools.addons.backups.plan import RestoreRefusedError
+    from pegel_tools.addons.backups.restore import carry_out, check
+    from pegel_tools.cli.restore_report import report_plan, report_restored
+
+    if new_name is not None and len(set(topics)) != 1:
+        raise click.UsageError("--as needs exactly one --topic")
+    settings: dict[str, str | None] = {**parse_settings(changes, "--set"), **dict.fromkeys(unset)}
+    store = _open(place)
+
+    async def work() -> None:
+        async with connect(bootstrap, timeout) as client:
+            try:
+                checked = await check(
+                    client,
+                    store,
+                    timeout=timeout,
+                    until_ms=until,
+                    only=topics,
+                    rename=None if new_name is None else {topics[0]: new_name},
+                    settings=settings,
+                    on_progress=_shown(as_json, "checked"),
+                )
+            except RestoreRefusedError as refusal:
+                for reason in refusal.reasons:
+                    echo(reason, err=True)
+                raise PegelError("nothing was restored, and the cluster is unchanged") from None
+            if dry_run:
+                report_plan(checked.plan, as_json=as_json)
+                return
+            try:
+                done = await carry_out(
+                    client, checked, timeout=timeout, limit=limit, on_progress=_shown(as_json)
+                )
+            except BaseException:  # also Ctrl-C
+                echo(_UNFINISHED, err=True)
+                raise
+        report_restored(done, checked.plan, as_json=as_json)
+
+    _with(store, lambda: run(work()))
+
+
+@backup.command()
+@_place
+@click.option(
+    "--before",
+    type=PAST_TIME,
+    required=True,
+    metavar="TIME",
+    help="Remove backups from before this time: 30d, 2026-10-01.",
+)
+@click.option(
+    "--execute", is_flag=True, help="Remove them. Without this, only show what would be removed."
+)
+@json_option()
+def prune(place: str, before: int, execute: bool, as_json: bool) -> None:
+    """Remove old backups, and the records that only they contain.
+
+    Records that later backups need are kept, and so is the last backup.
+
+    \b
+    pegel backup prune /backup/pegel --before 30d             # shows what would be removed
+    pegel backup prune /backup/pegel --before 30d --execute
+    """
+    from pegel_tools.addons.backups.prune import prune
+
+    store = _open(place)
+    if execute:
+        store.close()
+        store = _open(place, create=True)
+    removed, size = _with(store, lambda: prune(store, before, execute=execute))
+    if as_json:
+        print_json({"executed": execute, "moments": removed, "bytes": size})
+        return
+    text = f"{counted(removed, 'backup')} and {size_text(size)} of records"
+    echo(f"removed {text}" if execute else f"would remove {text}: add --execute to do it")
+
+
+def _open(place: str, *, create: bool = False) -> Store:
+    from pegel_tools.addons.backups.format import BackupError
+    from pegel_tools.addons.backups.stores import open_store
+
+    try:
+        return open_store(place, create=create)
+    except BackupError as error:
+        fail(explain(error))
+        raise
+
+
+def _with(store: Store, work: Callable[[], T]) -> T:
+    from pegel_tools.addons.backups.format import BackupError
+
+    try:
+        return work()
+    except BackupError as error:
+        fail(explain(error))
+        raise
+    finally:
+        store.close()
+
+
+def _described(moment: Moment) -> dict[str, object]:
+    return {
+        "taken_ms": moment.taken_ms,
+        "cluster_id": moment.cluster_id,
+        "topics": len(moment.topics),
+        "groups": _groups(moment),
+    }
+
+
+def _groups(moment: Moment) -> int:
+    return len(moment.groups) + len(moment.share_groups)
+
+
+def _shown(quiet: bool, verb: str = "copied") -> Callable[[Progress], None]:
+    """Shows progress on a terminal, or an occasional line for logs."""
+    terminal = sys.stderr.isatty()
+    interval = _TERMINAL_INTERVAL if terminal else _LINE_INTERVAL
+    began = time.monotonic()
+    next_at = began + interval
+
+    def show(now: Progress) -> None:
+        nonlocal next_at
+        at_end = terminal and now.offsets_done >= now.offsets_total
+        if quiet or (time.monotonic() < next_at and not at_end):
+            return
+        next_at = time.monotonic() + interval
+        if at_end:
+            show_progress("")
+            return
+        seconds = max(time.monotonic() - began, 0.001)
+        share = now.offsets_done / max(now.offsets_total, 1)
+        left = seconds / share - seconds if share else None
+        text = (
+            f"{share:.0%}, {size_text(now.bytes_done)} {verb}, "
+            f"{pace_text(now.bytes_done / seconds, left)}"
+        )
+        if terminal:
+            show_progress(text)
+        else:
+            echo(text, err=True)
+
+    return show

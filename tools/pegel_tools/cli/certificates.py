@@ -1,0 +1,114 @@
+"""``pegel certificates``: the certificate of each broker, and when it expires."""
+
+from __future__ import annotations
+
+import asyncio
+import sys
+from datetime import UTC, datetime
+from typing import TYPE_CHECKING
+
+import click
+
+from pegel.runtime.parsing.addresses import write_address
+from pegel.runtime.plurals import counted
+from pegel_tools.cli.options import cluster_options, connect, json_option
+from pegel_tools.cli.output import highlight, print_json, print_table
+
+if TYPE_CHECKING:
+    from pegel.security.x509 import Certificate
+
+# If fewer days are left, it is highlighted.
+_SOON_DAYS = 30
+
+
+@click.command(short_help="Show each broker's certificate and when it expires.")
+@cluster_options
+@json_option()
+async def certificates(bootstrap: str, timeout: float, as_json: bool) -> None:
+    """Show each broker's certificate and when it expires.
+
+    This also works if a certificate has expired or is signed by an authority that is not trusted
+    here, but then only for the brokers in --bootstrap. The exit code is 1 if one has expired.
+
+    \b
+    pegel certificates
+    pegel certificates --json | jq '.certificates[] | .days_left'
+    """
+    from pegel.config import parse_bootstrap
+    from pegel.errors import EncryptionError
+
+    addresses: list[tuple[int | None, str, int]]
+    addresses = [(None, *address) for address in parse_bootstrap(bootstrap)]
+    async with connect(bootstrap, timeout) as client:
+        try:
+            found = await client.admin.describe_cluster(timeout=timeout)
+            addresses = [(b.node_id, b.host, b.port) for b in found.brokers]
+        except EncryptionError:
+            pass  # the certificate shows why
+    shown = await asyncio.gather(*(_look(host, port, timeout) for _, host, port in addresses))
+    told = [(broker, write_address(host, port)) for broker, host, port in addresses]
+    now = datetime.now(UTC)
+    if as_json:
+        print_json(
+            {
+                "certificates": [
+                    {"broker": broker, "address": address, **_document(certificate, now)}
+                    for (broker, address), certificate in zip(told, shown, strict=True)
+                ]
+            }
+        )
+    else:
+        print_table(
+            ["broker", "address", "subject", "issuer", "names", "valid until", "left"],
+            [
+                ["" if broker is None else broker, address, *_row(certificate, now)]
+                for (broker, address), certificate in zip(told, shown, strict=True)
+            ],
+        )
+    if any(not isinstance(c, str) and c.valid_until < now for c in shown):
+        sys.exit(1)
+
+
+async def _look(host: str, port: int, timeout: float) -> Certificate | str:
+    """The certificate, or the reason why there is none to show."""
+    from pegel.errors import in_words
+    from pegel.runtime.encryption import shown_certificate
+    from pegel.runtime.network import RealNetwork
+    from pegel.security.x509 import read_der
+
+    try:
+        async with asyncio.timeout(timeout):
+            return read_der(await shown_certificate(RealNetwork(), host, port))
+    except TimeoutError:
+        return "no answer"
+    except (OSError, ValueError) as error:
+        return in_words(error)
+
+
+def _row(certificate: Certificate | str, now: datetime) -> list[str]:
+    if isinstance(certificate, str):
+        return [certificate, "", "", "", ""]
+    days = (certificate.valid_until - now).days
+    left = "expired" if days < 0 else counted(days, "day")
+    if days < _SOON_DAYS:
+        left = highlight(left, "red" if days < 0 else "yellow")
+    return [
+        certificate.subject,
+        certificate.issuer,
+        ", ".join(certificate.names),
+        f"{certificate.valid_until:%Y-%m-%d %H:%M %Z}",
+        left,
+    ]
+
+
+def _document(certificate: Certificate | str, now: datetime) -> dict[str, object]:
+    if isinstance(certificate, str):
+        return {"error": certificate}
+    return {
+        "subject": certificate.subject,
+        "issuer": certificate.issuer,
+        "names": certificate.names,
+        "valid_from": certificate.valid_from.isoformat(),
+        "valid_until": certificate.valid_until.isoformat(),
+        "days_left": (certificate.valid_until - now).days,
+    }

@@ -1,0 +1,444 @@
+"""``pegel consume``: prints records as lines on standard output."""
+
+from __future__ import annotations
+
+import asyncio
+import json
+import math
+import shlex
+import sys
+from collections.abc import Sequence
+from contextlib import suppress
+from typing import TYPE_CHECKING, Literal, NamedTuple
+
+import click
+
+from pegel.runtime.untrusted_text import visible_json
+from pegel_tools.cli.options import (
+    arguments_checked,
+    cluster_options,
+    connect,
+    leave_broken_pipe,
+    run,
+)
+from pegel_tools.cli.output import echo, put_bytes
+from pegel_tools.cli.schemas import schema_registry_option, schemas_at
+from pegel_tools.cli.value_types import PARTITION, TIME
+
+if TYPE_CHECKING:
+    from pegel.addons.schemas.framing import Framed
+    from pegel.addons.schemas.reader import Schemas
+    from pegel.client import AsyncClient
+    from pegel.consumer.consumer import Consumer
+    from pegel.types import ConsumerBatch, TopicPartition
+
+_END_POLL = 0.1
+# How long a broker may delay the response for a partition without records, when one is needed.
+_END_FETCH_WAIT = 0.02
+# After this many seconds without a record, check whether any can arrive at all.
+_SILENCE = 3.0
+# Partitions listed in one line; the rest are only counted.
+_NAMED_MAX = 5
+
+
+class Said(NamedTuple):
+    """Keys and values of a batch decoded to JSON; None where they stay as they are."""
+
+    keys: Sequence[str | None]
+    values: Sequence[str | None]
+
+
+@click.command()
+@click.argument("topic")
+@cluster_options
+@click.option(
+    "-p",
+    "--partition",
+    type=PARTITION,
+    multiple=True,
+    help="Read only this partition; may be repeated. [default: all]",
+)
+@click.option(
+    "-g", "--group", help="Consume as a member of this group, from its committed offsets."
+)
+@click.option(
+    "--from-beginning",
+    is_flag=True,
+    help="Start at the first record, not at the end; with --group, only where it has no offset.",
+)
+@click.option("--offset", type=int, help="Start at this offset; -5 is five before the end.")
+@click.option(
+    "--since",
+    type=TIME,
+    metavar="TIME",
+    help="Start at this time: 10m (ago), 2h, 2026-11-23T20:05, seconds or milliseconds since 1970.",
+)
+@click.option("-n", "--max-records", type=click.IntRange(min=1), help="Stop after this many.")
+@click.option("--exit-at-end", is_flag=True, help="Stop at what is the end of the topic now.")
+@click.option("--committed", is_flag=True, help="Read only committed records (read_committed).")
+@click.option("--with-keys", is_flag=True, help="Print the key and a tab before each value.")
+@click.option("--json", "as_json", is_flag=True, help="Print one JSON document per record.")
+@schema_registry_option
+def consume(
+    topic: str,
+    bootstrap: str,
+    timeout: float,
+    partition: tuple[int, ...],
+    group: str | None,
+    from_beginning: bool,
+    offset: int | None,
+    since: int | None,
+    max_records: int | None,
+    exit_at_end: bool,
+    committed: bool,
+    with_keys: bool,
+    as_json: bool,
+    schema_registry: str | None,
+) -> None:
+    """Print the records of TOPIC as lines, until Ctrl-C.
+
+    A TOPIC that begins with ^ is a regular expression: all topics that match it are read, including
+    topics that are created later.
+
+    \b
+    pegel consume orders
+    pegel consume orders --from-beginning --exit-at-end | wc -l
+    pegel consume orders --partition 0 --offset 1000 --max-records 10 --json
+    pegel consume orders --since 10m --with-keys
+    pegel consume orders --group billing --from-beginning
+    pegel consume '^orders-(eu|us)' --json
+    """
+    starts = [from_beginning, offset is not None, since is not None]
+    if sum(starts) > 1:
+        raise click.UsageError("give only one of --from-beginning, --offset and --since")
+    if group is not None and (offset is not None or since is not None):
+        raise click.UsageError(
+            "a group continues at its committed offsets; `pegel groups reset-offsets` changes them"
+        )
+    if partition and topic.startswith("^"):
+        raise click.UsageError("--partition needs the name of one topic, not a pattern")
+    style: Style = "json" if as_json else "keys" if with_keys else "values"
+    schemas = schemas_at(schema_registry)
+
+    async def work() -> None:
+        async with connect(bootstrap, timeout) as client:
+            with arguments_checked():
+                consumer = client.consumer(
+                    *(() if partition else (topic,)),
+                    partitions=[(topic, p) for p in partition] or None,
+                    group=group,
+                    offset_reset="earliest" if from_beginning else "latest",
+                    isolation="read_committed" if committed else "read_uncommitted",
+                    max_wait=_END_FETCH_WAIT if exit_at_end else 0.5,
+                )
+                await consumer.start()
+            async with consumer:
+                if exit_at_end:
+                    await _check_match(client, topic)
+                await _seek(consumer, offset, since)
+                with suppress(asyncio.CancelledError):  # Ctrl-C: commit what was printed
+                    silence = _Silence(client, topic, group, timeout)
+                    read = None if schemas is None else _Reader(schemas)
+                    await _print(consumer, silence, style, max_records, exit_at_end, read, since)
+                await _commit_printed(consumer)
+
+    # Ctrl-C is the normal way to end this command.
+    run(work(), interrupt_code=0)
+
+
+Style = Literal["json", "keys", "values"]
+
+
+async def _check_match(client: AsyncClient, topic: str) -> None:
+    """Raises TopicNotFoundError if ``topic`` is a pattern that no topic matches."""
+    from pegel.consumer.topics import parse_topics
+    from pegel.errors import TopicNotFoundError
+
+    wanted = parse_topics([topic])
+    if wanted.patterns and not any(wanted.match(t.name) for t in await client.admin.list_topics()):
+        raise TopicNotFoundError(f"no topic matches {topic!r}")
+
+
+async def _seek(consumer: Consumer, offset: int | None, timestamp: int | None) -> None:
+    if timestamp is not None:
+        await consumer.seek_to_time(timestamp)
+    if offset is None:
+        return
+    starts, ends = await consumer.beginning_offsets(), await consumer.end_offsets()
+    if offset >= 0:
+        _check_range(offset, starts, ends)
+    for tp, end in ends.items():
+        wanted = offset if offset >= 0 else end + offset
+        consumer.seek(tp, min(max(starts[tp], wanted), end))
+
+
+def _check_range(
+    offset: int, starts: dict[TopicPartition, int], ends: dict[TopicPartition, int]
+) -> None:
+    """Report partitions without this offset; raise an error if no partition has it yet."""
+    from pegel.errors import OffsetOutOfRangeError
+
+    short = {tp: end for tp, end in ends.items() if end < offset}
+    told = _named([f"{tp} ends at {end}" for tp, end in short.items()])
+    if short and len(short) == len(ends):
+        raise OffsetOutOfRangeError(f"offset {offset} is beyond the end: {told}")
+    if short:
+        echo(f"pegel: offset {offset} is beyond the end: {told}; reading from there", err=True)
+    for tp, start in starts.items():
+        if offset < start:
+            text = f"pegel: {tp} begins at {start}, older records are deleted; reading from there"
+            echo(text, err=True)
+
+
+def _named(things: Sequence[str]) -> str:
+    """The first few, and how many more there are."""
+    more = len(things) - _NAMED_MAX
+    return ", ".join(things[:_NAMED_MAX]) + (f" and {more} more" if more > 0 else "")
+
+
+class _Silence:
+    """Explains why no records arrive: partitions without a leader, or none assigned."""
+
+    def __init__(self, client: AsyncClient, topic: str, group: str | None, timeout: float) -> None:
+        self._client, self._topic = client, topic
+        self._group, self._timeout = group, timeout
+        self._told: list[TopicPartition] = []
+        self._told_once = ""
+
+    async def wait_for_group(self, consumer: Consumer) -> None:
+        """Wait until the group is stable. Raises PegelError: its coordinator does not respond."""
+        from pegel.errors import RequestTimeoutError
+
+        while True:
+            try:
+                await consumer.wait_for_assignment(_SILENCE)
+                return
+            except RequestTimeoutError:
+                await self._explain_group()
+
+    async def _explain_group(self) -> None:
+        assert self._group is not None
+        admin = self._client.admin
+        found = await admin.describe_groups([self._group], timeout=self._timeout)
+        if self._group not in found:
+            return  # it is about to be created
+        state = found[self._group].state
+        why = (
+            "other members have all its partitions"
+            if state == "Stable"
+            else "waiting for its members"
+        )
+        more = f"`pegel explain --group {shlex.quote(self._group)}` says more"
+        self._tell_once(f"group {self._group} is {state}: {why}; {more}")
+
+    def _tell_once(self, text: str) -> None:
+        if text != self._told_once:
+            echo(f"pegel: {text}", err=True)
+            self._told_once = text
+
+    async def explain(self, consumer: Consumer) -> None:
+        """After a while without records, report once which assigned partitions have no leader."""
+        from pegel.errors import PegelError
+
+        if not consumer.assignment:
+            await self._explain_no_partitions()
+            return
+        with suppress(PegelError):  # the consumer itself reports an unavailable cluster
+            lost = await self._without_leader(consumer.assignment)
+            if lost and lost != self._told:
+                named = _named([str(tp) for tp in lost])
+                echo(
+                    f"pegel: no leader: {named}; their records can be read once a broker that has "
+                    f"them is back (pegel explain {lost[0].topic} {lost[0].partition})",
+                    err=True,
+                )
+            self._told = lost
+
+    async def _explain_no_partitions(self) -> None:
+        from pegel.errors import PegelError, TopicNotFoundError
+
+        try:
+            await _check_match(self._client, self._topic)
+            if self._group is not None:
+                await self._explain_group()
+        except TopicNotFoundError as error:
+            self._tell_once(f"{error} yet")
+        except PegelError as error:
+            if self._group is not None:
+                self._tell_once(f"group {self._group} has assigned no partitions yet: {error}")
+
+    async def _without_leader(self, assigned: Sequence[TopicPartition]) -> list[TopicPartition]:
+        from pegel.types import TopicPartition
+
+        admin, names = self._client.admin, {tp.topic for tp in assigned}
+        found = (
+            [await admin.describe_topic(*names)] if len(names) == 1 else await admin.list_topics()
+        )
+        without = [
+            TopicPartition(t.name, p.partition) for t in found for p in t.partitions if p.leader < 0
+        ]
+        mine = set(assigned)
+        return [tp for tp in without if tp in mine]
+
+
+class _Reader:
+    """Decodes records written with a schema registry; reports only once what cannot be decoded."""
+
+    def __init__(self, schemas: Schemas) -> None:
+        self._schemas = schemas
+        self._told: set[tuple[int | str, str]] = set()
+
+    async def __call__(self, batch: ConsumerBatch, count: int) -> Said:
+        from pegel.addons.schemas.framing import KEY_HEADER, VALUE_HEADER, framed
+
+        headers = batch.headers[:count]
+        keys = [framed(k, h, KEY_HEADER) for k, h in zip(batch.keys, headers, strict=False)]
+        values = [framed(v, h, VALUE_HEADER) for v, h in zip(batch.values, headers, strict=False)]
+        found = await self._schemas.read([*keys, *values], seconds=math.inf)
+        for reading in found.values():
+            told = reading.schema, reading.remark
+            if reading.remark and told not in self._told:
+                self._told.add(told)
+                echo(f"pegel: schema {reading.schema}: {reading.remark}", err=True)
+
+        def said(written: Framed | None) -> str | None:
+            return None if written is None else found[written].text or None
+
+        return Said([said(each) for each in keys], [said(each) for each in values])
+
+
+async def _print(
+    consumer: Consumer,
+    silence: _Silence,
+    style: Style,
+    max_records: int | None,
+    exit_at_end: bool,
+    read: _Reader | None,
+    since: int | None,
+) -> None:
+    left = sys.maxsize if max_records is None else max_records
+    ends: dict[TopicPartition, int] = {}
+    begun: set[TopicPartition] = set()
+    if exit_at_end:
+        await silence.wait_for_group(consumer)
+    while left > 0 and not (exit_at_end and await _at_end(consumer, ends)):
+        batch = await consumer.next_batch(timeout=_END_POLL if exit_at_end else _SILENCE)
+        if batch is None:
+            if not exit_at_end:
+                await silence.explain(consumer)
+            continue
+        tp = batch_partition(batch)
+        if since is not None and tp not in begun:
+            # The end of a transaction can be newer than the records after it, if they are copies.
+            first = next((i for i, time in enumerate(batch.timestamps) if time >= since), None)
+            if first is not None:
+                begun.add(tp)
+            if first != 0:
+                if first is not None:
+                    consumer.seek(tp, batch.offsets[first])
+                continue
+        count = min(left, len(batch))
+        if exit_at_end:
+            # Records written after the end offsets were determined are not wanted.
+            end = ends.get(tp, sys.maxsize)
+            while count and batch.offsets[count - 1] >= end:
+                count -= 1
+        left -= count
+        if count:
+            said = None if read is None else await read(batch, count)
+            write_out(format_batch(batch, count, style, said))
+        if count < len(batch):  # so that a group resumes there
+            consumer.seek(tp, batch.offsets[count])
+
+
+async def _commit_printed(consumer: Consumer) -> None:
+    from pegel.errors import PegelError
+
+    if consumer.has_group:
+        try:
+            await consumer.commit()
+        except PegelError as error:
+            echo(
+                "pegel: offsets were not committed, so the records printed last will be read "
+                f"again: {error}",
+                err=True,
+            )
+
+
+async def _at_end(consumer: Consumer, ends: dict[TopicPartition, int]) -> bool:
+    """Whether all partitions were read up to the end that they had when they were assigned."""
+    assigned = consumer.assignment
+    if any(tp not in ends for tp in assigned):
+        found = await consumer.end_offsets()
+        for tp in assigned:
+            ends.setdefault(tp, found.get(tp, 0))
+            await consumer.position(tp)
+    # Only a fetch reveals a missing authorization to read; looking up the end offset does not.
+    was_answered = all(consumer.lag(tp) is not None for tp in assigned)
+    return was_answered and consumer.reached({tp: ends[tp] for tp in assigned})
+
+
+def batch_partition(batch: ConsumerBatch) -> TopicPartition:
+    from pegel.types import TopicPartition
+
+    return TopicPartition(batch.topic, batch.partition)
+
+
+def write_out(data: bytes) -> None:
+    try:
+        sys.stdout.buffer.write(data)
+        sys.stdout.buffer.flush()
+    except BrokenPipeError:
+        leave_broken_pipe()
+
+
+def format_batch(batch: ConsumerBatch, count: int, style: Style, said: Said | None = None) -> bytes:
+    """The first ``count`` records as lines, with decoded data (``said``) instead of bytes."""
+    if style == "json":
+        text = "".join(_json_lines(batch, count, said))
+        return (text if text.isascii() else visible_json(text)).encode()
+    values: Sequence[bytes | None] = batch.values[:count]
+    plain = [b"" if v is None else v for v in values]
+    if said is not None:
+        plain = _instead(plain, said.values)
+    if style == "keys":
+        keys = [k or b"" for k in batch.keys[:count]]
+        if said is not None:
+            keys = _instead(keys, said.keys)
+        plain = [k + b"\t" + v for k, v in zip(keys, plain, strict=True)]
+    plain.append(b"")
+    return b"\n".join(plain)
+
+
+def _instead(column: Sequence[bytes], said: Sequence[str | None]) -> list[bytes]:
+    return [
+        data if text is None else text.encode() for data, text in zip(column, said, strict=True)
+    ]
+
+
+def _json_lines(batch: ConsumerBatch, count: int, said: Said | None) -> list[str]:
+    lines: list[str] = []
+    for i in range(count):
+        document: dict[str, object] = {
+            "topic": batch.topic,
+            "partition": batch.partition,
+            "offset": batch.offsets[i],
+            "timestamp": batch.timestamps[i],
+        }
+        key, value = (None, None) if said is None else (said.keys[i], said.values[i])
+        for name, data, text in (("key", batch.keys[i], key), ("value", batch.values[i], value)):
+            if text is None:
+                put_bytes(document, name, data)
+            else:
+                document[name] = json.loads(text)
+        headers = batch.headers[i]
+        if headers:
+            document["headers"] = [_header(name, value) for name, value in headers]
+        lines.append(json.dumps(document, ensure_ascii=False) + "\n")
+    return lines
+
+
+def _header(name: str, value: bytes | None) -> dict[str, object]:
+    header: dict[str, object] = {"name": name}
+    put_bytes(header, "value", value)
+    return header

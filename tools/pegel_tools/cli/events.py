@@ -1,0 +1,175 @@
+"""``pegel cluster events`` and ``pegel cluster health``."""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Sequence
+from dataclasses import asdict
+from typing import TYPE_CHECKING
+
+import click
+
+from pegel_tools.cli.explain import clock_time
+from pegel_tools.cli.options import cluster_options, connect, json_option, run
+from pegel_tools.cli.options import explain as one_line
+from pegel_tools.cli.output import echo, highlight, print_json
+
+if TYPE_CHECKING:
+    from pegel.admin.events import ClusterEvent
+
+_FOLLOW_WAIT = 5.0
+# Exit code, in addition to those of ``Health``.
+_UNKNOWN = 3
+
+
+@click.command()
+@cluster_options
+@click.option("-f", "--follow", is_flag=True, help="Keep printing new events until Ctrl-C.")
+@click.option("--topic", default="", help="Only events of this topic, and of brokers.")
+@click.option(
+    "--last",
+    type=click.IntRange(min=0),
+    default=50,
+    show_default=True,
+    help="Number of past events to show.",
+)
+@json_option("Print one JSON document per event.")
+def events(
+    bootstrap: str, timeout: float, follow: bool, topic: str, last: int, as_json: bool
+) -> None:
+    """Show what happened to brokers and partitions, from the metadata log.
+
+    \b
+    pegel cluster events --last 20
+    pegel cluster events --follow --topic orders
+    """
+
+    async def work() -> None:
+        async with connect(bootstrap, timeout) as client:
+            past: list[ClusterEvent] = []
+            after = 0
+            while True:
+                page = await client.admin.events(after=after, topic=topic, timeout=timeout)
+                past = [*past, *page.events][-last:] if last else []
+                if page.last == after or not page.events:
+                    break
+                after = page.last
+            _print(past, as_json)
+            while follow:
+                page = await client.admin.events(
+                    after=after, topic=topic, max_wait=_FOLLOW_WAIT, timeout=timeout
+                )
+                _print(page.events, as_json)
+                after = page.last
+
+    run(work(), interrupt_code=0 if follow else 1)
+
+
+def _print(found: list[ClusterEvent] | tuple[ClusterEvent, ...], as_json: bool) -> None:
+    from pegel_tools.health.explain import describe_event
+
+    for event in found:
+        text = describe_event(event)
+        if as_json:
+            print_json({**asdict(event), "text": text})
+        else:
+            echo(f"{clock_time(event.at_ms)}  {text}")
+    sys.stdout.flush()
+
+
+@click.command()
+@cluster_options
+@json_option()
+def health(bootstrap: str, timeout: float, as_json: bool) -> None:
+    """Check the cluster's health; the exit code is for scripts.
+
+    While the cluster is healthy, any one node may fail: the others continue, and no acknowledged
+    record is lost. There are two exceptions: the node of the only voter, which is named, and a
+    topic whose min.insync.replicas equals its number of replicas, which cannot be written while one
+    is missing. In every state, --json lists the nodes and the racks that could fail now, one at a
+    time, without stopping anything ("can_lose", "can_lose_racks"). Events of the last five seconds
+    may be missing.
+
+    \b
+    0  healthy
+    1  degraded: everything works, but a replica, a broker or a controller is missing,
+       replicas share a rack, or brokers differ in retention, so the next failure may do
+       more harm
+    2  unavailable: a partition cannot be written, or no broker responds
+    3  unknown: the cluster responds, but this user may not see its state
+
+    \b
+    pegel cluster health || pegel cluster events --last 20
+    """
+    from pegel.errors import AuthenticationError, AuthorizationError, PegelError, is_shut_out
+    from pegel_tools.health.diagnosis import Examination, examine
+    from pegel_tools.health.health import Health, Problem, worst
+    from pegel_tools.health.problem import document
+
+    found = Examination([])
+    refused = ""
+
+    async def work() -> None:
+        nonlocal found, refused
+        try:
+            async with connect(bootstrap, timeout) as client:
+                found = await examine(client, timeout)
+        except PegelError as error:
+            if isinstance(error, AuthorizationError | AuthenticationError) or is_shut_out(error):
+                refused = one_line(error)
+                return
+            why, command = one_line(error), "pegel up"
+            if not bootstrap.startswith(("localhost", "127.")):
+                why = str(error)  # without the advice to start a local cluster
+                command = "check the address, the network, and on the hosts: systemctl status pegel"
+            text = f"the cluster does not respond: {why}"
+            found = Examination([Problem(Health.UNAVAILABLE, text, command)])
+
+    run(work())
+    if refused:
+        _print_unknown(refused, as_json)
+        sys.exit(_UNKNOWN)
+    problems = found.problems
+    state = worst(problems)
+    if as_json:
+        print_json(
+            {
+                "health": state.name.lower(),
+                "problems": [document(problem) for problem in problems],
+                "can_lose": found.can_lose,
+                "can_lose_racks": found.can_lose_racks,
+                "writes": None
+                if found.verdict is None
+                else {
+                    "text": found.verdict.headline.text,
+                    **asdict(found.verdict.writes),
+                },
+            }
+        )
+    else:
+        colour = {Health.HEALTHY: "green", Health.DEGRADED: "yellow", Health.UNAVAILABLE: "red"}
+        echo(highlight(state.name.lower(), colour[state]))
+        if state is not Health.HEALTHY and found.verdict is not None:
+            echo(f"  {found.verdict.headline.text}")
+        for p in problems:
+            # A problem of a healthy cluster is no good news.
+            echo(f"  {highlight(p.text, colour[max(p.health, Health.DEGRADED)])}: {p.command}")
+        if state is Health.DEGRADED and found.can_lose is not None:
+            echo(f"  {_can_lose('node', found.can_lose)}")
+            if found.can_lose_racks is not None:
+                echo(f"  {_can_lose('rack', found.can_lose_racks)}")
+    sys.exit(int(state))
+
+
+def _can_lose(what: str, safe: Sequence[object]) -> str:
+    listed = ", ".join(map(str, safe))
+    return f"can lose any one of the {what}s {listed}" if safe else f"can lose no {what} now"
+
+
+def _print_unknown(refused: str, as_json: bool) -> None:
+    """The cluster may be healthy: it is this user that it rejects."""
+    if as_json:
+        print_json({"health": "unknown", "problems": [], "refused": refused})
+    else:
+        echo(highlight("unknown", "yellow"))
+        echo(f"  {refused}")

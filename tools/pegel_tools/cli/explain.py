@@ -1,0 +1,133 @@
+"""``pegel explain``: why a partition or a group is in its current state."""
+
+from __future__ import annotations
+
+from datetime import datetime
+from typing import TYPE_CHECKING
+
+import click
+
+from pegel_tools.cli.options import cluster_options, connect, json_option
+from pegel_tools.cli.output import echo, highlight, print_json, print_table
+from pegel_tools.cli.value_types import PARTITION
+
+if TYPE_CHECKING:
+    from pegel_tools.health.explain import Explanation, Obstacle
+
+
+@click.command()
+@click.argument("topic", required=False)
+@click.argument("partition", type=PARTITION, required=False)
+@cluster_options
+@click.option("--group", metavar="GROUP", help="Explain what holds this group up instead.")
+@click.option(
+    "--last",
+    type=click.IntRange(min=1),
+    default=20,
+    show_default=True,
+    help="Number of events to show in the timeline.",
+)
+@json_option()
+async def explain(
+    topic: str | None,
+    partition: int | None,
+    bootstrap: str,
+    timeout: float,
+    group: str | None,
+    last: int,
+    as_json: bool,
+) -> None:
+    """Explain who leads each partition and why, who left the ISR and when, and what comes next.
+
+    \b
+    pegel explain orders            # every partition, in one line each
+    pegel explain orders 0          # one partition, with its timeline
+    pegel explain orders 0 --json
+    pegel explain --group billing   # why it makes no progress
+    """
+    if (topic is None) == (group is None):
+        raise click.UsageError("give a TOPIC or --group GROUP")
+    if topic is None:
+        await _explain_group(group or "", bootstrap, timeout, as_json)
+    else:
+        await _explain_topic(topic, partition, bootstrap, timeout, last, as_json)
+
+
+async def _explain_group(name: str, bootstrap: str, timeout: float, as_json: bool) -> None:
+    from pegel_tools.health.diagnosis import diagnose_group
+
+    async with connect(bootstrap, timeout) as client:
+        group, found = await diagnose_group(client, name, timeout)
+    if as_json:
+        told = [{"text": one.text, "is_problem": one.is_problem} for one in found]
+        print_json({"group": name, "state": group.state, "type": group.type, "findings": told})
+        return
+    for one in found:
+        echo(highlight(_sentence(one.text), "yellow" if one.is_problem else "green"))
+
+
+async def _explain_topic(
+    topic: str, partition: int | None, bootstrap: str, timeout: float, last: int, as_json: bool
+) -> None:
+    from pegel_tools.health.diagnosis import explain_partitions, find_obstacles
+    from pegel_tools.health.explain import document
+
+    async with connect(bootstrap, timeout) as client:
+        found = await explain_partitions(client, topic, partition, timeout)
+        obstacles = await find_obstacles(client, found, timeout)
+    if as_json:
+        documents = [document(e, obstacles.get(e.partition)) for e in found]
+        print_json({"topic": topic, "partitions": documents})
+    elif partition is None:
+        _print_all(found, obstacles)
+    else:
+        _print_one(found[0], obstacles.get(partition), last)
+
+
+def clock_time(at_ms: int, today: datetime | None = None) -> str:
+    """``12:03:11.482``, with the date if it is not today's; ``?`` if unknown."""
+    if at_ms < 0:
+        return "?"
+    at = datetime.fromtimestamp(at_ms / 1000).astimezone()
+    time = at.strftime("%H:%M:%S.") + f"{at_ms % 1000:03}"
+    today = today or datetime.now().astimezone()
+    return time if at.date() == today.date() else f"{at:%Y-%m-%d} {time}"
+
+
+def _colour(e: Explanation) -> str:
+    if e.outlook.failures_to_no_writes == 0:
+        return "red"
+    return "yellow" if e.outlook.missing else "green"
+
+
+def _print_all(found: list[Explanation], obstacles: dict[int, Obstacle]) -> None:
+    rows = []
+    for e in found:
+        told = [e.why, *e.outlook.sentences]
+        if e.partition in obstacles:
+            told.append(_in_words(obstacles[e.partition]))
+        leader = e.outlook.leader if e.outlook.leader >= 0 else "none"
+        rows.append([e.partition, leader, highlight("; ".join(told), _colour(e))])
+    print_table(["partition", "leader", "why, and what comes next"], rows, right=(0, 1))
+
+
+def _in_words(obstacle: Obstacle) -> str:
+    since = f" (since {clock_time(obstacle.since_ms)})" if obstacle.since_ms >= 0 else ""
+    return f"{obstacle.text}{since}: {obstacle.command}"
+
+
+def _print_one(e: Explanation, obstacle: Obstacle | None, last: int) -> None:
+    since = "" if e.leader_since_ms < 0 else f" (since {clock_time(e.leader_since_ms)})"
+    echo(_sentence(e.why) + since)
+    for sentence in e.outlook.sentences:
+        echo(highlight(_sentence(sentence), _colour(e)))
+    if obstacle is not None:
+        echo(highlight(_sentence(_in_words(obstacle)), "yellow"))
+    shown = e.timeline[-last:]
+    if len(shown) < len(e.timeline):
+        echo(f"{len(e.timeline) - len(shown)} earlier events; --last {len(e.timeline)} shows all")
+    print_table(["when", "what happened"], [[clock_time(at), text] for at, text in shown])
+
+
+def _sentence(text: str) -> str:
+    return text[:1].upper() + text[1:]

@@ -1,0 +1,87 @@
+"""``pegel cluster kill-leader``: a failover to watch, in a cluster of ``pegel up``."""
+
+from __future__ import annotations
+
+import asyncio
+import os
+import signal
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+import click
+
+from pegel.runtime.plurals import no_partition
+from pegel_tools.cli.options import cluster_options, connect
+from pegel_tools.cli.output import echo
+from pegel_tools.cli.value_types import Directory
+from pegel_tools.health.local_nodes import DATA_DIR, local_nodes
+
+if TYPE_CHECKING:
+    from pegel.client import AsyncClient
+
+_POLL_SECONDS = 0.02
+
+
+@click.command("kill-leader")
+@click.argument("topic")
+@click.argument("partition", type=click.IntRange(min=0), default=0)
+@click.option(
+    "--data-dir",
+    default=DATA_DIR,
+    show_default=True,
+    type=Directory(),
+    help="Data directory of the cluster, as given to `pegel up`.",
+)
+@cluster_options
+async def kill_leader(
+    topic: str, partition: int, data_dir: str, bootstrap: str, timeout: float
+) -> None:
+    """Kill the broker that leads a partition in a local cluster, and wait for the next leader.
+
+    The broker gets SIGKILL, so it hands nothing over. Only nodes of a `pegel up` on this machine
+    can be killed. PARTITION is 0 unless given.
+
+    \b
+    pegel cluster kill-leader orders
+    pegel cluster kill-leader orders 2
+    """
+    from pegel.errors import PegelError
+
+    name = f"{topic}-{partition}"
+    async with connect(bootstrap, timeout) as client:
+        cluster = await client.admin.describe_cluster(timeout=timeout)
+        here = local_nodes(cluster.cluster_id, Path(data_dir))
+        if not here.roles:
+            raise click.ClickException(
+                f"the cluster at {bootstrap} is not the one in {data_dir}: run this where you ran "
+                "`pegel up`, or give its --data-dir"
+            )
+        leader = await _leader(client, topic, partition, timeout)
+        if leader < 0:
+            raise click.ClickException(
+                f"{name} has no leader; `pegel explain {topic} {partition}` says why"
+            )
+        pid = here.pid(leader)
+        if pid is None:
+            raise click.ClickException(f"broker {leader} leads {name}, but is not running here")
+        os.kill(pid, signal.SIGKILL)
+        echo(f"killed broker {leader}, the leader of {name}")
+        echo(f"start it again with: {here.start(leader)}")
+        try:
+            async with asyncio.timeout(timeout):
+                while (now := await _leader(client, topic, partition, timeout)) in {-1, leader}:  # noqa: ASYNC110
+                    await asyncio.sleep(_POLL_SECONDS)
+        except (TimeoutError, PegelError):
+            raise click.ClickException(
+                f"no other broker took over {name}: that needs another replica in sync, and a "
+                "majority of the controllers"
+            ) from None
+        echo(f"broker {now} leads {name} now")
+
+
+async def _leader(client: AsyncClient, topic: str, partition: int, timeout: float) -> int:
+    partitions = (await client.admin.describe_topic(topic, timeout=timeout)).partitions
+    for one in partitions:
+        if one.partition == partition:
+            return one.leader
+    raise click.ClickException(no_partition(topic, len(partitions), partition))

@@ -1,0 +1,115 @@
+"""The ``pegel`` command: finds its subcommands through entry points, and imports them on use."""
+
+from __future__ import annotations
+
+import difflib
+import errno
+import io
+import sys
+
+import click
+
+from pegel_tools.cli.group import OpenGroup
+
+GROUP = "pegel.commands"
+# Listed in this order; other installed commands follow by name.
+_ORDER = (
+    "up",
+    "server",
+    "deploy",
+    "topics",
+    "produce",
+    "consume",
+    "work",
+    "groups",
+    "transactions",
+    "locks",
+    "state",
+    "cluster",
+    "backup",
+    "users",
+    "rights",
+    "quotas",
+    "certificates",
+    "bench",
+    "explain",
+)
+
+
+class _Commands(OpenGroup):
+    """Lists the commands in ``_ORDER``, and suggests one for a mistyped name."""
+
+    def list_commands(self, ctx: click.Context) -> list[str]:
+        found = super().list_commands(ctx)
+        known = [name for name in _ORDER if name in found]
+        return [*known, *(name for name in found if name not in known)]
+
+    def resolve_command(
+        self, ctx: click.Context, args: list[str]
+    ) -> tuple[str | None, click.Command | None, list[str]]:
+        try:
+            return super().resolve_command(ctx, args)
+        except click.UsageError as error:
+            near = difflib.get_close_matches(args[0], self.list_commands(ctx), n=1)
+            if not near:
+                raise
+            raise click.UsageError(f"{error.message} Did you mean {near[0]!r}?", ctx) from None
+
+
+def _tell_version(context: click.Context, _option: click.Parameter, wanted: bool) -> None:
+    if wanted:
+        from pegel.protocol.record_batch.fields import IS_COMPILED
+        from pegel.runtime.version import current_version
+        from pegel_tools.cli.output import echo
+
+        kind = " (compiled)" if IS_COMPILED else ""
+        echo(f"pegel, version {current_version()}{kind}")
+        context.exit()
+
+
+@click.group(
+    cls=_Commands, entry_point_group=GROUP, context_settings={"help_option_names": ["-h", "--help"]}
+)
+@click.option(
+    "--version",
+    is_flag=True,
+    is_eager=True,
+    expose_value=False,
+    callback=_tell_version,
+    help="Show the version and exit.",
+)
+def pegel() -> None:
+    """A Kafka-compatible partitioned, replicated log.
+
+    \b
+    pegel up                          three brokers on localhost:9092, until Ctrl-C
+    pegel topics create orders        create a topic
+    seq 10 | pegel produce orders     write lines
+    pegel consume orders --from-beginning --exit-at-end
+    """
+
+
+# Other errors of the system are bugs of the command, which should have expected them.
+_FOR_THE_USER = {errno.ENOSPC, errno.EDQUOT, errno.EROFS}
+
+
+def main() -> None:
+    """Entry point. Exit codes: 0 done, 1 failed, 2 wrong usage."""
+    for stream in (sys.stdout, sys.stderr):
+        if isinstance(stream, io.TextIOWrapper):  # a terminal may not support all characters
+            stream.reconfigure(errors="backslashreplace")
+    try:
+        pegel.main(standalone_mode=True)
+    except BrokenPipeError:
+        # The reader of our output has seen enough: that is not an error (``pegel consume … |
+        # head``).
+        sys.stderr.close()
+        sys.exit(0)
+    except OSError as error:
+        if error.errno not in _FOR_THE_USER:
+            raise
+        from pegel_tools.cli.output import echo
+
+        what = error.filename or "a file"
+        echo(f"pegel: {what} cannot be written: {error.strerror}", err=True)
+        sys.exit(1)

@@ -1,0 +1,177 @@
+"""``pegel produce``: writes lines from standard input as records."""
+
+from __future__ import annotations
+
+import asyncio
+import signal
+import sys
+from contextlib import suppress
+from typing import Literal, cast
+
+import click
+
+from pegel_tools.cli.input_lines import BYTES, InputLines
+from pegel_tools.cli.lines import JsonLines, PlainLines, Split
+from pegel_tools.cli.options import (
+    cluster_options,
+    connect,
+    explain,
+    fail,
+    json_option,
+    parse_pairs,
+    run,
+)
+from pegel_tools.cli.value_types import PARTITION
+
+# A delivery fails when there is no progress (``--timeout``), not because many records are queued.
+_DELIVERY_TIMEOUT_MIN = 600.0
+
+
+def _known_encoding(
+    _context: click.Context, _option: click.Parameter, name: str | None
+) -> str | None:
+    import codecs
+
+    if name is None or name == BYTES:
+        return name
+    try:
+        b"".decode(name)  # base64 and the like are codecs too, but not for text
+        codecs.getincrementaldecoder(name)
+    except (LookupError, UnicodeError):
+        raise click.BadParameter(
+            f"{name!r} is not a text encoding; use cp1252, latin-1, utf-16-le or another one that "
+            "Python knows"
+        ) from None
+    return name
+
+
+@click.command()
+@click.argument("topic")
+@cluster_options
+@click.option(
+    "-k", "--key-separator", metavar="S", help=r"Separates the key from the value (\t is a tab)."
+)
+@click.option(
+    "-H",
+    "--header",
+    "header",
+    multiple=True,
+    metavar="NAME=VALUE",
+    help="Add this header to every record; may be repeated.",
+)
+@click.option(
+    "--json-lines",
+    is_flag=True,
+    help="Each line is a record as printed by `pegel consume --json`: key, value, headers, "
+    "timestamp, and partition (which --partition overrides).",
+)
+@click.option(
+    "--encoding",
+    metavar="NAME",
+    callback=_known_encoding,
+    help="Encoding of the input, such as cp1252 or utf-16-le; records are written in UTF-8. "
+    "`bytes` writes the input unchanged, even a byte order mark. [default: what the byte order "
+    "mark says; without one, unchanged]",
+)
+@click.option(
+    "-p",
+    "--partition",
+    type=PARTITION,
+    help="Write to this partition. [default: chosen by key; without a key, spread evenly]",
+)
+@click.option(
+    "--acks",
+    type=click.Choice(["0", "1", "all"], case_sensitive=False),
+    default="all",
+    show_default=True,
+    help="Who must have a record before it is acknowledged: nobody, the leader, or all in-sync "
+    "replicas.",
+)
+@click.option(
+    "--compression",
+    type=click.Choice(["none", "gzip", "snappy", "lz4", "zstd"], case_sensitive=False),
+    default="none",
+    show_default=True,
+)
+@click.option(
+    "--from-line",
+    type=click.IntRange(min=1),
+    default=1,
+    metavar="N",
+    help="Start at line N, to continue an import that stopped there.",
+)
+@json_option("Print what was written as one JSON document.")
+def produce(
+    topic: str,
+    bootstrap: str,
+    timeout: float,
+    key_separator: str | None,
+    header: tuple[str, ...],
+    json_lines: bool,
+    encoding: str | None,
+    partition: int | None,
+    acks: str,
+    compression: str,
+    from_line: int,
+    as_json: bool,
+) -> None:
+    """Write each line of standard input to TOPIC as a record.
+
+    If it ends early, because of an invalid line or Ctrl-C, it says which lines were written.
+
+    \b
+    seq 1000 | pegel produce numbers
+    echo "alice:10 euros" | pegel produce payments --key-separator :
+    pegel produce logs --compression zstd < app.log
+    echo '{"key": "alice", "value": {"euros": 10}, "headers": {"from": "shop"}}' |
+        pegel produce payments --json-lines
+    pegel consume orders --from-beginning --exit-at-end --json | pegel produce copy --json-lines
+    """
+    if json_lines and key_separator is not None:
+        raise click.UsageError(
+            "a JSON line contains its key: leave out --key-separator or --json-lines"
+        )
+    separator = None
+    if key_separator is not None:
+        separator = key_separator.replace("\\t", "\t").encode()
+        if not separator:
+            raise click.BadParameter("the separator is empty", param_hint="--key-separator")
+
+    headers = tuple((k, v.encode()) for k, v in parse_pairs(header, "--header"))
+    if json_lines:
+        split: Split = JsonLines(headers)
+    else:
+        split = PlainLines(separator, headers)
+
+    async def work() -> None:
+        from pegel.errors import PegelError
+        from pegel_tools.cli.importing import Import, carry_out
+
+        lines = InputLines(sys.stdin.fileno(), encoding)
+        ended = ""
+        writer = asyncio.current_task()
+        assert writer is not None
+        asyncio.get_running_loop().add_signal_handler(signal.SIGTERM, writer.cancel)
+        async with connect(bootstrap, timeout) as client:
+            producer = client.producer(
+                acks=cast(Literal[0, 1, "all"], acks if acks == "all" else int(acks)),
+                compression=cast(Literal["none", "gzip", "snappy", "lz4", "zstd"], compression),
+                linger_ms=2.0,
+                delivery_timeout=max(timeout, _DELIVERY_TIMEOUT_MIN),
+            )
+            job = Import(producer, topic, partition, split, from_line)
+            try:
+                await carry_out(job, lines, timeout)
+            except PegelError as error:
+                ended = explain(error)
+            except asyncio.CancelledError:
+                ended = "interrupted"
+            job.hide_progress()
+            with suppress(PegelError):  # reported with the state of the lines
+                await producer.close(timeout=job.patience)
+            await job.settle()
+        if ended:
+            fail("; ".join(filter(None, [ended, job.told()])))
+        job.report(as_json)
+
+    run(work())

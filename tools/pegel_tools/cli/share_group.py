@@ -1,0 +1,63 @@
+"""The tables of ``pegel groups describe`` for a share group: what is left, and who works on it."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Sequence
+from typing import TYPE_CHECKING
+
+from pegel_tools.cli.output import highlight, print_table
+from pegel_tools.cli.times import show_seconds
+
+if TYPE_CHECKING:
+    from pegel.admin.types import GroupDescription, PartitionLag
+
+
+def print_share_group(group: GroupDescription, lags: Sequence[PartitionLag]) -> None:
+    if lags:
+        columns = [
+            "topic",
+            "partition",
+            "start",
+            "end",
+            "left",
+            "in progress",
+            "given up",
+            "rejected",
+            "oldest",
+        ]
+        print_table(columns, [_partition(lag) for lag in lags], right=(1, 2, 3, 4, 5, 6, 7, 8))
+    if group.members:
+        names = group.member_names()
+        held = Counter[str]()
+        for lag in lags:
+            held.update({} if lag.progress is None else lag.progress.held)
+        known = any(lag.progress is not None for lag in lags)
+        rows = [
+            [
+                names[m.member_id],
+                m.host,
+                m.epoch,
+                len(m.partitions),
+                held[m.member_id] if known else None,
+            ]
+            for m in group.members
+        ]
+        columns = ["member", "host", "epoch", "partitions", "in progress"]
+        print_table(columns, rows, right=(2, 3, 4))
+
+
+def _partition(lag: PartitionLag) -> list[object]:
+    oldest = "" if lag.seconds is None or not lag.records else show_seconds(lag.seconds)
+    progress = lag.progress
+    return [
+        lag.topic,
+        lag.partition,
+        "none" if lag.committed is None else lag.committed.offset,
+        lag.end_offset,
+        highlight(str(lag.records), "yellow") if lag.records else lag.records,
+        None if progress is None else progress.in_progress,
+        None if progress is None else progress.given_up,
+        None if progress is None else progress.rejected,
+        highlight("no leader", "red") if lag.end_offset is None else oldest,
+    ]

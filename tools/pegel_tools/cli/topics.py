@@ -1,0 +1,335 @@
+"""``pegel topics``: list, create, describe, delete, grow and configure topics."""
+
+from __future__ import annotations
+
+from functools import partial
+from typing import TYPE_CHECKING, Unpack
+
+import click
+
+from pegel.runtime.plurals import counted
+from pegel_tools.cli.configs import (
+    ConfigOptions,
+    change_options,
+    config_options,
+    parse_changes,
+    show_configs,
+)
+from pegel_tools.cli.dead_letters import dead_letters
+from pegel_tools.cli.deleting import delete_each
+from pegel_tools.cli.group import Group
+from pegel_tools.cli.login import as_seen
+from pegel_tools.cli.options import cluster_options, connect, json_option, parse_settings
+from pegel_tools.cli.output import echo, highlight, numbers, print_json, print_table
+from pegel_tools.cli.trim import trim
+from pegel_tools.cli.value_types import PARTITIONS, REPLICAS
+from pegel_tools.health.optional_apis import where_told
+
+if TYPE_CHECKING:
+    from pegel import AsyncClient
+    from pegel.admin.types import TopicDescription
+    from pegel.types import TopicPartition
+
+
+@click.group(cls=Group)
+def topics() -> None:
+    """Create, inspect and change topics.
+
+    \b
+    pegel topics create orders --partitions 6 --replication 3 --config min.insync.replicas=2
+    pegel topics describe orders
+    pegel topics configs orders --set retention.ms=3600000
+    pegel topics trim orders --before-time 2d
+    pegel topics dead-letters dlq.invoices
+    """
+
+
+topics.add_command(trim)
+topics.add_command(dead_letters)
+
+
+@topics.command("list")
+@cluster_options
+@click.option("--internal", is_flag=True, help="Include internal topics.")
+@json_option()
+async def list_topics(bootstrap: str, timeout: float, internal: bool, as_json: bool) -> None:
+    """List topics.
+
+    \b
+    pegel topics list
+    pegel topics list --json | jq -r '.topics[].name'
+    """
+    async with connect(bootstrap, timeout) as client:
+        found = await client.admin.list_topics(internal=internal, timeout=timeout)
+        short = await _short(client, found, timeout)
+    if as_json:
+        print_json({"topics": [_summary(t) for t in found]})
+    elif not found:
+        echo(f"no topics{as_seen()}; create one with `pegel topics create NAME`")
+    else:
+        rows = [[t.name, len(t.partitions), t.replication, _health(t, short)] for t in found]
+        print_table(["topic", "partitions", "replicas", "state"], rows, right=(1, 2))
+
+
+@topics.command()
+@click.argument("name")
+@cluster_options
+@click.option("--partitions", type=PARTITIONS, help="[default: the broker's setting]")
+@click.option(
+    "--replication",
+    type=REPLICAS,
+    help="Replicas of each partition. [default: the broker's setting, which is 1 as in Kafka, and "
+    "up to 3 with `pegel up`]",
+)
+@click.option("--config", "--set", "config", multiple=True, metavar="KEY=VALUE", help="Set a key.")
+@click.option("--if-not-exists", is_flag=True, help="Succeed if the topic already exists.")
+@json_option()
+async def create(
+    name: str,
+    bootstrap: str,
+    timeout: float,
+    partitions: int | None,
+    replication: int | None,
+    config: tuple[str, ...],
+    if_not_exists: bool,
+    as_json: bool,
+) -> None:
+    """Create a topic.
+
+    \b
+    pegel topics create orders
+    pegel topics create orders --partitions 6 --replication 3 --config min.insync.replicas=2
+    """
+    from pegel.errors import TopicExistsError
+
+    settings = parse_settings(config, "--config")
+    created = True
+    async with connect(bootstrap, timeout) as client:
+        try:
+            await client.create_topic(
+                name,
+                partitions=partitions or -1,
+                replication=replication or -1,
+                config=settings,
+                timeout=timeout,
+            )
+        except TopicExistsError:
+            if not if_not_exists:
+                raise
+            created = False
+        alone = created and replication is None and await _has_one_replica(client, name)
+    if as_json:
+        print_json({"topic": name, "created": created})
+    else:
+        echo(f"created topic {name}" if created else f"topic {name} already exists")
+    if alone:
+        echo(_ONE_REPLICA, err=True)
+
+
+_ONE_REPLICA = (
+    "pegel: it has only one replica: while its broker is down, nobody can read or write it, and "
+    "its records are lost with that disk; --replication 3 keeps them on three brokers"
+)
+
+
+async def _has_one_replica(client: AsyncClient, name: str) -> bool:
+    from pegel.errors import PegelError
+
+    try:
+        return (await client.admin.describe_topic(name)).replication == 1
+    except PegelError:  # the topic was created, which is what the command is for
+        return False
+
+
+@topics.command()
+@click.argument("names", nargs=-1, required=True)
+@cluster_options
+@json_option("Print one JSON document, or one per line for several topics.")
+async def describe(names: tuple[str, ...], bootstrap: str, timeout: float, as_json: bool) -> None:
+    """Show the leaders, replicas, in-sync replicas, epochs and offsets of topics.
+
+    \b
+    pegel topics describe orders
+    """
+    from pegel_tools.health.diagnosis import read_damage
+
+    async with connect(bootstrap, timeout) as client:
+        for name in names:
+            topic = await client.admin.describe_topic(name, offsets=True, timeout=timeout)
+            if as_json:
+                print_json(_details(topic))
+            else:
+                _print_topic(topic, await _short(client, [topic], timeout))
+                _print_damage(topic, await read_damage(client, [topic], timeout))
+
+
+@topics.command()
+@click.argument("names", nargs=-1, required=True)
+@cluster_options
+@json_option()
+async def delete(names: tuple[str, ...], bootstrap: str, timeout: float, as_json: bool) -> None:
+    """Delete topics and all their records.
+
+    \b
+    pegel topics delete orders
+    """
+    async with connect(bootstrap, timeout) as client:
+        delete_one = partial(client.delete_topic, timeout=timeout)
+        await delete_each("topic", names, delete_one, as_json=as_json)
+
+
+@topics.command()
+@click.argument("name")
+@cluster_options
+@click.option("--partitions", type=PARTITIONS, required=True, help="The new number of partitions.")
+@json_option()
+async def grow(name: str, bootstrap: str, timeout: float, partitions: int, as_json: bool) -> None:
+    """Add partitions to a topic. From then on, keys are spread over all of them.
+
+    \b
+    pegel topics grow orders --partitions 12
+    """
+    async with connect(bootstrap, timeout) as client:
+        await client.admin.grow_topic(name, partitions, timeout=timeout)
+    if as_json:
+        print_json({"topic": name, "partitions": partitions})
+    else:
+        echo(f"topic {name} has {counted(partitions, 'partition')}")
+
+
+@topics.command()
+@click.argument("name")
+@cluster_options
+@click.option(
+    "--partitions", type=PARTITIONS, help="The new number of partitions; it cannot be reduced."
+)
+@change_options
+@json_option()
+async def alter(
+    name: str,
+    bootstrap: str,
+    timeout: float,
+    partitions: int | None,
+    to_set: tuple[str, ...],
+    unset: tuple[str, ...],
+    as_json: bool,
+) -> None:
+    """Change the configuration of a topic, or its number of partitions.
+
+    \b
+    pegel topics alter orders --set retention.ms=3600000 --unset cleanup.policy
+    pegel topics alter orders --partitions 12
+    """
+    from pegel.admin.types import ConfigResourceType
+
+    changes = parse_changes(to_set, unset)
+    if not changes and partitions is None:
+        raise click.UsageError("give --set, --unset or --partitions")
+
+    async with connect(bootstrap, timeout) as client:
+        if changes:
+            await client.admin.alter_config(
+                ConfigResourceType.TOPIC, name, changes, timeout=timeout
+            )
+        if partitions is not None:
+            await client.admin.grow_topic(name, partitions, timeout=timeout)
+    if as_json:
+        print_json({"topic": name, "partitions": partitions, "configs": changes})
+    else:
+        echo(f"altered topic {name}")
+
+
+@topics.command()
+@click.argument("name")
+@config_options
+async def configs(name: str, **options: Unpack[ConfigOptions]) -> None:
+    """Show or change the configuration of a topic.
+
+    \b
+    pegel topics configs orders --all
+    pegel topics configs orders --set retention.ms=3600000 --unset cleanup.policy
+    """
+    from pegel.admin.types import ConfigResourceType
+
+    await show_configs(ConfigResourceType.TOPIC, name, **options)
+
+
+def _summary(topic: TopicDescription) -> dict[str, object]:
+    return {
+        "name": topic.name,
+        "id": str(topic.topic_id),
+        "partitions": len(topic.partitions),
+        "replication": topic.replication,
+        "internal": topic.is_internal,
+    }
+
+
+def _details(topic: TopicDescription) -> dict[str, object]:
+    partitions = [
+        {
+            "partition": p.partition,
+            "leader": p.leader,
+            "leader_epoch": p.leader_epoch,
+            "replicas": list(p.replicas),
+            "isr": list(p.isr),
+            "offline_replicas": list(p.offline_replicas),
+            "start_offset": p.start_offset,
+            "end_offset": p.end_offset,
+        }
+        for p in topic.partitions
+    ]
+    return {**_summary(topic), "partitions": partitions}
+
+
+async def _short(
+    client: AsyncClient, topics: list[TopicDescription], timeout: float
+) -> frozenset[TopicPartition]:
+    """The under-replicated partitions; ongoing moves are looked up only if they could matter."""
+    from pegel_tools.health.health import under_replicated
+
+    if not under_replicated(topics, ()):
+        return frozenset()
+    moves = await where_told(client.admin.list_reassignments(timeout=timeout), [])
+    return under_replicated(topics, moves)
+
+
+def _health(topic: TopicDescription, short: frozenset[TopicPartition]) -> str:
+    offline = sum(p.leader < 0 for p in topic.partitions)
+    number = sum(name == topic.name for name, _ in short)
+    if offline:
+        return highlight(f"{offline} without a leader", "red")
+    if number:
+        return highlight(f"{number} under-replicated", "yellow")
+    return highlight("ok", "green")
+
+
+def _print_damage(topic: TopicDescription, damage: dict[tuple[str, int], dict[int, str]]) -> None:
+    from pegel_tools.health.health import damaged_replicas
+
+    for p, broker, why in damaged_replicas(topic, damage):
+        text = f"the replica of {topic.name}-{p.partition} on broker {broker} is damaged: {why}"
+        echo(f"{highlight(text, 'red')}: pegel explain {topic.name} {p.partition}")
+
+
+def _print_topic(topic: TopicDescription, short: frozenset[TopicPartition]) -> None:
+    echo(
+        f"{topic.name}: {counted(len(topic.partitions), 'partition')}, "
+        f"{counted(topic.replication, 'replica')}, "
+        f"{_health(topic, short)}, id {topic.topic_id}"
+    )
+    rows = [
+        [
+            p.partition,
+            p.leader if p.leader >= 0 else highlight("none", "red"),
+            p.leader_epoch,
+            numbers(p.replicas),
+            highlight(numbers(p.isr), "yellow")
+            if (topic.name, p.partition) in short
+            else numbers(p.isr),
+            p.start_offset,
+            p.end_offset,
+        ]
+        for p in topic.partitions
+    ]
+    columns = ["partition", "leader", "epoch", "replicas", "in sync", "start", "end"]
+    print_table(columns, rows, right=(0, 1, 2, 5, 6))

@@ -1,0 +1,415 @@
+"""Explains the state of a partition in words, from its metadata and the cluster's history.
+
+Pure: all information is passed in as arguments, and times are returned as milliseconds.
+"""
+
+from __future__ import annotations
+
+import shlex
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from dataclasses import asdict, dataclass
+
+from pegel.admin.events import (
+    BROKER_FENCED,
+    BROKER_REGISTERED,
+    PARTITION_CHANGED,
+    REPLICA_FAILED,
+    TOPIC_CREATED,
+    ClusterEvent,
+)
+from pegel.admin.types import HeldBack, PartitionDescription
+from pegel.runtime.plurals import counted
+from pegel_tools.health.writes import Accepted, accepted
+
+# Explanations of the controller's keywords for causes. Unknown ones are shown as they are.
+CAUSES: Mapping[str, str] = {
+    "killed": "its process had exited: its connection closed and its port refused new ones",
+    "hung": "it was silent for longer than the session timeout",
+    "restarted": "its process was restarted",
+    "shutdown": "it was shut down cleanly",
+    "unregistered": "it was removed from the cluster",
+    "fenced": "it was already fenced when another controller took over",
+    "disk stalled": "its disk did not respond, so it could not acknowledge writes",
+    "page cache lost": "its host restarted or a disk was replaced, so it may have lost records",
+    "log directory failed": "its log directory failed",
+    "replica failed": "its files are damaged",
+    "too slow": "it fell behind",
+    "caught up": "it has caught up",
+    "preferred": "it is the preferred leader, the first replica in the list",
+    "preferred is gone again": "the replica that was to take over became unavailable",
+    "returned": "a replica that may lead is running again",
+    "fewer are enough": "min.insync.replicas was lowered: replicas that left may no longer lead",
+    "more are needed": "min.insync.replicas was raised",
+    "ordered unclean": "an operator ordered an unclean election",
+    "log ends compared": "all complete replicas lost their page cache; the longest log was chosen",
+    "unclean allowed": "an operator allowed unclean elections (unclean.leader.election.enable)",
+    "reassigned": "its replicas are being moved",
+    "replaced": "a replica's broker is lost for good, and a new replica takes its place",
+    "rack is back": "two replicas shared a rack while another rack was away; one moves back",
+    "moved": "the move of its replicas has finished",
+    "the leader moves away": "the previous leader's replica is being moved to another broker",
+    "reassignment cancelled": "the move of its replicas was cancelled",
+}
+# What to do, in one line; docs/runbook.md has the steps (PegelLogCorruption).
+LAST_REPLICA_DAMAGED = (
+    "stop the broker and restore that file from a backup, or cut it at the damage and lose what "
+    "follows (docs/runbook.md, PegelLogCorruption)"
+)
+# Causes with the same keyword for a broker and for the resulting partition changes.
+_OF_A_BROKER = {"killed", "hung", "restarted", "shutdown", "unregistered", "page cache lost"}
+_PAST = {
+    "killed": "was killed",
+    "hung": "hung",
+    "restarted": "restarted",
+    "shutdown": "was shut down",
+    "unregistered": "was removed",
+    "page cache lost": "lost its page cache",
+}
+
+
+@dataclass(frozen=True, slots=True)
+class Outlook:
+    """What a partition can do now, and the effect of further failures.
+
+    ``failures_to_no_writes``: how many in-sync replicas can fail before acks=all is rejected (0: it
+    is rejected now). ``failures_to_offline``: how many before there can be no leader.
+    """
+
+    leader: int
+    next_leader: int
+    min_insync_replicas: int
+    missing: tuple[int, ...]
+    failures_to_no_writes: int
+    failures_to_offline: int
+    sentences: tuple[str, ...]
+
+
+@dataclass(frozen=True, slots=True)
+class Explanation:
+    """``why`` says which broker leads and since when, ``timeline`` how that came about."""
+
+    topic: str
+    partition: int
+    why: str
+    leader_since_ms: int
+    outlook: Outlook
+    timeline: tuple[tuple[int, str], ...]
+
+
+@dataclass(frozen=True, slots=True)
+class Obstacle:
+    """What ``read_committed`` consumers are waiting for; ``command`` ends it.
+
+    ``since_ms`` is when it began, -1 if unknown.
+    """
+
+    text: str
+    since_ms: int
+    command: str
+
+
+def explain_held_back(held: HeldBack) -> Obstacle:
+    """Explain why the last stable offset of a partition does not advance."""
+    where = (
+        f"read_committed consumers wait at offset {held.producer.open_since_offset}, "
+        f"{counted(held.records, 'record')} before the end"
+    )
+    transaction = held.transaction
+    if transaction is None:
+        return Obstacle(
+            f"{where}: no coordinator knows the open transaction of producer "
+            f"{held.producer.producer_id} there, so it will not end by itself",
+            held.producer.last_written_ms,
+            f"pegel transactions hanging {held.partition.topic} --abort",
+        )
+    name = transaction.transactional_id
+    ending = (
+        f"the brokers abort it after {transaction.timeout:g} s"
+        if transaction.state == "Ongoing"
+        else f"it is being ended ({transaction.state})"
+    )
+    return Obstacle(
+        f"{where}: a transaction of {name!r} is open; {ending}",
+        -1 if transaction.started_ms is None else transaction.started_ms,
+        f"pegel transactions abort {shlex.quote(name)}",
+    )
+
+
+def failed_replicas(history: Iterable[ClusterEvent]) -> dict[tuple[str, int], dict[int, str]]:
+    """By partition and broker: the problem with each replica whose files are damaged.
+
+    When a broker registers again, it checks its files again, and reports what it finds.
+    """
+    found: dict[tuple[str, int], dict[int, str]] = {}
+    for event in history:
+        if event.kind == REPLICA_FAILED:
+            found.setdefault((event.topic, event.partition), {})[event.broker] = event.detail
+        elif event.kind == BROKER_REGISTERED:
+            for of_partition in found.values():
+                of_partition.pop(event.broker, None)
+    return found
+
+
+def fence_reasons(history: Iterable[ClusterEvent]) -> dict[int, str]:
+    """By broker: the controller's keyword for why it was last fenced."""
+    return {e.broker: e.reason for e in history if e.kind == BROKER_FENCED}
+
+
+def explain_partition(
+    topic: str,
+    partition: PartitionDescription,
+    min_insync_replicas: int,
+    live: Collection[int],
+    eligible: Sequence[int],
+    history: Iterable[ClusterEvent] | None,
+    *,
+    full: Collection[int] = (),
+    undecided: str = "",
+) -> Explanation:
+    """Explain one partition.
+
+    Args:
+        live: brokers that are not fenced.
+        eligible: its eligible leader replicas (KIP-966).
+        history: events of the partition and of brokers, oldest first; ``None`` if the cluster has
+            no history, as only Pegel's do.
+        full: brokers whose disks are full.
+        undecided: why there is no active controller, if so.
+    """
+    events = list(history or ())
+    own = [e for e in events if e.topic == topic and e.partition in {-1, partition.partition}]
+    elected = next(
+        (e for e in reversed(own) if e.kind == PARTITION_CHANGED and e.old_leader != e.leader), None
+    )
+    holders = {*partition.replicas, *(b for e in own for b in (*e.isr, *e.old_isr))}
+    timeline = tuple(
+        (e.at_ms, describe_event(e))
+        for e in events
+        if e in own or (e.broker in holders and e.kind != "config changed")
+    )
+    failed = failed_replicas(events).get((topic, partition.partition), {})
+    return Explanation(
+        topic,
+        partition.partition,
+        _undecided(topic, partition)
+        if undecided
+        else _why(topic, partition, elected, None if history is None else own, failed),
+        -1 if elected is None else elected.at_ms,
+        outlook(
+            partition,
+            min_insync_replicas,
+            live,
+            eligible,
+            events,
+            failed,
+            full=full,
+            undecided=undecided,
+        ),
+        timeline,
+    )
+
+
+def _undecided(topic: str, p: PartitionDescription) -> str:
+    last = f"; its last leader is broker {p.leader}" if p.leader >= 0 else ""
+    return f"{topic}-{p.partition} cannot be written, because no controller leads{last}"
+
+
+def _why(
+    topic: str,
+    p: PartitionDescription,
+    elected: ClusterEvent | None,
+    own: Sequence[ClusterEvent] | None,
+    failed: Mapping[int, str],
+) -> str:
+    name = f"{topic}-{p.partition}"
+    if p.leader < 0 and failed:
+        told = "; ".join(f"the one on broker {b} is damaged: {why}" for b, why in failed.items())
+        return f"{name} has no leader, because none of its replicas can be used; {told}"
+    if p.leader < 0:
+        last = own[-1] if own else None
+        if last is not None and last.reason == "page cache lost" and last.detail:
+            return (
+                f"{name} has no leader: all complete replicas lost their page cache; {last.detail}"
+            )
+        cause = "" if elected is None else f", because {_cause_of(elected)}"
+        return f"{name} has no leader{cause}; no replica with all acknowledged records is alive"
+    leads = f"broker {p.leader} leads {name} in epoch {p.leader_epoch}"
+    if own is None:
+        return f"{leads}; this cluster keeps no history that shows why"
+    if elected is None:
+        made = any(e.kind == TOPIC_CREATED for e in own)
+        since = "since the topic was created" if made else "for as long as the history goes back"
+        first = ", as the first replica of its list" if p.replicas[:1] == (p.leader,) else ""
+        return f"{leads}: it has led {since}{first}"
+    if elected.reason == "log ends compared":
+        return f"{leads}: {CAUSES[elected.reason]} ({elected.detail})"
+    if elected.reason in {"preferred", "moved", "ordered unclean", "unclean allowed"}:
+        return f"{leads}: {CAUSES[elected.reason]}"
+    listed = ", ".join(map(str, p.replicas))
+    return (
+        f"{leads}, because {_cause_of(elected)}; "
+        f"of the replicas {listed} it was the first one alive and in sync"
+    )
+
+
+def _cause_of(event: ClusterEvent) -> str:
+    if event.reason in _OF_A_BROKER and event.old_leader >= 0:
+        return f"broker {event.old_leader}, the previous leader, {_PAST[event.reason]}"
+    return CAUSES.get(event.reason, event.reason or "of an unknown cause")
+
+
+def outlook(
+    p: PartitionDescription,
+    min_insync_replicas: int,
+    live: Collection[int],
+    eligible: Sequence[int] = (),
+    history: Iterable[ClusterEvent] = (),
+    failed: Mapping[int, str] | None = None,
+    *,
+    full: Collection[int] = (),
+    undecided: str = "",
+) -> Outlook:
+    """What works now, what is missing for full redundancy, and the effect of the next failure."""
+    needed = min(min_insync_replicas, len(p.replicas))
+    failed = failed or {}
+    usable = [r for r in p.replicas if r in live and r not in failed]
+    in_sync = [r for r in usable if r in p.isr]
+    standby = [r for r in eligible if r in usable and r not in in_sync]
+    takes = accepted(len(in_sync), min_insync_replicas, len(p.replicas))
+    takes_all = takes is Accepted.EVERYTHING and p.leader >= 0 and not undecided
+    spare = len(in_sync) - needed + 1 if takes_all else 0
+    to_offline = len(in_sync) + len(standby) if p.leader >= 0 else 0
+    followers = [r for r in in_sync if r != p.leader]
+    next_leader = (followers or standby or [-1])[0]
+    missing = tuple(r for r in p.replicas if r not in p.isr or r in failed)
+    sentences = (
+        [_missing(missing, live, list(history), failed, full)]
+        if missing
+        else ["every replica is in sync"]
+    )
+    if undecided:
+        sentences.append(undecided)
+    elif p.leader < 0 and failed:
+        sentences.append(f"nothing can be written or read: {LAST_REPLICA_DAMAGED}")
+    elif p.leader < 0:
+        sentences.append("nothing can be written or read until one of them is back")
+    elif spare == 0:
+        sentences.append(
+            f"writes with acks=all are refused: {_count(len(in_sync), 'replica')} in sync, "
+            f"min.insync.replicas is {needed}; reads still work"
+        )
+    else:
+        sentences.append(_next_failure(spare, to_offline, needed, next_leader))
+    return Outlook(p.leader, next_leader, needed, missing, spare, to_offline, tuple(sentences))
+
+
+def _missing(
+    missing: Sequence[int],
+    live: Collection[int],
+    history: Sequence[ClusterEvent],
+    failed: Mapping[int, str],
+    full: Collection[int],
+) -> str:
+    told = []
+    for broker in missing:
+        if broker in failed:
+            told.append(f"{broker} (alive, but its files are damaged: {failed[broker]})")
+            continue
+        if broker in live and broker in full:
+            told.append(f"{broker} (alive, but its disk is full)")
+            continue
+        if broker in live:
+            told.append(f"{broker} (alive, and catching up or too slow)")
+            continue
+        fenced = next(
+            (e for e in reversed(history) if e.kind == BROKER_FENCED and e.broker == broker), None
+        )
+        told.append(f"{broker} ({_PAST.get(fenced.reason, fenced.reason) if fenced else 'down'})")
+    return f"missing replicas: {', '.join(told)}"
+
+
+def _next_failure(spare: int, to_offline: int, needed: int, next_leader: int) -> str:
+    if to_offline == 1:
+        return "one more failure takes it offline"
+    heir = f"broker {next_leader} would lead next" if next_leader >= 0 else "no other could lead"
+    if spare == 1:
+        return f"one more failure stops writes with acks=all (they need {needed} in sync); {heir}"
+    return f"writes survive {_count(spare - 1, 'more failure')}; {heir}"
+
+
+def document(e: Explanation, obstacle: Obstacle | None) -> dict[str, object]:
+    """The JSON form."""
+    o = e.outlook
+    return {
+        "partition": e.partition,
+        "why": e.why,
+        "leader": o.leader,
+        "leader_since_ms": e.leader_since_ms,
+        "next_leader": o.next_leader,
+        "missing": list(o.missing),
+        "min_insync_replicas": o.min_insync_replicas,
+        "failures_to_no_writes": o.failures_to_no_writes,
+        "failures_to_offline": o.failures_to_offline,
+        "outlook": list(o.sentences),
+        "held_back": None if obstacle is None else asdict(obstacle),
+        "timeline": [{"at_ms": at_ms, "text": text} for at_ms, text in e.timeline],
+    }
+
+
+def describe_event(e: ClusterEvent) -> str:
+    """One line for an event, without its time."""
+    cause = CAUSES.get(e.reason, e.reason)
+    if e.kind == PARTITION_CHANGED:
+        return f"{e.topic}-{e.partition}: {_change(e)}"
+    if e.kind == REPLICA_FAILED:
+        return f"{e.topic}-{e.partition}: the replica on broker {e.broker} is damaged: {e.detail}"
+    if e.broker >= 0:
+        what = e.kind.removeprefix("broker ")
+        verb = "was " if what in {"fenced", "unfenced", "registered", "unregistered"} else "is "
+        told = (
+            f"broker {e.broker} {verb}{what}"
+            if e.kind.startswith("broker ")
+            else (f"broker {e.broker}: {e.kind}")
+        )
+        more = e.detail or cause
+        return f"{told} ({more})" if more else told
+    return f"{e.topic or 'cluster'}: {e.kind}" + (f" ({e.detail})" if e.detail else "")
+
+
+def _change(e: ClusterEvent) -> str:
+    told = []
+    if e.leader != e.old_leader:
+        if e.leader < 0:
+            told.append(f"no leader any more, epoch {e.leader_epoch}")
+        elif e.old_leader < 0:
+            told.append(f"broker {e.leader} leads, epoch {e.leader_epoch}")
+        else:
+            told.append(
+                f"broker {e.leader} leads instead of {e.old_leader}, epoch {e.leader_epoch}"
+            )
+    left = [r for r in e.old_isr if r not in e.isr]
+    joined = [r for r in e.isr if r not in e.old_isr]
+    if left:
+        told.append(f"{_numbers(left)} left the in-sync replicas")
+    if joined:
+        told.append(f"{_numbers(joined)} joined the in-sync replicas")
+    if e.reason in {"reassigned", "replaced", "rack is back", "moved", "reassignment cancelled"}:
+        told.append(f"replicas are now {_numbers(e.replicas)}")
+    if not told:
+        told.append(f"epoch {e.leader_epoch}")
+    cause = CAUSES.get(e.reason, e.reason)
+    if e.detail:
+        cause = f"{cause}: {e.detail}" if cause else e.detail
+    after = f"; in sync: {_numbers(e.isr) or 'none'}"
+    if e.eligible_leader_replicas:
+        after += f", also eligible to lead: {_numbers(e.eligible_leader_replicas)}"
+    return ", ".join(told) + (f" ({cause})" if cause else "") + after
+
+
+def _numbers(brokers: Iterable[int]) -> str:
+    return ", ".join(map(str, brokers))
+
+
+def _count(number: int, what: str) -> str:
+    words = {0: "no", 1: "one", 2: "two", 3: "three", 4: "four", 5: "five"}
+    return f"{words.get(number, number)} {what}{'' if number == 1 else 's'}"

@@ -1,0 +1,246 @@
+"""Judges a cluster: who can write what right now, and what is wrong, worst first. Pure.
+
+The live page's headline, ``pegel cluster health`` and ``pegel explain`` all show this one verdict.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+
+from pegel.admin.types import (
+    ClusterDescription,
+    HeldBack,
+    LogDir,
+    NodeDescription,
+    PartitionDescription,
+    QuorumDescription,
+    Reassignment,
+    TopicDescription,
+)
+from pegel.runtime.plurals import counted
+from pegel_tools.health.agreement import Settings, settings_problems
+from pegel_tools.health.health import (
+    GroupState,
+    clock_problems,
+    find_problems,
+    group_problems,
+    hanging_problems,
+    is_full,
+    led_from,
+    link_problems,
+    only_voter_problems,
+    quorum_problems,
+    restore_problems,
+    without_moves,
+)
+from pegel_tools.health.local_nodes import NOWHERE, LocalNodes
+from pegel_tools.health.losses import Loss, among_live, foresee
+from pegel_tools.health.problem import Health, Problem, document, worst
+from pegel_tools.health.racks import shared_rack_problems
+from pegel_tools.health.writes import Brokers, Writes, count, name_brokers
+
+
+@dataclass(frozen=True, slots=True)
+class Facts:
+    """What is known about a cluster; anything but ``cluster`` may be missing.
+
+    Attributes:
+        min_insync_replicas: by topic; 1 if missing.
+        undecided: the problem that there is no active controller, if so.
+        silent: live brokers that do not respond.
+        stuck: brokers that respond, but whose disks do not.
+        slow: brokers whose disks respond late.
+        waiting: by partition, the replica that has not confirmed its newest records for a while.
+        stalled: leaders, and followers that have stopped copying from them.
+        damage: by partition and broker, the problem with each damaged replica.
+        reserved: log.dir.reserved.bytes by broker, for those that have it.
+        settings: the settings of the brokers that have told them.
+        restoring: topics that a restore has begun and not finished.
+        fenced_for: by fenced broker, the controller's keyword for the reason.
+        groups: consumer groups with the ages of unread records.
+        others: problems found in other ways.
+        here: knows the commands for the nodes of this directory.
+    """
+
+    cluster: ClusterDescription
+    topics: Sequence[TopicDescription] = ()
+    min_insync_replicas: Mapping[str, int] = field(default_factory=dict)
+    undecided: Problem | None = None
+    silent: Collection[int] = ()
+    stuck: Collection[int] = ()
+    slow: Collection[int] = ()
+    waiting: Mapping[tuple[str, int], int] = field(default_factory=dict)
+    stalled: Collection[tuple[int, int]] = ()
+    moves: Sequence[Reassignment] = ()
+    log_dirs: Sequence[LogDir] = ()
+    reserved: Mapping[int, int] = field(default_factory=dict)
+    damage: Mapping[tuple[str, int], Mapping[int, str]] = field(default_factory=dict)
+    fenced_for: Mapping[int, str] = field(default_factory=dict)
+    quorum: QuorumDescription | None = None
+    nodes: Sequence[NodeDescription] = ()
+    held: Sequence[HeldBack] = ()
+    groups: Sequence[GroupState] = ()
+    others: Sequence[Problem] = ()
+    here: LocalNodes = NOWHERE
+    settings: Mapping[int, Settings] = field(default_factory=dict)
+    restoring: Sequence[str] = ()
+
+    @property
+    def full_dirs(self) -> list[LogDir]:
+        """Log directories in which brokers reject clients' records."""
+        return [d for d in self.log_dirs if is_full(d, self.reserved)]
+
+    @property
+    def live_nodes(self) -> list[NodeDescription]:
+        """The reports about links, without those to dead nodes."""
+        fenced = {b.node_id for b in self.cluster.brokers if b.fenced}
+        return among_live(self.nodes, self.quorum, fenced)
+
+    def losses(self, *, by_rack: bool = False) -> list[Loss]:
+        """What the loss of each node or rack would stop; see ``foresee``."""
+        topics = [
+            replace(t, partitions=tuple(self._with_working_isr(t.name, p) for p in t.partitions))
+            for t in without_moves(self.topics, self.moves)
+        ]
+        minimum, full = self.min_insync_replicas, {d.node_id for d in self.full_dirs}
+        return foresee(
+            self.cluster, self.quorum, topics, minimum, self.live_nodes, full, by_rack=by_rack
+        )
+
+    def _with_working_isr(self, topic: str, p: PartitionDescription) -> PartitionDescription:
+        """Without the replicas that are about to leave its ISR."""
+        failing = {*self.silent, self.waiting.get((topic, p.partition))}
+        working = tuple(replica for replica in p.isr if replica not in failing)
+        return p if working == p.isr else replace(p, isr=working)
+
+
+@dataclass(frozen=True, slots=True)
+class Verdict:
+    """``headline`` says who can write what; its health is that of writes alone."""
+
+    headline: Problem
+    writes: Writes
+    problems: tuple[Problem, ...]
+
+    @property
+    def health(self) -> Health:
+        return worst(self.problems)
+
+
+def judge(facts: Facts) -> Verdict:
+    cluster, undecided = facts.cluster, facts.undecided
+    topics = without_moves(facts.topics, facts.moves)
+    brokers = _brokers(facts, topics)
+    found = [] if undecided is None else [undecided]
+    # Without a controller, no partition can be written: naming some would hide the cause.
+    found += find_problems(
+        cluster,
+        topics if undecided is None else [],
+        facts.min_insync_replicas,
+        facts.log_dirs,
+        facts.damage,
+        facts.reserved,
+        fenced_for=facts.fenced_for,
+        brokers=brokers,
+    )
+    if undecided is None:
+        if facts.quorum is not None:
+            found += quorum_problems(facts.quorum, facts.here)
+            found += only_voter_problems(cluster, facts.quorum)
+        known = {broker.node_id for broker in cluster.brokers}  # others do not report clocks
+        # Otherwise, the disk explains it.
+        suspected = [pair for pair in facts.stalled if brokers.why_missing(pair[1]) == "stalled"]
+        found += link_problems(facts.live_nodes, suspected)
+        found += clock_problems([node for node in facts.nodes if node.node_id in known])
+        found += [*shared_rack_problems(cluster, topics), *settings_problems(facts.settings)]
+        found += restore_problems(facts.restoring)
+        # Without a controller nothing is committed, which is no reason to abort a transaction.
+        found += [*hanging_problems(facts.held), *group_problems(facts.groups)]
+    found += facts.others
+    writes = count(topics, facts.min_insync_replicas, brokers)
+    return Verdict(
+        _headline(writes) if undecided is None else _headline_without_controller(brokers),
+        writes,
+        tuple(sorted(found, key=lambda problem: -problem.health)),
+    )
+
+
+def _brokers(facts: Facts, topics: Sequence[TopicDescription]) -> Brokers:
+    cluster = facts.cluster
+    full = facts.full_dirs
+    # A broker with a damaged replica does not copy that one, which is reported by itself.
+    damaged = {r for topic in topics for p in topic.partitions for r in p.offline_replicas}
+    return Brokers(
+        live={b.node_id for b in cluster.brokers if not b.fenced},
+        silent=facts.silent,
+        stuck=facts.stuck,
+        waiting=facts.waiting,
+        refusing={(topic.name, p.partition) for d in full for topic, p in led_from(d, topics)},
+        full={d.node_id for d in full},
+        slow=facts.slow,
+        stalled={follower for _, follower in facts.stalled} - damaged,
+        way_back={
+            b.node_id: command
+            for b in cluster.brokers
+            if b.fenced and (command := facts.here.way_back(b.node_id))
+        },
+    )
+
+
+def _headline_without_controller(brokers: Brokers) -> Problem:
+    """From one side of a broken network, the other side looks dead, although it may work."""
+    answering = sorted(set(brokers.live) - set(brokers.silent))
+    if not brokers.silent or not answering:
+        return _say(Health.UNAVAILABLE, "nothing can be written: no controller leads", "undecided")
+    text = (
+        f"nothing can be written: no controller leads, as far as {name_brokers(answering)} can "
+        "tell. If the others are running, they may be working on their own: ask one of them"
+    )
+    return _say(Health.UNAVAILABLE, text, "one side", {"brokers": answering})
+
+
+def _headline(writes: Writes) -> Problem:
+    about = {
+        "partitions": writes.partitions,
+        "nothing": writes.nothing,
+        "without_all": writes.without_all,
+        "internal": writes.internal,
+    }
+    told = []
+    if writes.nothing:
+        told.append(f"{_of(writes.nothing, writes.partitions)} cannot be written at all")
+    if writes.without_all:
+        refused = _of(writes.without_all, writes.partitions)
+        verb = "acknowledges" if writes.without_all == 1 else "acknowledge"
+        told.append(f"{refused} {verb} acks=1, but not acks=all")
+    if writes.internal:
+        told.append("some groups or transactions cannot commit")
+    if not told and not writes.partitions:
+        return _say(Health.HEALTHY, "there are no topics yet", "empty", about)
+    if not told:
+        return _say(Health.HEALTHY, "all partitions can be written, with any acks", "all", about)
+    return _say(Health.UNAVAILABLE, "; ".join(told), "some", about)
+
+
+def _say(
+    health: Health, text: str, kind: str, about: Mapping[str, object] | None = None
+) -> Problem:
+    return Problem(health, text, "", kind, about or {})
+
+
+def _of(number: int, partitions: int) -> str:
+    return (
+        counted(number, "partition")
+        if number == partitions
+        else f"{number:,} of {partitions:,} partitions"
+    )
+
+
+def verdict_document(verdict: Verdict) -> dict[str, object]:
+    """The JSON form, as the live page gets it."""
+    return {
+        "health": verdict.health.name.lower(),
+        "headline": document(verdict.headline),
+        "problems": [document(problem) for problem in verdict.problems],
+    }
