@@ -56,7 +56,7 @@ between; the longest piece took 1.8 ms. The longest delay of the event loop, in 
 that it needs, and delays the event loop by 5.2 ms once. The event loop itself handles one scrape
 per iteration, however many are waiting.
 
-`python -m tests.monitoring.measure_scrape` measures all this, alternating between runs with and
+`python -m dev.measure.scrape` measures all this, alternating between runs with and
 without scrapes.
 """
 
@@ -70,7 +70,7 @@ class Compared:
     names: int
 
 
-# ``tests/monitoring/test_exporter.py`` compares them, and fails where these are not its figures.
+# ``tests/grafana/test_exporter.py`` compares them, and fails where these are not its figures.
 COMPARED = Compared("1.9.0", 99, 15)
 _COMPARED = """\
 For a cluster with three brokers and two consumer groups, it exports every series that

@@ -12,7 +12,7 @@ import pytest
 from hypothesis import HealthCheck, settings
 
 import pegel.client
-from tests.support import warm_start
+from dev.support import warm_start
 
 # The same examples each time, without failures because the machine is busy.
 settings.register_profile(

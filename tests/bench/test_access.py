@@ -7,10 +7,10 @@ import asyncio
 
 import pytest
 
+from dev.support.node import NodeUnderTest, run
 from pegel.errors import ConnectionFailedError
 from pegel_bench.load import access
 from pegel_bench.load.asking import Asker
-from tests.support.node import NodeUnderTest, run
 
 USER = {"user": "alice", "password": "secret"}
 

@@ -8,6 +8,7 @@ from pathlib import Path
 
 import pytest
 
+from dev.support.processes import PATIENT
 from pegel.admin.events import BROKER_FENCED, BROKER_REGISTERED, ClusterEvent
 from pegel.protocol.partitioning import partition_for
 from pegel.protocol.record_batch.batch import check_batch, read_header
@@ -19,7 +20,6 @@ from pegel_bench.aged.history import History
 from pegel_bench.aged.report import failures
 from pegel_bench.aged.trial import ALL_KILLED, LEADER_KILLED, Result, Step
 from pegel_bench.aged.waiting import until
-from tests.process.harness import PATIENT
 
 TINY = History(0.0002, now_ms=1_700_000_000_000)
 

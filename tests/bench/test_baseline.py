@@ -8,6 +8,7 @@ from pathlib import Path
 
 import pytest
 
+from dev.support.fake_broker import FakeCluster
 from pegel_bench.baseline import SECTIONS
 from pegel_bench.goals import Against, Goal
 from pegel_bench.report import goals as words
@@ -18,7 +19,6 @@ from pegel_bench.result import Report, Row
 from pegel_bench.verdict import judge
 from tests.bench.test_reports import report as report_of
 from tests.bench.test_runs import bench, finished, with_brokers
-from tests.support.fake_broker import FakeCluster
 
 
 def row(target: str, number: int, rate: float, **case: object) -> Row:

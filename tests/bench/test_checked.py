@@ -8,6 +8,7 @@ from typing import cast
 
 import pytest
 
+from dev.support.fake_broker import FakeBroker, FakeCluster
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.list_offsets import ListOffsetsRequest, ListOffsetsResponse
@@ -19,7 +20,6 @@ from pegel_bench.load.control import Control
 from pegel_bench.load.replication import await_replicas
 from pegel_bench.load.spec import LoadResult, LoadSpec
 from tests.bench.test_runs import bench, finished, honest, with_brokers
-from tests.support.fake_broker import FakeBroker, FakeCluster
 
 pytestmark = pytest.mark.long
 

@@ -10,13 +10,13 @@ from pathlib import Path
 
 import pytest
 
+from dev.support.certificates import AUTHORITY, NODE
 from pegel.protocol.framing import FrameProtocol
 from pegel.runtime.certificates import present
 from pegel.runtime.encryption import EncryptedNetwork
 from pegel.runtime.network import RealNetwork
 from pegel_bench.load import encryption
 from pegel_bench.load.wire import Receiver, connect
-from tests.support.certificates import AUTHORITY, NODE
 
 
 class _Echo(FrameProtocol):

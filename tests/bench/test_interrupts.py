@@ -12,6 +12,7 @@ from threading import Thread
 
 import pytest
 
+from dev.support.fake_broker import FakeCluster
 from pegel_bench.bench import Bench, Watcher
 from pegel_bench.fleet import Interrupt
 from pegel_bench.kafka import VERSION
@@ -19,7 +20,6 @@ from pegel_bench.processes import run_to_end, signals_held
 from pegel_bench.targets import Target
 from pegel_bench.workloads.footprint import _ready_seconds
 from tests.bench.test_runs import finished, with_brokers
-from tests.support.fake_broker import FakeCluster
 
 
 def strike() -> None:

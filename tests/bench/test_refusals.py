@@ -8,6 +8,8 @@ from typing import Any
 
 import pytest
 
+from dev.support.fake_apis import HANDLERS
+from dev.support.fake_broker import FakeBroker, FakeCluster
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.produce import ProduceRequest
@@ -19,8 +21,6 @@ from tests.bench.test_runs import (
     row_of,
     with_brokers,
 )
-from tests.support.fake_apis import HANDLERS
-from tests.support.fake_broker import FakeBroker, FakeCluster
 
 pytestmark = pytest.mark.long
 

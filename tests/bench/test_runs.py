@@ -17,11 +17,11 @@ from typing import Any
 import pytest
 from click.testing import CliRunner
 
+from dev.support.fake_broker import FakeBroker, FakeCluster
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.messages.produce import ProduceRequest
 from pegel.protocol.schema import Message
 from pegel_tools.cli.main import pegel
-from tests.support.fake_broker import FakeBroker, FakeCluster
 
 
 async def bench(*arguments: str) -> asyncio.subprocess.Process:

@@ -1,4 +1,4 @@
-"""What a soak checks, without a cluster; ``tests/process`` runs a whole one."""
+"""What a soak checks, without a cluster; ``tests/system/process`` runs a whole one."""
 
 from __future__ import annotations
 

@@ -10,10 +10,10 @@ from collections.abc import Iterator
 import pytest
 
 import pegel
+from dev.support.processes import PATIENT
 from pegel.testing import LocalCluster
 from pegel_bench.bench import TOPIC_PREFIX
 from tests.bench.test_runs import bench, finished
-from tests.process.harness import PATIENT
 
 pytestmark = [pytest.mark.long, pytest.mark.process]
 

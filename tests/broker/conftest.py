@@ -1,5 +1,5 @@
 """Settings for all tests of the broker: a machine that pauses for a moment fails none of them."""
 
-from tests.support.steady_time import steady_time
+from dev.support.steady_time import steady_time
 
 __all__ = ["steady_time"]

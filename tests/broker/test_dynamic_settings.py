@@ -11,6 +11,8 @@ from collections.abc import Callable
 
 import pytest
 
+from dev.support.certificates import NODE
+from dev.support.node import NodeUnderTest, RawClient, running_node
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.incremental_alter_configs import (
     AlterableConfig,
@@ -30,8 +32,6 @@ from pegel_controller.config import BROKER_CONFIGS, Effect
 from pegel_controller.control.controller import Controller
 from pegel_controller.control.replacement import Replacements
 from tests.broker.handlers.test_groups import commit, find, join
-from tests.support.certificates import NODE
-from tests.support.node import NodeUnderTest, RawClient, running_node
 
 SET, DELETE = 0, 1
 ADDRESS = "10.0.0.1"

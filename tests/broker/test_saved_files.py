@@ -14,6 +14,7 @@ from pathlib import Path
 import click
 import pytest
 
+from dev.support.world import real_world
 from pegel.errors import PegelError
 from pegel_broker.config import properties_file
 from pegel_broker.config.node_config import NodeConfigError
@@ -22,7 +23,6 @@ from pegel_broker.network.authentication import read_users
 from pegel_tools.cli.input_lines import InputLines
 from pegel_tools.cli.lines import JsonLines, PlainLines, Split
 from pegel_tools.cli.login import read_password
-from tests.support.world import real_world
 
 CONFIG = """# A node
 process.roles=broker,controller

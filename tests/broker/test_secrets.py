@@ -14,6 +14,8 @@ from pathlib import Path
 import pytest
 
 import pegel
+from dev.support.certificates import AUTHORITY, NODE
+from dev.support.node import NodeUnderTest, run
 from pegel.admin.types import ConfigResourceType
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.messages.sasl_authenticate import SaslAuthenticateRequest
@@ -25,8 +27,6 @@ from pegel_broker.local_cluster.layout import secrets_in
 from pegel_controller.metadata import decode_records, encode_snapshot
 from pegel_controller.raft.log_view import Entry, EntryKind
 from pegel_controller.rpc import messages as m
-from tests.support.certificates import AUTHORITY, NODE
-from tests.support.node import NodeUnderTest, run
 
 PASSWORD, TOKEN, NODE_SECRET = "planted-password", "planted-token-01", "planted-node-secret"
 KEY_PASSWORD, PLUGIN = "planted-key-password", "planted-plugin-value"

@@ -7,6 +7,9 @@ from collections.abc import Sequence
 from random import Random
 from uuid import UUID
 
+from dev.support.disk_queue import LoopDiskQueues
+from dev.support.memory_disk import MemoryDisk
+from dev.support.replicas import LoopClock
 from pegel.runtime import World
 from pegel.runtime.network import RealNetwork
 from pegel_broker.membership.broker_lifecycle import BrokerSession
@@ -14,9 +17,6 @@ from pegel_controller.metadata import MetadataImage, Record, encode_records
 from pegel_controller.metadata import records as r
 from pegel_controller.metadata.wire import Wire
 from pegel_controller.rpc import messages as m
-from tests.support.disk_queue import LoopDiskQueues
-from tests.support.memory_disk import MemoryDisk
-from tests.support.replicas import LoopClock
 
 INCARNATION = UUID(int=9)
 

@@ -7,6 +7,9 @@ import struct
 
 import pytest
 
+from dev.support.logs import NOW, TOPIC_ID, Harness, batch, config, drain, settle
+from dev.support.logs import run as run_log
+from dev.support.node import NodeUnderTest, fetch_request, run, running_node
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.create_topics import (
     CreatableTopic,
@@ -41,9 +44,6 @@ from pegel_controller.config import (
 )
 from pegel_controller.config.kinds import write
 from pegel_controller.metadata import MetadataImage
-from tests.broker.log.harness import NOW, TOPIC_ID, Harness, batch, config, drain, settle
-from tests.broker.log.harness import run as run_log
-from tests.support.node import NodeUnderTest, fetch_request, run, running_node
 
 
 def _numbers(**settings: str) -> NodeConfig:

@@ -14,12 +14,12 @@ from typing import Any
 
 import pytest
 
+from dev.support.fake_broker import FakeCluster, Fault
 from pegel.client import AsyncClient
 from pegel.config import ClientOptions
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
 from pegel.types import TopicPartition
-from tests.support.fake_broker import FakeCluster, Fault
 
 Scenario = Callable[[FakeCluster, AsyncClient], Coroutine[Any, Any, None]]
 OPTIONS = ClientOptions(

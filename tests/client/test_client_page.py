@@ -8,10 +8,10 @@ from typing import Any
 
 import pytest
 
+from dev.support.manual import examples
+from dev.support.schema_registry import schema_registry
 from pegel import Client, ConsumerRecord, TopicPartition
-from tests.client.manual import examples
 from tests.client.sync.served import served
-from tests.support.schema_registry import schema_registry
 
 
 class _Enough(Exception):

@@ -6,12 +6,12 @@ import asyncio
 
 import pytest
 
+from dev.support.fake_broker import FakeCluster
 from pegel import AsyncClient, BrokerError, Client
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
 from tests.client.consumer.test_group import fill, member
 from tests.client.sync.served import served
-from tests.support.fake_broker import FakeCluster
 
 
 def test_records_of_open_producers_are_written() -> None:

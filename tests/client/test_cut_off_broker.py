@@ -7,12 +7,12 @@ import random
 
 import pytest
 
+from dev.support.fake_broker import FakeBroker, FakeCluster
 from pegel.client import AsyncClient
 from pegel.cluster import metadata
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.messages.metadata import MetadataResponse
 from pegel.protocol.schema import Message
-from tests.support.fake_broker import FakeBroker, FakeCluster
 
 
 @pytest.mark.parametrize("seed", range(4))  # the broker it asks first

@@ -7,9 +7,9 @@ from collections.abc import Awaitable, Callable
 
 import pytest
 
+from dev.support.node import running_node
 from pegel import AsyncClient, AuthorizationError, ErrorCode, Plain, TopicPartition
 from pegel.errors import broker_error
-from tests.support.node import running_node
 
 
 @pytest.mark.parametrize(

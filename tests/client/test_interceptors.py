@@ -11,10 +11,10 @@ from itertools import islice
 import pytest
 
 import pegel
+from dev.support.fake_broker import FakeCluster
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
 from tests.client.sync.served import served
-from tests.support.fake_broker import FakeCluster
 
 
 class Witness(pegel.ProducerInterceptor, pegel.ConsumerInterceptor):

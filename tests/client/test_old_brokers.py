@@ -12,6 +12,7 @@ from typing import Any
 import pytest
 
 import pegel
+from dev.support.fake_broker import FakeBroker, FakeCluster
 from pegel.admin.types import ConfigResourceType
 from pegel.client import AsyncClient
 from pegel.cluster.list_offsets import MAX_TIMESTAMP
@@ -40,7 +41,6 @@ from pegel.protocol.record_batch import encode_batch
 from pegel.protocol.schema import NULL_UUID, Message
 from pegel.types import TopicPartition
 from pegel_tools.addons.locks.waiting import lock_queues
-from tests.support.fake_broker import FakeBroker, FakeCluster
 
 Body = Callable[[FakeCluster, AsyncClient], Coroutine[None, None, None]]
 OPTIONS = ClientOptions(request_timeout=2.0, connect_timeout=2.0, topic_grace=0.05, stall=0.05)

@@ -12,9 +12,9 @@ from pathlib import Path
 import pytest
 
 import pegel
+from dev.support.manual import examples
+from dev.support.processes import PATIENT
 from pegel.testing import LocalCluster
-from tests.client.manual import examples
-from tests.process.harness import PATIENT
 
 pytestmark = pytest.mark.process
 

@@ -12,7 +12,7 @@ from kafka import KafkaConsumer, KafkaProducer
 from kafka.producer.future import FutureRecordMetadata
 
 import pegel
-from tests.client.manual import PAGES, examples
+from dev.support.manual import PAGES, examples
 from tests.client.sync.served import served
 
 # By column: where its names are found, besides the parameters of constructors.

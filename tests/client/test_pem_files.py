@@ -9,8 +9,8 @@ from pathlib import Path
 
 import pytest
 
+from dev.support.certificates import ALICE, AUTHORITY
 from pegel.security.tls import Tls, client_contexts
-from tests.support.certificates import ALICE, AUTHORITY
 
 FORMS: dict[str, Callable[[str], bytes]] = {
     "as it is": str.encode,

@@ -11,9 +11,9 @@ from itertools import islice
 import pytest
 
 import pegel
+from dev.support.fake_broker import FakeCluster
 from pegel import from_json, from_msgpack, to_json, to_msgpack
 from tests.client.sync.served import served
-from tests.support.fake_broker import FakeCluster
 
 # A record that cannot be deserialized, between two that can.
 WRITTEN = [b'{"id": 1}', b"{", b'{"id": 3}']

@@ -11,7 +11,7 @@ from textwrap import dedent, indent
 
 import pytest
 
-from tests.client.manual import PAGES
+from dev.support.manual import PAGES
 
 _ROOT = PAGES.parent
 _CODE = re.compile(r"^ *```python\n(.*?)^ *```", re.DOTALL | re.MULTILINE)

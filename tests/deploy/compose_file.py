@@ -12,7 +12,7 @@ import yaml
 
 FOLDER = Path(__file__).parent / "compose"
 # By file and service, what is in /opt/kafka/config/server.properties when Apache Kafka starts.
-# `python -m tests.deploy.kafka_image` writes it.
+# `python -m dev.generate.kafka_image_settings` writes it.
 SETTINGS = FOLDER / "settings.json"
 MOUNTED = "/mnt/shared/config/server.properties"
 

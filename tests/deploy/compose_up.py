@@ -10,11 +10,11 @@ from pathlib import Path
 from typing import Any
 
 import pegel
+from dev.support.certificates import ALICE, AUTHORITY
+from dev.support.processes import until
 from tests.deploy.compose_file import Service, services
 from tests.deploy.containers import Containers
 from tests.deploy.podman import Podman
-from tests.process.harness import until
-from tests.support.certificates import ALICE, AUTHORITY
 
 STARTED = "Kafka Server started"
 # How clients connect to published ports that need more than an address.

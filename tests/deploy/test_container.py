@@ -14,6 +14,7 @@ from pathlib import Path
 import pytest
 
 import pegel
+from dev.support.node import free_port
 from pegel_bench.chaos.lan import why_not
 from pegel_broker.config.server_properties import node_config
 from pegel_controller.config import broker_key
@@ -21,7 +22,6 @@ from pegel_deploy import jaas
 from pegel_deploy.container import prepare, setting_name
 from pegel_deploy.kafka_scripts import INSTEAD, SCRIPTS, ScriptError, run_script
 from tests.deploy.compose_file import FOLDER, kafka_settings, services
-from tests.support.node import free_port
 
 IMAGE = Path(__file__).resolve().parents[2] / "deploy/image"
 THREE = {

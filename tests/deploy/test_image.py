@@ -9,10 +9,10 @@ from pathlib import Path
 import pytest
 
 import pegel
+from dev.support.processes import until
 from tests.deploy.compose_file import FOLDER, services
 from tests.deploy.compose_up import STARTED, up
 from tests.deploy.podman import IMAGE, Podman, podman
-from tests.process.harness import until
 
 pytestmark = [
     pytest.mark.process,

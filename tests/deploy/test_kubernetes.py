@@ -15,13 +15,13 @@ import yaml
 from click.testing import CliRunner
 
 import pegel_deploy
+from dev.support.earlier_release import deploy_of_format_3
 from pegel_bench.chaos.lan import why_not
 from pegel_bench.chaos.releases import RELEASES, missing
 from pegel_broker.config import properties_file
 from pegel_broker.config.server_properties import node_config
 from pegel_deploy.container import prepare
 from pegel_tools.cli.main import pegel as command
-from tests.deploy.earlier_release import deploy_of_format_3
 
 IMAGE = "registry.example/pegel:0.2.0"
 

@@ -19,6 +19,7 @@ from click.testing import CliRunner
 from cryptography import x509
 
 import pegel
+from dev.support.processes import until
 from pegel.runtime.certificates import certificates_in
 from pegel.runtime.version import current_version
 from pegel_broker.config import properties_file
@@ -36,7 +37,6 @@ from pegel_deploy.plan import (
     server_properties,
 )
 from pegel_tools.cli.main import pegel as command
-from tests.process.harness import until
 
 HOSTS = ("broker-1", "broker-2", "broker-3")
 

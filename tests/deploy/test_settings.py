@@ -9,13 +9,13 @@ from pathlib import Path
 import pytest
 from click.testing import CliRunner, Result
 
+from dev.support.earlier_release import deploy_of_format_3
 from pegel_bench.chaos.releases import RELEASES, missing
 from pegel_broker.config import properties_file
 from pegel_deploy import hosts_folder
 from pegel_deploy.files import read
 from pegel_deploy.settings import SYNC_KEY, split_off, with_sync
 from pegel_tools.cli.main import pegel as command
-from tests.deploy.earlier_release import deploy_of_format_3
 
 HOSTS = ("h1", "h2", "h3")
 SHARED, OF_H1 = "cluster.properties", "h1/etc/server.properties"

@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 
 import pegel
-from tests.support.node import free_port
+from dev.support.node import free_port
 
 IMAGE = Path(__file__).resolve().parents[2] / "deploy/image"
 COMMON = {

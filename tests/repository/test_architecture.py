@@ -9,7 +9,7 @@ from pathlib import Path
 
 from tests.repository.sources import ROOT, nodes
 
-SOURCES = ("client", "tools", "controller", "broker", "bench", "deploy", "tests")
+SOURCES = ("client", "tools", "controller", "broker", "bench", "deploy", "dev", "tests")
 _IDENTIFIER = re.compile(r"[A-Za-z_]\w*")
 _PATH = re.compile(r"[\w.-]*/[\w./-]*")
 _DECLARATION = re.compile(r"^ *(?:async )?(class|def) (\w+)", re.MULTILINE)
@@ -48,7 +48,7 @@ def _declaring() -> tuple[dict[str, list[Path]], dict[str, set[str]]]:
     classes: dict[str, list[Path]] = {}
     modules: dict[str, set[str]] = {}
     for path, text in _texts().items():
-        if path.is_relative_to(ROOT / "tests"):
+        if path.is_relative_to(ROOT / "tests") or path.is_relative_to(ROOT / "dev"):
             continue
         for kind, name in _DECLARATION.findall(text):
             modules.setdefault(path.stem, set()).add(name)

@@ -16,6 +16,7 @@ import click
 import pytest
 from click.testing import CliRunner
 
+from dev.support.fake_broker import FakeCluster, Fault
 from pegel.admin.events import BROKER_FENCED, PARTITION_CHANGED
 from pegel.errors import BrokerError
 from pegel.protocol.api_keys import ApiKey
@@ -38,7 +39,6 @@ from pegel_bench.chaos.faults import FAULTS, Happening
 from pegel_bench.chaos.load import Load
 from pegel_bench.cli import bench
 from pegel_controller.metadata.history import Event, History
-from tests.support.fake_broker import FakeCluster, Fault
 
 
 @pytest.fixture(autouse=True)

@@ -9,10 +9,10 @@ import sys
 
 import pytest
 
+from dev.support.fake_broker import FakeCluster
 from pegel.testing.atomicity import Outcome
 from pegel_bench.chaos import copying as module
 from pegel_bench.chaos.copying import Copying, transactional_id
-from tests.support.fake_broker import FakeCluster
 
 
 def test_each_producer_has_its_own_transactional_id() -> None:

@@ -6,6 +6,7 @@ from dataclasses import replace
 
 import pytest
 
+from dev.support.node import NodeUnderTest, run
 from pegel.cluster.network.connection import Connection
 from pegel.errors import ConnectionFailedError, RequestTimeoutError, UnsupportedVersionError
 from pegel.protocol.messages.find_coordinator import (
@@ -15,7 +16,6 @@ from pegel.protocol.messages.find_coordinator import (
 from pegel.protocol.messages.write_txn_markers import WriteTxnMarkersRequest
 from pegel_broker.coordinator.inter_broker_client import InterBrokerClient
 from pegel_controller.metadata import MetadataDelta
-from tests.support.node import NodeUnderTest, run
 
 QUESTION = FindCoordinatorRequest(key_type=0, coordinator_keys=["g"])
 

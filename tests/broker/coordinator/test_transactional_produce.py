@@ -9,6 +9,7 @@ from contextlib import asynccontextmanager
 
 import pytest
 
+from dev.support.replicas import TOPIC, WALL_MS, LoopClock, Replicas, turns
 from pegel.errors import ConnectionFailedError
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.add_partitions_to_txn import (
@@ -29,7 +30,6 @@ from pegel_broker.coordinator.transactional_produce import TransactionalProduce,
 from pegel_broker.log.validation import COSTLY_BYTES
 from pegel_broker.replication.partition.delayed_operations import DelayedProduce
 from pegel_broker.replication.results import PartitionProduceResult
-from tests.support.replicas import TOPIC, WALL_MS, LoopClock, Replicas, turns
 
 TIMEOUT_MS = 20_000
 CLAIM = TransactionalProducer("t", 7, 3, joins=True)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import pytest
 from kafka.protocol.broker_version_data import infer_broker_version_from_api_versions
 
+from dev.support.node import NodeUnderTest, produce, records, run
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.api_versions import ApiVersionsRequest, ApiVersionsResponse
 from pegel.protocol.messages.create_acls import (
@@ -46,7 +47,6 @@ from pegel.protocol.messages.update_features import (
 from pegel_broker.handlers import features, transactions
 from pegel_broker.handlers.registry import advertised
 from tests.broker.network.test_sasl import log_in
-from tests.support.node import NodeUnderTest, produce, records, run
 
 KAFKA_4_3 = {*range(4), *range(8, 52), 55, 57, 60, 61, *range(64, 67), 68, 69, *range(74, 82),
              *range(83, 93)}  # fmt: skip

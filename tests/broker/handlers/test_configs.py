@@ -6,6 +6,7 @@ import asyncio
 
 import pytest
 
+from dev.support.node import NodeUnderTest, RawClient, produce, records, run
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages import alter_configs as full
 from pegel.protocol.messages import incremental_alter_configs as incremental
@@ -16,7 +17,6 @@ from pegel.protocol.messages.describe_configs import (
     DescribeConfigsResponse,
     DescribeConfigsResult,
 )
-from tests.support.node import NodeUnderTest, RawClient, produce, records, run
 
 TOPIC, BROKER = 2, 4
 SET, DELETE, APPEND, SUBTRACT = range(4)

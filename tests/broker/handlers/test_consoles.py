@@ -10,6 +10,7 @@ from collections.abc import Iterator
 
 import pytest
 
+from dev.support.node import NodeUnderTest, produce, records, run
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages import RESPONSES
 from pegel.protocol.messages.api_versions import ApiVersionsRequest
@@ -44,7 +45,6 @@ from pegel.protocol.messages.metadata import MetadataRequest
 from pegel.protocol.messages.offset_fetch import OffsetFetchRequest, OffsetFetchRequestGroup
 from pegel.protocol.schema import Message, Struct
 from pegel_broker.handlers.registry import advertised
-from tests.support.node import NodeUnderTest, produce, records, run
 
 ANY = 1
 FIND = FindCoordinatorRequest(key_type=0, coordinator_keys=["g"])

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
+from dev.support.node import NodeUnderTest, RawClient, run
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.consumer_group_describe import (
     ConsumerGroupDescribeRequest,
@@ -26,7 +27,6 @@ from pegel.protocol.messages.update_features import (
     UpdateFeaturesRequest,
     UpdateFeaturesResponse,
 )
-from tests.support.node import NodeUnderTest, RawClient, run
 
 
 async def beat(client: RawClient, **fields: Any) -> ConsumerGroupHeartbeatResponse:

@@ -8,6 +8,7 @@ from random import Random
 
 import pytest
 
+from dev.support.node import NodeUnderTest, produce, run
 from pegel.protocol import dead_letters as names
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages import delete_records as dr
@@ -30,7 +31,6 @@ from tests.broker.handlers.test_share_fetch import (
     hired,
     jobs,
 )
-from tests.support.node import NodeUnderTest, produce, run
 
 LETTERS = "dlq.jobs"
 ALLOWED = "errors.deadletterqueue.group.enable"

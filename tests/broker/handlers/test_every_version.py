@@ -5,12 +5,12 @@ from __future__ import annotations
 import pytest
 
 import pegel_broker.handlers  # noqa: F401 (registers them)
+from dev.support.node import NodeUnderTest, run
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.codec import decode_response
 from pegel.protocol.messages import REQUESTS, RESPONSES
 from pegel.protocol.messages.api_versions import ApiVersionsRequest, ApiVersionsResponse
 from pegel_broker.handlers.registry import advertised
-from tests.support.node import NodeUnderTest, run
 
 
 @pytest.mark.parametrize("api_key", sorted(advertised()), ids=lambda k: ApiKey(k).name)

@@ -7,6 +7,7 @@ from uuid import UUID
 
 import pytest
 
+from dev.support.node import NodeUnderTest, RawClient, run
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.api_versions import ApiVersionsRequest, ApiVersionsResponse
 from pegel.protocol.messages.update_features import (
@@ -22,7 +23,6 @@ from pegel_controller.rpc.messages import (
     RegisterBrokerRequest,
     RegisterBrokerResponse,
 )
-from tests.support.node import NodeUnderTest, RawClient, run
 
 
 @pytest.fixture(autouse=True)

@@ -6,6 +6,7 @@ from collections.abc import Sequence
 
 import pytest
 
+from dev.support.node import NodeUnderTest, RawClient, produce, run
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.produce import PartitionProduceResponse
 from pegel.protocol.messages.state_session import StateSessionRequest, StateSessionResponse
@@ -13,7 +14,6 @@ from pegel.protocol.record_batch.compression import Codec
 from pegel.protocol.record_batch.encode import encode_batch
 from pegel.protocol.shared_state import LOCKS, SessionRequestKind, queue_key
 from tests.broker.handlers.test_shared_state import opened, put, transact
-from tests.support.node import NodeUnderTest, RawClient, produce, run
 
 LOCK = "nightly"
 

@@ -8,6 +8,16 @@ from uuid import UUID
 
 import pytest
 
+from dev.support.node import (
+    NodeUnderTest,
+    RawClient,
+    fetch,
+    fetch_request,
+    produce,
+    records,
+    run,
+    size_of,
+)
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.delete_topics import DeleteTopicsRequest, DeleteTopicsResponse
 from pegel.protocol.messages.fetch import (
@@ -18,16 +28,6 @@ from pegel.protocol.messages.fetch import (
     PartitionData,
 )
 from pegel.protocol.record_batch.batch import read_header
-from tests.support.node import (
-    NodeUnderTest,
-    RawClient,
-    fetch,
-    fetch_request,
-    produce,
-    records,
-    run,
-    size_of,
-)
 
 BATCH = len(records(b"x" * 1_000))
 

@@ -7,6 +7,7 @@ from collections.abc import Iterator
 
 import pytest
 
+from dev.support.node import NodeUnderTest, RawClient, run
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.describe_group_activity import (
     DescribeGroupActivityRequest,
@@ -17,7 +18,6 @@ from pegel_broker.coordinator.group.offsets import CommittedOffset, OffsetTable
 from tests.broker.handlers import test_consumer_groups as modern
 from tests.broker.handlers import test_groups as classic
 from tests.broker.handlers import test_share_offsets as share
-from tests.support.node import NodeUnderTest, RawClient, run
 
 
 async def ask(client: RawClient, group: str, *topics: str) -> DescribeGroupActivityResponse:

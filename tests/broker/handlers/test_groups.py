@@ -8,6 +8,8 @@ from unittest.mock import patch
 
 import pytest
 
+from dev.support.node import NodeUnderTest, RawClient, produce, records
+from dev.support.node import run as run_node
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.create_topics import (
     CreatableTopic,
@@ -74,8 +76,6 @@ from pegel_broker.coordinator.group.shard import GroupShard
 from pegel_broker.coordinator.runtime.replica_log import ReplicaLog
 from pegel_broker.handlers import group_admin
 from tests.broker.coordinator.group.harness import subscription
-from tests.support.node import NodeUnderTest, RawClient, produce, records
-from tests.support.node import run as run_node
 
 SETTINGS = {"group.initial.rebalance.delay.ms": 0, "offsets.topic.num.partitions": 3}
 

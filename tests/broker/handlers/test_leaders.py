@@ -9,12 +9,12 @@ from uuid import UUID
 
 import pytest
 
+from dev.support.node import RawClient, fetch_request, produce_request, records
+from dev.support.replicas import TOPIC, TOPIC_ID, Replicas, turns, until
+from dev.support.replicas import run as run_alone
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.fetch import FetchResponse
 from pegel.protocol.messages.produce import ProduceResponse
-from tests.support.node import RawClient, fetch_request, produce_request, records
-from tests.support.replicas import TOPIC, TOPIC_ID, Replicas, turns, until
-from tests.support.replicas import run as run_alone
 
 NOWHERE = (-1, -1)
 

@@ -9,6 +9,7 @@ from types import SimpleNamespace
 
 import pytest
 
+from dev.support.node import NodeUnderTest, run
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.create_topics import (
     CreatableTopic,
@@ -44,7 +45,6 @@ from pegel_controller.control.controller import Controller
 from pegel_controller.metadata.image import RESOURCE_TOPIC, MetadataImage
 from pegel_controller.metadata.rights import key_of, record_of
 from pegel_controller.rpc import messages as m
-from tests.support.node import NodeUnderTest, run
 
 
 def test_a_topic_requested_repeatedly_is_described_once() -> None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dev.support.node import NodeUnderTest, produce, records, run
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.alter_replica_log_dirs import (
     AlterReplicaLogDir,
@@ -14,7 +15,6 @@ from pegel.protocol.messages.describe_log_dirs import (
     DescribeLogDirsRequest,
     DescribeLogDirsResponse,
 )
-from tests.support.node import NodeUnderTest, produce, records, run
 
 
 def test_log_directories() -> None:

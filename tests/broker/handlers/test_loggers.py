@@ -7,8 +7,8 @@ from collections.abc import Iterator
 
 import pytest
 
+from dev.support.node import NodeUnderTest, run
 from tests.broker.handlers.test_configs import _alter, _describe
-from tests.support.node import NodeUnderTest, run
 
 LOGGER, METRICS, BROKER = 8, 16, 4
 SET, DELETE, APPEND = range(3)

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import pytest
 
+from dev.support.logs import NOW, admit
+from dev.support.node import NodeUnderTest, run
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.write_txn_markers import (
     WritableTxnMarker,
@@ -13,8 +15,6 @@ from pegel.protocol.messages.write_txn_markers import (
 )
 from pegel.protocol.record_batch import encode_batch
 from pegel_broker.log import PartitionLog
-from tests.broker.log.harness import NOW, admit
-from tests.support.node import NodeUnderTest, run
 
 TOPICS = [
     WritableTxnMarkerTopic(name="t", partition_indexes=[0, 1, 9]),

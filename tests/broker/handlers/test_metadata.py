@@ -6,6 +6,7 @@ from uuid import UUID
 
 import pytest
 
+from dev.support.node import NodeUnderTest, RawClient, produce, records, run
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.delete_topics import DeleteTopicsRequest, DeleteTopicsResponse
 from pegel.protocol.messages.describe_cluster import (
@@ -28,7 +29,6 @@ from pegel_broker.handlers import described
 from pegel_broker.handlers.context import LISTED_AFTER_FENCED
 from pegel_controller.metadata import MetadataDelta, TopicState
 from pegel_controller.metadata import records as r
-from tests.support.node import NodeUnderTest, RawClient, produce, records, run
 
 NOT_ASKED = -(2**31)
 

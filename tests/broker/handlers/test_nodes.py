@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 import pegel
+from dev.support.node import NodeUnderTest, run
 from pegel.admin.types import NodeDescription
 from pegel.runtime.version import current_version
 from pegel_tools.health.diagnosis import examine
-from tests.support.node import NodeUnderTest, run
 
 
 def test_a_single_node_has_no_problems_and_no_redundancy() -> None:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import pytest
 
+from dev.support.node import NodeUnderTest, RawClient, produce, run
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.list_offsets import (
     ListOffsetsPartition,
@@ -18,7 +19,6 @@ from pegel.protocol.messages.offset_for_leader_epoch import (
     OffsetForLeaderTopic,
 )
 from pegel.protocol.record_batch.encode import encode_batch
-from tests.support.node import NodeUnderTest, RawClient, produce, run
 
 LATEST, EARLIEST, MAX_TIMESTAMP = -1, -2, -3
 

@@ -8,12 +8,7 @@ from uuid import UUID
 
 import pytest
 
-from pegel.protocol.errors import ErrorCode
-from pegel.protocol.messages.init_producer_id import InitProducerIdRequest, InitProducerIdResponse
-from pegel.protocol.messages.produce import ProduceRequest, ProduceResponse
-from pegel.protocol.record_batch.compression import Codec
-from pegel.protocol.record_batch.encode import encode_batch
-from tests.support.node import (
+from dev.support.node import (
     NodeUnderTest,
     RawClient,
     fetch,
@@ -24,6 +19,11 @@ from tests.support.node import (
     run,
     size_of,
 )
+from pegel.protocol.errors import ErrorCode
+from pegel.protocol.messages.init_producer_id import InitProducerIdRequest, InitProducerIdResponse
+from pegel.protocol.messages.produce import ProduceRequest, ProduceResponse
+from pegel.protocol.record_batch.compression import Codec
+from pegel.protocol.record_batch.encode import encode_batch
 
 VERSIONS = range(3, 14)
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import pytest
 
+from dev.support.node import NodeUnderTest, run
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.describe_quorum import (
     DescribeQuorumRequest,
@@ -13,7 +14,6 @@ from pegel.protocol.messages.describe_quorum import (
 )
 from pegel_broker.handlers import quorum
 from pegel_controller.rpc.channel import ControllerChannel
-from tests.support.node import NodeUnderTest, run
 
 
 def test_a_leader_that_is_lost_during_the_request_is_missing(

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import pytest
 
+from dev.support.node import NodeUnderTest, RawClient, fetch, fetch_request, run
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.restore_records import (
     MAX_BATCHES,
@@ -13,7 +14,6 @@ from pegel.protocol.messages.restore_records import (
 from pegel.protocol.record_batch import encode_batch
 from pegel.protocol.record_batch.batch import read_header
 from pegel.protocol.record_batch.retain import empty_batch
-from tests.support.node import NodeUnderTest, RawClient, fetch, fetch_request, run
 
 T0 = 1_700_000_000_000
 

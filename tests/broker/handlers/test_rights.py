@@ -11,6 +11,7 @@ from typing import Any, NamedTuple
 
 import pytest
 
+from dev.support.node import NodeUnderTest, RawClient, fetch_request, records, run
 from pegel.protocol import messages as m
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
@@ -37,7 +38,6 @@ from pegel_broker.handlers.authorization.needs import ALTERNATIVELY, NEEDS, NOT_
 from pegel_broker.handlers.authorization.special import SPECIAL
 from pegel_broker.handlers.registry import advertised
 from tests.broker.network.test_sasl import log_in
-from tests.support.node import NodeUnderTest, RawClient, fetch_request, records, run
 
 O, R, E = Operation, Resource, ErrorCode  # noqa: E741
 RIGHTS = {

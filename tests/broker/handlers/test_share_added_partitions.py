@@ -6,6 +6,7 @@ import asyncio
 
 import pytest
 
+from dev.support.node import NodeUnderTest, RawClient, produce, records, run
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages import create_partitions as cp
 from pegel.protocol.messages.delete_topics import DeleteTopicsRequest, DeleteTopicsResponse
@@ -13,7 +14,6 @@ from pegel.protocol.messages.share_group_heartbeat import ShareGroupHeartbeatRes
 from pegel_broker.addons.queues.leader.persister import Persister, Summary
 from tests.broker.handlers.test_share_fetch import hired, jobs
 from tests.broker.handlers.test_share_offsets import beat, coordinator, offsets
-from tests.support.node import NodeUnderTest, RawClient, produce, records, run
 
 
 def given(response: ShareGroupHeartbeatResponse) -> list[int]:

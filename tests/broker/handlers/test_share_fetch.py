@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 
+from dev.support.node import NodeUnderTest, RawClient, produce, records, run
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages import share_acknowledge as a
 from pegel.protocol.messages import share_fetch as f
@@ -17,7 +18,6 @@ from pegel.protocol.record_batch.batch import iter_batches
 from pegel.protocol.record_batch.decode import decode_batch
 from pegel_controller.metadata.group_configs import groups_with_configs
 from pegel_controller.metadata.image import RESOURCE_GROUP
-from tests.support.node import NodeUnderTest, RawClient, produce, records, run
 
 ACCEPT, RELEASE, REJECT, RENEW = 1, 2, 3, 4
 

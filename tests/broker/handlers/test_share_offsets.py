@@ -6,6 +6,7 @@ import asyncio
 
 import pytest
 
+from dev.support.node import NodeUnderTest, RawClient, run
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages import alter_share_group_offsets as a
 from pegel.protocol.messages import delete_groups as dg
@@ -25,7 +26,6 @@ from pegel_broker.addons.queues.state.records import SharePartitionKey
 from pegel_broker.coordinator.runtime.kinds import SHARE_STATES
 from pegel_broker.replication.manager import ReplicaManager
 from tests.broker.handlers.test_share_fetch import ACCEPT, RELEASE, hired, jobs
-from tests.support.node import NodeUnderTest, RawClient, run
 
 
 async def beat(

@@ -8,6 +8,7 @@ from unittest.mock import patch
 
 import pytest
 
+from dev.support.node import NodeUnderTest, RawClient, run
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages import state_session as s
 from pegel.protocol.messages import state_transaction as t
@@ -31,7 +32,6 @@ from pegel.protocol.shared_state import (
 )
 from pegel.security.acl.rules import Operation, Resource, Right
 from tests.broker.handlers.test_rights import RIGHTS, allow, connected
-from tests.support.node import NodeUnderTest, RawClient, run
 
 
 def put(key: str, value: bytes = b"", session_id: int = 0, **more: Any) -> t.StateOperation:

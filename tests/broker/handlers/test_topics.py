@@ -6,6 +6,7 @@ from uuid import UUID
 
 import pytest
 
+from dev.support.node import NodeUnderTest, RawClient, produce, records, run
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.create_partitions import (
     CreatePartitionsRequest,
@@ -34,7 +35,6 @@ from pegel.protocol.messages.metadata import MetadataRequest, MetadataResponse
 from pegel_broker.handlers.context import Controllers
 from pegel_controller.metadata.wire import Wire
 from pegel_controller.rpc.channel import ControllerUnavailableError
-from tests.support.node import NodeUnderTest, RawClient, produce, records, run
 
 PREFERRED, UNCLEAN = 0, 1
 

@@ -8,6 +8,8 @@ from typing import Any
 
 import pytest
 
+from dev.support.node import NodeUnderTest, RawClient
+from dev.support.node import run as run_node
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.offset_fetch import (
     OffsetFetchRequest,
@@ -37,8 +39,6 @@ from pegel_broker.handlers import group_offsets
 from pegel_broker.replication.partition.replica import LocalReplica
 from tests.broker.coordinator.group.harness import GROUP, Coordinator
 from tests.broker.handlers.test_groups import find
-from tests.support.node import NodeUnderTest, RawClient
-from tests.support.node import run as run_node
 
 PRODUCER = 4711
 

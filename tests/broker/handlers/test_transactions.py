@@ -8,6 +8,7 @@ from typing import Any
 
 import pytest
 
+from dev.support.node import NodeUnderTest, RawClient, run
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.add_offsets_to_txn import (
     AddOffsetsToTxnRequest,
@@ -51,7 +52,6 @@ from pegel_broker.coordinator.inter_broker_client import InterBrokerClient
 from pegel_broker.coordinator.transaction import level
 from pegel_controller.control import topics as control
 from tests.broker.network.test_sasl import log_in
-from tests.support.node import NodeUnderTest, RawClient, run
 
 
 class Leaders:

@@ -9,11 +9,11 @@ from pathlib import Path
 import click
 import pytest
 
+from dev.support.certificates import EXPIRED, prepare
 from pegel.runtime.certificates import certificates_in, present, trust
 from pegel.security.x509 import read_certificate
 from pegel_broker.local_cluster.certificate_authority import certify, make_authority
 from pegel_broker.local_cluster.up import _tell_dropped
-from tests.support.certificates import EXPIRED, prepare
 
 
 def test_node_certificates_are_signed_by_the_authority(tmp_path: Path) -> None:

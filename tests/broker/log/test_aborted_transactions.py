@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import struct
 
+from dev.support.compaction_history import marker
+from dev.support.logs import NOW, PATH, TOPIC_ID, Harness, config, reopen, run, settle
 from pegel.protocol.record_batch import encode_batch
 from pegel_broker.log.producers.aborted_transactions import aborted_within, entries_below
-from tests.broker.log.compaction_history import marker
-from tests.broker.log.harness import NOW, PATH, TOPIC_ID, Harness, config, reopen, run, settle
 
 INDEX = f"{PATH}/t-0/{0:020d}.txnindex"
 

@@ -4,9 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from pegel.protocol.errors import ErrorCode
-from pegel_broker.log import LogError
-from tests.broker.log.harness import (
+from dev.support.logs import (
     NOW,
     TOPIC_ID,
     Harness,
@@ -17,6 +15,8 @@ from tests.broker.log.harness import (
     run,
     settle,
 )
+from pegel.protocol.errors import ErrorCode
+from pegel_broker.log import LogError
 
 
 def test_appended_batches_can_be_read_before_and_after_a_restart() -> None:

@@ -7,10 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from pegel.runtime.disk import RealDisk
-from pegel_broker.log import PartitionLog
-from pegel_broker.log.directory import log_directory
-from tests.broker.log.harness import (
+from dev.support.logs import (
     NOW,
     TOPIC_ID,
     Harness,
@@ -21,6 +18,9 @@ from tests.broker.log.harness import (
     run,
     settle,
 )
+from pegel.runtime.disk import RealDisk
+from pegel_broker.log import PartitionLog
+from pegel_broker.log.directory import log_directory
 
 
 @pytest.fixture(autouse=True)

@@ -7,9 +7,7 @@ from itertools import count
 
 import pytest
 
-from pegel.protocol.errors import ErrorCode
-from pegel_broker.log import LogError, PartitionLog
-from tests.broker.log.harness import (
+from dev.support.logs import (
     TOPIC_ID,
     Harness,
     batch,
@@ -19,6 +17,8 @@ from tests.broker.log.harness import (
     run,
     settle,
 )
+from pegel.protocol.errors import ErrorCode
+from pegel_broker.log import LogError, PartitionLog
 
 START = 7
 FIRST = batch(5, base_offset=5)

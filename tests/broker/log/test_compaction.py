@@ -11,6 +11,9 @@ from collections.abc import Callable, Sequence
 
 import pytest
 
+from dev.support.logs import NOW, PATH, TOPIC_ID, Harness, config, drain, read_all, settle
+from dev.support.memory_disk import MemoryDisk
+from dev.support.node import TIMEOUT, NodeUnderTest, produce, records, run
 from pegel.protocol.record_batch.batch import (
     HEADER_SIZE,
     compute_crc,
@@ -33,9 +36,6 @@ from pegel_broker.log.compaction.decisions import (
 )
 from pegel_broker.log.partition_log import PartitionLog as Log
 from pegel_broker.log.stats import TopicStats
-from tests.broker.log.harness import NOW, PATH, TOPIC_ID, Harness, config, drain, read_all, settle
-from tests.support.memory_disk import MemoryDisk
-from tests.support.node import TIMEOUT, NodeUnderTest, produce, records, run
 
 Record = tuple[int, bytes | None, bytes | None]  # offset, key, value
 DAY_MS = 86_400_000

@@ -11,6 +11,9 @@ from typing import Any
 
 import pytest
 
+from dev.support.compaction_history import records_of
+from dev.support.logs import NOW, PATH, TOPIC_ID, Harness, config, drain, read_all, settle
+from dev.support.memory_disk import MemoryFile
 from pegel.protocol.record_batch.encode import encode_batch
 from pegel_broker.log import PartitionLog
 from pegel_broker.log.checkpoint_files import RECOVERY_POINT_FILE
@@ -21,9 +24,6 @@ from pegel_broker.log.compaction.key_table import KeyTable
 from pegel_broker.log.directory import save_turns
 from pegel_broker.log.manager.log_manager import LogManager
 from pegel_broker.log.segments import rewriting
-from tests.broker.log.compaction_history import records_of
-from tests.broker.log.harness import NOW, PATH, TOPIC_ID, Harness, config, drain, read_all, settle
-from tests.support.memory_disk import MemoryFile
 
 
 @pytest.fixture

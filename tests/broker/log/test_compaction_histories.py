@@ -6,8 +6,8 @@ import asyncio
 
 import pytest
 
-from tests.broker.log.compaction_history import History
-from tests.support.seeds import quick_first
+from dev.support.compaction_history import History
+from dev.support.seeds import quick_first
 
 
 @pytest.mark.parametrize("seed", quick_first(range(48), 16))

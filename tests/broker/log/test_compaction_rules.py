@@ -5,6 +5,17 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable, Sequence
 
+from dev.support.compaction_history import marker, records_of
+from dev.support.logs import (
+    NOW,
+    PATH,
+    TOPIC_ID,
+    Harness,
+    config,
+    drain,
+    read_all,
+    settle,
+)
 from pegel.protocol.record_batch.batch import iter_batches, read_header
 from pegel.protocol.record_batch.control import read_marker
 from pegel.protocol.record_batch.decode import decode_batch
@@ -20,17 +31,6 @@ from pegel_broker.log.compaction.decisions import (
     written_between,
 )
 from pegel_broker.log.producers.aborted_transactions import AbortedTransaction
-from tests.broker.log.compaction_history import marker, records_of
-from tests.broker.log.harness import (
-    NOW,
-    PATH,
-    TOPIC_ID,
-    Harness,
-    config,
-    drain,
-    read_all,
-    settle,
-)
 
 DAY_MS = 86_400_000
 RULES = Rules(NOW, DAY_MS, {})

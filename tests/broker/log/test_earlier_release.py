@@ -6,12 +6,12 @@ whether other replicas had it, and did not roll segments for ``max.compaction.la
 
 from __future__ import annotations
 
+from dev.support.compaction_history import records_of
+from dev.support.logs import NOW, PATH, Harness, config, drain, read_all, run
 from pegel.protocol.record_batch import encode_batch, read_header
 from pegel.protocol.record_batch.retain import retain_records
 from pegel_broker.log import LogManager, PartitionLog
 from pegel_broker.log.compaction.cleaner import Cleaner
-from tests.broker.log.compaction_history import records_of
-from tests.broker.log.harness import NOW, PATH, Harness, config, drain, read_all, run
 
 DAY_MS = 86_400_000
 VALUE = b"x" * 40

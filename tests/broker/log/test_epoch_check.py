@@ -5,7 +5,7 @@ from __future__ import annotations
 
 import pytest
 
-from tests.broker.log.harness import NOW, PATH, TOPIC_ID, Harness, batch, config, run, settle
+from dev.support.logs import NOW, PATH, TOPIC_ID, Harness, batch, config, run, settle
 
 EPOCHS = f"{PATH}/t-0/leader-epoch-checkpoint"
 

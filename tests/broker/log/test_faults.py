@@ -9,16 +9,7 @@ import tempfile
 
 import pytest
 
-from pegel.protocol.errors import ErrorCode
-from pegel.runtime.disk import LockedError, RealDisk
-from pegel_broker.log import (
-    LogDirectoryError,
-    LogError,
-    LogManager,
-    PartitionLog,
-)
-from pegel_broker.log.directory import log_directory
-from tests.broker.log.harness import (
+from dev.support.logs import (
     NOW,
     PATH,
     TOPIC_ID,
@@ -31,6 +22,15 @@ from tests.broker.log.harness import (
     run,
     settle,
 )
+from pegel.protocol.errors import ErrorCode
+from pegel.runtime.disk import LockedError, RealDisk
+from pegel_broker.log import (
+    LogDirectoryError,
+    LogError,
+    LogManager,
+    PartitionLog,
+)
+from pegel_broker.log.directory import log_directory
 
 
 def _fail_on(call: str, suffix: str = ".log"):  # type: ignore[no-untyped-def]

@@ -6,8 +6,8 @@ import random
 
 import pytest
 
+from dev.support.logs import batch
 from pegel_broker.log.segments.reading import MisreadError, find_batches
-from tests.broker.log.harness import batch
 
 
 def _segment(choose: random.Random) -> tuple[bytes, list[tuple[int, int, int, int]]]:

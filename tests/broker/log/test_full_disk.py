@@ -8,17 +8,7 @@ from collections.abc import Callable
 
 import pytest
 
-from pegel.protocol.errors import ErrorCode
-from pegel.protocol.record_batch.encode import encode_batch
-from pegel.runtime.disk import SyncError
-from pegel.runtime.held_room import HELD_ROOM_FILE
-from pegel.runtime.shortage import PASSING
-from pegel_broker.log import LogError, LogManager, PartitionLog
-from pegel_broker.log.compaction.cleaner import Cleaner
-from pegel_broker.log.errors import NoRoomError
-from pegel_broker.log.open_files import OpenFiles
-from pegel_broker.log.segments.segment import CLEANED_SUFFIX
-from tests.broker.log.harness import (
+from dev.support.logs import (
     NOW,
     PATH,
     TOPIC_ID,
@@ -30,6 +20,16 @@ from tests.broker.log.harness import (
     run,
     settle,
 )
+from pegel.protocol.errors import ErrorCode
+from pegel.protocol.record_batch.encode import encode_batch
+from pegel.runtime.disk import SyncError
+from pegel.runtime.held_room import HELD_ROOM_FILE
+from pegel.runtime.shortage import PASSING
+from pegel_broker.log import LogError, LogManager, PartitionLog
+from pegel_broker.log.compaction.cleaner import Cleaner
+from pegel_broker.log.errors import NoRoomError
+from pegel_broker.log.open_files import OpenFiles
+from pegel_broker.log.segments.segment import CLEANED_SUFFIX
 
 ROOMS = [0, 1, 30, 80, 250, 1000, 3000]
 OFFSETS = "__consumer_offsets"

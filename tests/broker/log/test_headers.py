@@ -6,6 +6,7 @@ from collections.abc import Sequence
 
 import pytest
 
+from dev.support.logs import NOW, config
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.record_batch import (
     Codec,
@@ -19,7 +20,6 @@ from pegel.protocol.record_batch.compression import compress
 from pegel_broker.log import LogError
 from pegel_broker.log.errors import RejectedRecordsError
 from pegel_broker.log.validation import RecordSampling, check_client_batch
-from tests.broker.log.harness import NOW, config
 
 CODECS = list(Codec)
 MINUTE = 60_000

@@ -8,12 +8,7 @@ import random
 
 import pytest
 
-from pegel.protocol.record_batch.control import EndMarker
-from pegel.protocol.record_batch.encode import encode_batch
-from pegel_broker.log.directory import save_turns
-from pegel_broker.log.segments.segment import Segment
-from pegel_broker.log.segments.segment_list import SegmentList
-from tests.broker.log.harness import (
+from dev.support.logs import (
     NOW,
     TOPIC_ID,
     Harness,
@@ -24,6 +19,11 @@ from tests.broker.log.harness import (
     reopen,
     run,
 )
+from pegel.protocol.record_batch.control import EndMarker
+from pegel.protocol.record_batch.encode import encode_batch
+from pegel_broker.log.directory import save_turns
+from pegel_broker.log.segments.segment import Segment
+from pegel_broker.log.segments.segment_list import SegmentList
 
 DAY = 86_400_000
 

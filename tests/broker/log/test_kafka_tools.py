@@ -10,14 +10,14 @@ from pathlib import Path
 
 import pytest
 
+from dev.support.kafka_jars import CLASSPATH, MISSING
+from dev.support.logs import NOW, TOPIC_ID, admit, batch, config
 from pegel.protocol.record_batch import encode_batch
 from pegel.protocol.record_batch.control import EndMarker
 from pegel.runtime import World
 from pegel.runtime.clock import RealClock
 from pegel.runtime.disk import RealDisk, ThreadDiskQueue
 from pegel_broker.log import LogManager
-from tests.broker.log.harness import NOW, TOPIC_ID, admit, batch, config
-from tests.support.kafka_jars import CLASSPATH, MISSING
 
 pytestmark = [
     pytest.mark.java,

@@ -10,14 +10,7 @@ from unittest.mock import Mock, patch
 
 import pytest
 
-from pegel.protocol.record_batch.control import EndMarker
-from pegel.protocol.record_batch.encode import encode_batch
-from pegel_broker.log.directory import save_turns
-from pegel_broker.log.producers import replay
-from pegel_broker.log.read import timestamp_lookup
-from pegel_broker.log.segments import reading, recovery
-from pegel_broker.log.write import saving
-from tests.broker.log.harness import (
+from dev.support.logs import (
     NOW,
     TOPIC_ID,
     Harness,
@@ -29,7 +22,14 @@ from tests.broker.log.harness import (
     reopen,
     settle,
 )
-from tests.support.memory_disk import MemoryDisk, MemoryFile
+from dev.support.memory_disk import MemoryDisk, MemoryFile
+from pegel.protocol.record_batch.control import EndMarker
+from pegel.protocol.record_batch.encode import encode_batch
+from pegel_broker.log.directory import save_turns
+from pegel_broker.log.producers import replay
+from pegel_broker.log.read import timestamp_lookup
+from pegel_broker.log.segments import reading, recovery
+from pegel_broker.log.write import saving
 
 N = 100
 TAIL = 20  # batches

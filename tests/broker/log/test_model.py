@@ -6,9 +6,7 @@ import random
 
 import pytest
 
-from pegel.protocol.record_batch.batch import read_header
-from pegel_broker.log import LogManager, PartitionLog
-from tests.broker.log.harness import (
+from dev.support.logs import (
     NOW,
     TOPIC_ID,
     Harness,
@@ -20,7 +18,9 @@ from tests.broker.log.harness import (
     run,
     settle,
 )
-from tests.support.seeds import quick_first
+from dev.support.seeds import quick_first
+from pegel.protocol.record_batch.batch import read_header
+from pegel_broker.log import LogManager, PartitionLog
 
 
 class Model:

@@ -16,12 +16,8 @@ from itertools import count
 
 import pytest
 
-from pegel.protocol.record_batch.encode import encode_batch
-from pegel_broker.log import LogConfig, LogError, LogManager, PartitionLog, ReadResult
-from pegel_broker.log.compaction.cleaner import Cleaner
-from pegel_broker.log.read.file_slice import FileSlice, SliceLostError
-from tests.broker.log.compaction_history import records_of
-from tests.broker.log.harness import (
+from dev.support.compaction_history import records_of
+from dev.support.logs import (
     NOW,
     TOPIC_ID,
     Harness,
@@ -29,6 +25,10 @@ from tests.broker.log.harness import (
     drain,
     read_all,
 )
+from pegel.protocol.record_batch.encode import encode_batch
+from pegel_broker.log import LogConfig, LogError, LogManager, PartitionLog, ReadResult
+from pegel_broker.log.compaction.cleaner import Cleaner
+from pegel_broker.log.read.file_slice import FileSlice, SliceLostError
 
 STEPS = 400
 QUEUES = ("log-read", "log-write", "log-background")

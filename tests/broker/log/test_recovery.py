@@ -4,11 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from pegel.protocol.errors import ErrorCode
-from pegel.protocol.record_batch.batch import iter_batches
-from pegel_broker.log import LogError, PartitionLog
-from pegel_broker.log.checkpoint_files import CLEAN_SHUTDOWN_FILE, encode_clean_shutdown
-from tests.broker.log.harness import (
+from dev.support.logs import (
     NOW,
     PATH,
     TOPIC_ID,
@@ -21,6 +17,10 @@ from tests.broker.log.harness import (
     run,
     settle,
 )
+from pegel.protocol.errors import ErrorCode
+from pegel.protocol.record_batch.batch import iter_batches
+from pegel_broker.log import LogError, PartitionLog
+from pegel_broker.log.checkpoint_files import CLEAN_SHUTDOWN_FILE, encode_clean_shutdown
 
 SEGMENT = f"{PATH}/t-0/{0:020d}.log"
 

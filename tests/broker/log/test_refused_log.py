@@ -7,11 +7,11 @@ import uuid
 
 import pytest
 
+from dev.support.logs import NOW, PATH, TOPIC_ID, Harness, batch, config, drain, run, settle
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.record_batch.batch import iter_batches
 from pegel_broker.log import LogManager, PartitionLog
 from pegel_broker.log.errors import LogError
-from tests.broker.log.harness import NOW, PATH, TOPIC_ID, Harness, batch, config, drain, run, settle
 
 SEGMENT = f"{PATH}/t-0/{0:020d}.log"
 HIGH_WATERMARKS = f"{PATH}/replication-offset-checkpoint"

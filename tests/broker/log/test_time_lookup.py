@@ -8,7 +8,7 @@ import uuid
 
 import pytest
 
-from tests.broker.log.harness import (
+from dev.support.logs import (
     NOW,
     TOPIC_ID,
     Harness,

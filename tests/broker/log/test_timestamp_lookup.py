@@ -6,12 +6,7 @@ import errno
 
 import pytest
 
-from pegel.protocol.record_batch import encode_batch, read_header
-from pegel.protocol.record_batch.batch import write_header
-from pegel_broker.log import LogManager, PartitionLog
-from pegel_broker.log.checkpoint_files import UNCHECKED_FILE
-from pegel_broker.log.compaction.cleaner import Cleaner
-from tests.broker.log.harness import (
+from dev.support.logs import (
     NOW,
     PATH,
     TOPIC_ID,
@@ -22,6 +17,11 @@ from tests.broker.log.harness import (
     run,
     settle,
 )
+from pegel.protocol.record_batch import encode_batch, read_header
+from pegel.protocol.record_batch.batch import write_header
+from pegel_broker.log import LogManager, PartitionLog
+from pegel_broker.log.checkpoint_files import UNCHECKED_FILE
+from pegel_broker.log.compaction.cleaner import Cleaner
 
 HOUR = 3_600_000
 

@@ -7,10 +7,10 @@ from dataclasses import dataclass, field
 
 import pytest
 
+from dev.support.logs import NOW, TOPIC_ID, Harness, admit, config, drain, run, settle
 from pegel.protocol.record_batch import encode_batch
 from pegel.protocol.record_batch.control import EndMarker
 from pegel_broker.log import LogManager, PartitionLog
-from tests.broker.log.harness import NOW, TOPIC_ID, Harness, admit, config, drain, run, settle
 
 PRODUCERS = range(5)
 

@@ -9,9 +9,7 @@ from itertools import count
 
 import pytest
 
-from pegel.protocol.errors import ErrorCode
-from pegel_broker.log import LogError, PartitionLog
-from tests.broker.log.harness import (
+from dev.support.logs import (
     NOW,
     PATH,
     TOPIC_ID,
@@ -25,6 +23,8 @@ from tests.broker.log.harness import (
     run,
     settle,
 )
+from pegel.protocol.errors import ErrorCode
+from pegel_broker.log import LogError, PartitionLog
 
 
 async def _log(harness: Harness, count: int = 10, **settings: int | str) -> PartitionLog:

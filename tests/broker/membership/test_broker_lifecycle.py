@@ -7,6 +7,7 @@ from uuid import UUID
 
 import pytest
 
+from dev.support.broker_session import ME, TOPIC_ID, Session, run
 from pegel.protocol.errors import ErrorCode
 from pegel_broker.membership import broker_lifecycle
 from pegel_broker.membership.broker_lifecycle import DISK_STALL_MAX
@@ -16,7 +17,6 @@ from pegel_controller.metadata.wire import Wire
 from pegel_controller.rpc import messages as m
 from pegel_controller.rpc.channel import ControllerUnavailableError
 from pegel_controller.rpc.recovery_messages import LogEnd
-from tests.support.broker_session import ME, TOPIC_ID, Session, run
 
 
 def _entry(index: int, *records: r.Record) -> m.MetadataEntry:

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import pytest
 
+from dev.support.memory_disk import MemoryDisk
 from pegel_broker.config.node_config import NodeConfigError
 from pegel_broker.config.server_properties import node_config
 from pegel_broker.membership.known_controllers import with_own_address, write_controllers
-from tests.support.memory_disk import MemoryDisk
 
 FILE = {"node.id": "4", "data.dir": "/data", "controllers": "14@a:9093,2@b:9093"}
 

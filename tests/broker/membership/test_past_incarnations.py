@@ -2,8 +2,8 @@
 
 from uuid import UUID
 
+from dev.support.memory_disk import MemoryDisk
 from pegel_broker.membership.past_incarnations import FILE, KEPT_MAX, on_registered, on_start
-from tests.support.memory_disk import MemoryDisk
 
 ONE, OTHER, THIRD = (UUID(int=i) for i in (1, 2, 3))
 

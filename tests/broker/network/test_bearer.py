@@ -9,6 +9,9 @@ from pathlib import Path
 import pytest
 
 import pegel
+from dev.support.identity import AUDIENCE, SigningKey, identity_server, key_set
+from dev.support.node import NodeUnderTest, RawClient, run
+from dev.support.world import real_world
 from pegel.protocol.messages.api_versions import ApiVersionsRequest
 from pegel.protocol.messages.metadata import MetadataRequest
 from pegel.protocol.messages.sasl_authenticate import (
@@ -22,9 +25,6 @@ from pegel_broker.security.sasl.tokens import TokenRules
 from pegel_broker.security.token_issuers import Issuers
 from tests.broker.monitoring.http.test_visitors import status
 from tests.broker.network.test_sasl import is_served
-from tests.support.identity import AUDIENCE, SigningKey, identity_server, key_set
-from tests.support.node import NodeUnderTest, RawClient, run
-from tests.support.world import real_world
 
 KEY = SigningKey()
 SETTINGS = {

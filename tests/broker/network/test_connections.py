@@ -7,18 +7,7 @@ import struct
 
 import pytest
 
-from pegel.protocol.api_keys import APIS, ApiKey
-from pegel.protocol.codec import encode_request
-from pegel.protocol.errors import ErrorCode
-from pegel.protocol.messages.api_versions import ApiVersionsRequest, ApiVersionsResponse
-from pegel.protocol.messages.fetch import FetchResponse
-from pegel.protocol.messages.metadata import MetadataRequest, MetadataResponse
-from pegel.protocol.messages.produce import ProduceResponse
-from pegel.protocol.schema import Message
-from pegel_broker.log.directory import log_directory
-from pegel_broker.network import connection as connection_module
-from pegel_broker.network import listener as listener_module
-from tests.support.node import (
+from dev.support.node import (
     NodeUnderTest,
     RawClient,
     fetch,
@@ -30,6 +19,17 @@ from tests.support.node import (
     running_node,
     size_of,
 )
+from pegel.protocol.api_keys import APIS, ApiKey
+from pegel.protocol.codec import encode_request
+from pegel.protocol.errors import ErrorCode
+from pegel.protocol.messages.api_versions import ApiVersionsRequest, ApiVersionsResponse
+from pegel.protocol.messages.fetch import FetchResponse
+from pegel.protocol.messages.metadata import MetadataRequest, MetadataResponse
+from pegel.protocol.messages.produce import ProduceResponse
+from pegel.protocol.schema import Message
+from pegel_broker.log.directory import log_directory
+from pegel_broker.network import connection as connection_module
+from pegel_broker.network import listener as listener_module
 
 
 async def _still_serves(client: RawClient) -> None:

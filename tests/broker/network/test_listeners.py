@@ -11,6 +11,8 @@ from uuid import UUID
 import pytest
 
 import pegel
+from dev.support.certificates import ALICE, AUTHORITY, NODE
+from dev.support.node import NodeUnderTest, RawClient, run
 from pegel.cluster.network.pool import ConnectionPool, Endpoint
 from pegel.config import ClientOptions
 from pegel.protocol.messages.describe_cluster import DescribeClusterRequest, DescribeClusterResponse
@@ -23,8 +25,6 @@ from pegel_broker.handlers.context import Request
 from pegel_broker.network.connection import ClientConnection
 from pegel_broker.security.sasl.sasl import BrokerCredentials
 from pegel_controller.metadata import BrokerState
-from tests.support.certificates import ALICE, AUTHORITY, NODE
-from tests.support.node import NodeUnderTest, RawClient, run
 
 OUT = ListenerConfig("OUT", "SSL", ("127.0.0.1", 0))
 GUARDED = ListenerConfig("GUARDED", "SASL_PLAINTEXT", ("127.0.0.1", 0), ("broker.example", 0))

@@ -6,13 +6,13 @@ import asyncio
 
 import pytest
 
+from dev.support.node import NodeUnderTest, run
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.messages.list_groups import ListGroupsRequest, ListGroupsResponse
 from pegel_broker.config.principal import ANONYMOUS, BROKER, named
 from pegel_broker.handlers.context import Request
 from pegel_broker.handlers.registry import answer_here, handlers
 from tests.broker.network.test_sasl import SETTINGS, log_in
-from tests.support.node import NodeUnderTest, run
 
 
 @pytest.fixture

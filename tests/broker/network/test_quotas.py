@@ -9,6 +9,16 @@ import logging
 import pytest
 import uvloop
 
+from dev.support.node import (
+    NodeUnderTest,
+    RawClient,
+    fetch_request,
+    produce_request,
+    records,
+    run,
+    size_of,
+    unhurried_node,
+)
 from pegel.protocol.codec import encode_request
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.add_partitions_to_txn import AddPartitionsToTxnRequest
@@ -38,16 +48,6 @@ from pegel_broker.network.accounting import Slot
 from pegel_broker.quota.clients import Wait
 from pegel_broker.quota.exempt import watcher_id
 from pegel_controller.metadata.quotas import Limit
-from tests.support.node import (
-    NodeUnderTest,
-    RawClient,
-    fetch_request,
-    produce_request,
-    records,
-    run,
-    size_of,
-    unhurried_node,
-)
 
 DAYS = 1.0  # bytes per second: writing a batch mutes the client for longer than the test
 

@@ -11,6 +11,7 @@ import pytest
 from scramp import ScramClient
 
 import pegel
+from dev.support.node import NodeUnderTest, RawClient, fetch_request, run
 from pegel.cluster.network.connection import Connection
 from pegel.errors import AuthenticationError
 from pegel.protocol.api_keys import APIS, ApiKey
@@ -51,7 +52,6 @@ from pegel_broker.security.sasl.sasl import (
 )
 from pegel_controller.metadata.image import MetadataImage, ScramCredential
 from pegel_controller.metadata.records import SecretRenewal
-from tests.support.node import NodeUnderTest, RawClient, fetch_request, run
 
 USERS = "# the first ones\nalice:a secret\nbob:another:one\n"
 MECHANISMS = ["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"]

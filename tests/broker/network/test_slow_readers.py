@@ -10,17 +10,8 @@ from collections.abc import Callable, Coroutine
 import pytest
 import uvloop
 
-from pegel.protocol.codec import encode_request
-from pegel.protocol.messages.fetch import FetchRequest, FetchResponse
-from pegel.protocol.messages.metadata import MetadataRequest, MetadataResponse
-from pegel.protocol.record_batch.batch import iter_batches
-from pegel_broker.log import PartitionLog
-from pegel_broker.log.directory import log_directory
-from pegel_broker.log.read import file_reader
-from pegel_broker.network import large_response
-from pegel_broker.replication import send_memory
-from tests.support.disk_queue import LoopDiskQueue
-from tests.support.node import (
+from dev.support.disk_queue import LoopDiskQueue
+from dev.support.node import (
     NodeUnderTest,
     RawClient,
     fetch,
@@ -31,6 +22,15 @@ from tests.support.node import (
     size_of,
     unhurried_node,
 )
+from pegel.protocol.codec import encode_request
+from pegel.protocol.messages.fetch import FetchRequest, FetchResponse
+from pegel.protocol.messages.metadata import MetadataRequest, MetadataResponse
+from pegel.protocol.record_batch.batch import iter_batches
+from pegel_broker.log import PartitionLog
+from pegel_broker.log.directory import log_directory
+from pegel_broker.log.read import file_reader
+from pegel_broker.network import large_response
+from pegel_broker.replication import send_memory
 
 BATCHES, BATCH_BYTES = 30, 50_000
 ALL = fetch_request("t", 0, max_bytes=1 << 30, partition_max_bytes=1 << 30)

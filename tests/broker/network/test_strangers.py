@@ -8,6 +8,7 @@ import threading
 
 import pytest
 
+from dev.support.node import NodeUnderTest, run
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.sasl_authenticate import SaslAuthenticateRequest
 from pegel_broker.network import listener as listener_module
@@ -15,7 +16,6 @@ from pegel_broker.network.listener import ClientListener
 from pegel_broker.security.sasl.sasl import BROKER_MECHANISM, BrokerCredentials, PasswordCheck
 from pegel_broker.security.sasl.session import CHECKS_AT_A_TIME, UNKNOWN_FRAME_BYTES
 from tests.broker.network.test_sasl import SETTINGS, exchange, is_served, log_in, shake
-from tests.support.node import NodeUnderTest, run
 
 
 def test_a_large_frame_before_authentication_is_rejected() -> None:

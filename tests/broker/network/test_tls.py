@@ -14,6 +14,8 @@ from pathlib import Path
 import pytest
 
 import pegel
+from dev.support.certificates import ALICE, AUTHORITY, LOCKED, NODE, RENEWED, STRANGER
+from dev.support.node import NodeUnderTest, run
 from pegel.protocol.messages.metadata import MetadataRequest
 from pegel.runtime.handshakes import Cause, HandshakeError
 from pegel_broker.config.node_config import NodeConfig
@@ -27,8 +29,6 @@ from pegel_broker.security.tls import (
 )
 from pegel_controller.config import value_now
 from pegel_controller.metadata import MetadataImage
-from tests.support.certificates import ALICE, AUTHORITY, LOCKED, NODE, RENEWED, STRANGER
-from tests.support.node import NodeUnderTest, run
 
 
 def _client(node: NodeUnderTest, certificate: str | None = None) -> pegel.AsyncClient:

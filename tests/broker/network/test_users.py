@@ -7,6 +7,8 @@ from types import SimpleNamespace
 
 import pytest
 
+from dev.support.memory_disk import MemoryDisk
+from dev.support.node import NodeUnderTest, run, running_node
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.alter_user_scram_credentials import (
     AlterUserScramCredentialsRequest,
@@ -21,8 +23,6 @@ from pegel_broker.network.authentication import MAX_FIRST_USERS, parse_first_use
 from pegel_controller.control.credentials import MAX_CHANGES
 from pegel_controller.rpc.credential_messages import AlterCredentialsRequest, CredentialChange
 from tests.broker.network.test_sasl import MECHANISMS, SETTINGS, log_in
-from tests.support.memory_disk import MemoryDisk
-from tests.support.node import NodeUnderTest, run, running_node
 
 
 def test_a_deleted_user_is_disconnected_and_kept_out() -> None:

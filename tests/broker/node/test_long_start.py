@@ -9,10 +9,10 @@ import sys
 
 import pytest
 
+from dev.support.logs import NOW, PATH, TOPIC_ID, Harness, batch, drain, settle
 from pegel.testing import ClusterError, cluster
 from pegel_broker.log import LogManager
 from pegel_broker.node import run
-from tests.broker.log.harness import NOW, PATH, TOPIC_ID, Harness, batch, drain, settle
 
 
 def test_the_logs_say_how_far_they_are_loaded():

@@ -8,12 +8,12 @@ from typing import cast
 
 import pytest
 
+from dev.support.memory_disk import MemoryDisk
+from dev.support.node import NodeUnderTest, run
 from pegel_broker.membership.known_controllers import read_controllers
 from pegel_broker.node import node as node_module
 from pegel_broker.node.node import BOOT_ID_FILE, BOOT_ID_PATH, Node
 from pegel_broker.replication.partition.pending_replicas import FEW
-from tests.support.memory_disk import MemoryDisk
-from tests.support.node import NodeUnderTest, run
 
 TIMEOUT = 20.0
 

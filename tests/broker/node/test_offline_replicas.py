@@ -7,6 +7,7 @@ from uuid import UUID
 
 import pytest
 
+from dev.support.replicas import run, turns, until
 from pegel.protocol.errors import ErrorCode
 from pegel_broker.node import offline_replicas
 from pegel_broker.node.offline_replicas import OfflineReport
@@ -15,7 +16,6 @@ from pegel_controller.metadata import records as r
 from pegel_controller.metadata.wire import Wire
 from pegel_controller.rpc import messages as m
 from pegel_controller.rpc.channel import ControllerUnavailableError
-from tests.support.replicas import run, turns, until
 
 FAILED = (UUID(int=9), 4)
 Answer = m.UpdateOfflineReplicasResponse | Exception

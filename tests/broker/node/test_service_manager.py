@@ -14,9 +14,9 @@ from pathlib import Path
 
 import pytest
 
+from dev.support.node import free_port
 from pegel_broker.node import service_manager as module
 from pegel_broker.node.service_manager import ServiceManager, service_manager
-from tests.support.node import free_port
 
 
 def test_watchdog_messages_come_from_the_event_loop(monkeypatch: pytest.MonkeyPatch) -> None:

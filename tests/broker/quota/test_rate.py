@@ -7,8 +7,8 @@ from random import Random
 
 import pytest
 
+from dev.support.seeds import quick_first
 from pegel_broker.quota.rate import RateMeter, Windows, wait_until_within
-from tests.support.seeds import quick_first
 
 TEN_AND_ONE = Windows(11, 1.0)
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 
-from tests.support.replicas import Replicas, run, turns
+from dev.support.replicas import Replicas, run, turns
 
 
 def test_acks_all_means_that_every_in_sync_replica_has_the_record_on_disk() -> None:

@@ -8,13 +8,13 @@ from dataclasses import replace
 
 import pytest
 
+from dev.support.replicas import TOPIC_ID, Replicas, run, turns, until
 from pegel_broker.replication.partition import alter_partition
 from pegel_broker.replication.partition.alter_partition import AlterPartitionManager
 from pegel_broker.replication.partition.pending_replicas import FEW
 from pegel_broker.replication.partition.replica import LocalReplica
 from pegel_controller.metadata import records as r
 from pegel_controller.rpc import messages as m
-from tests.support.replicas import TOPIC_ID, Replicas, run, turns, until
 
 
 async def _two_joins(replicas: Replicas) -> None:

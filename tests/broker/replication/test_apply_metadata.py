@@ -7,12 +7,12 @@ from uuid import UUID
 
 import pytest
 
+from dev.support.replicas import TOPIC, TOPIC_ID, Replicas, batch, run, until
 from pegel.protocol.errors import ErrorCode
 from pegel_broker.replication.metadata import apply_metadata
 from pegel_broker.replication.partition.partition import Leader
 from pegel_broker.replication.partition.pending_replicas import FEW, SLICE, PendingReplicas
 from pegel_controller.metadata import records as r
-from tests.support.replicas import TOPIC, TOPIC_ID, Replicas, batch, run, until
 
 MANY = 4 * FEW
 OTHER_ID = UUID(int=99)

@@ -6,10 +6,10 @@ import asyncio
 
 import pytest
 
+from dev.support.replicas import Replicas, turns
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.record_batch import Codec, decode_batch, iter_batches
 from pegel_broker.replication.leader import compression_queue
-from tests.support.replicas import Replicas, turns
 
 LARGE = b"many bytes " * 3000
 

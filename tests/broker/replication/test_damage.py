@@ -6,6 +6,7 @@ from uuid import UUID
 
 import pytest
 
+from dev.support.replicas import TOPIC, TOPIC_ID, Replicas, run, turns
 from pegel.protocol.errors import ErrorCode
 from pegel_broker.log.checkpoint_files import (
     LEADER_EPOCH_FILE,
@@ -13,7 +14,6 @@ from pegel_broker.log.checkpoint_files import (
     encode_partition_metadata,
 )
 from pegel_controller.metadata import records as r
-from tests.support.replicas import TOPIC, TOPIC_ID, Replicas, run, turns
 
 
 def test_a_leader_whose_log_has_failed_does_not_respond() -> None:

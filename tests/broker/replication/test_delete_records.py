@@ -7,10 +7,10 @@ from dataclasses import replace
 
 import pytest
 
+from dev.support.replicas import TOPIC, TOPIC_ID, Replicas, turns, until
 from pegel.protocol.errors import ErrorCode
 from pegel_broker.replication.results import DeleteRecordsResult
 from pegel_controller.metadata import records as r
-from tests.support.replicas import TOPIC, TOPIC_ID, Replicas, turns, until
 
 
 def _trim(

@@ -10,11 +10,11 @@ from dataclasses import replace
 
 import pytest
 
+from dev.support.replicas import Replicas, run, turns, until
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.record_batch.encode import encode_batch
 from pegel_controller.metadata import records as r
 from pegel_controller.rpc.messages import AlterPartitionItem, AlterPartitionResult
-from tests.support.replicas import Replicas, run, turns, until
 
 
 def test_a_restarted_follower_does_not_truncate_to_its_high_watermark() -> None:

@@ -8,6 +8,7 @@ from dataclasses import replace
 
 import pytest
 
+from dev.support.replicas import TOPIC, TOPIC_ID, Replicas, run, turns, until
 from pegel.protocol.errors import ErrorCode
 from pegel_broker.replication.follower import fetcher as fetcher_module
 from pegel_broker.replication.leader import consumer_fetch as fetching_module
@@ -16,7 +17,6 @@ from pegel_broker.replication.leader.list_offsets import LATEST
 from pegel_broker.replication.partition import fetch_batching
 from pegel_broker.replication.partition import replica as hosted_module
 from pegel_broker.replication.results import OffsetResult
-from tests.support.replicas import TOPIC, TOPIC_ID, Replicas, run, turns, until
 
 FOR_EVER = 60.0
 

@@ -12,6 +12,7 @@ from dataclasses import replace
 
 import pytest
 
+from dev.support.replicas import TOPIC, TOPIC_ID, Replicas, turns
 from pegel.protocol.errors import ErrorCode
 from pegel.runtime.beat import BEAT
 from pegel_broker.replication.leader import follower_fetch
@@ -23,7 +24,6 @@ from pegel_broker.replication.partition.partition import Leader
 from pegel_broker.replication.purgatory import PromptFuture
 from pegel_broker.replication.results import FetchItem, FetchPlan, PartitionFetchResult
 from pegel_controller.metadata import records as r
-from tests.support.replicas import TOPIC, TOPIC_ID, Replicas, turns
 
 PARTITIONS = 50
 

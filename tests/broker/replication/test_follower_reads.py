@@ -8,11 +8,11 @@ from dataclasses import replace
 
 import pytest
 
+from dev.support.replicas import Replicas, until
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.record_batch.batch import read_header
 from pegel.protocol.record_batch.decode import decode_batch
 from pegel_broker.replication.results import PartitionFetchResult
-from tests.support.replicas import Replicas, until
 
 RACKS = {1: "a", 2: "b", 3: "c"}
 # Longer than a test may take: only an early response passes.

@@ -8,12 +8,12 @@ from __future__ import annotations
 
 import pytest
 
+from dev.support.replicas import TOPIC, Replicas, run, until
 from pegel.protocol.errors import ErrorCode
 from pegel_broker.log.checkpoint_files import HIGH_WATERMARK_FILE, decode_offsets
 from pegel_broker.log.directory import checkpointing
 from pegel_broker.replication.leader.list_offsets import LATEST
 from pegel_broker.replication.results import OffsetResult
-from tests.support.replicas import TOPIC, Replicas, run, until
 
 CHECKPOINT = f"/data/{HIGH_WATERMARK_FILE}"
 

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from uuid import UUID
 
+from dev.support.replicas import TOPIC_ID, Replicas, run, until
 from pegel.protocol.errors import ErrorCode
 from pegel_controller.rpc.recovery_messages import LogEnd
-from tests.support.replicas import TOPIC_ID, Replicas, run, until
 
 
 def _ends(replicas: Replicas, node_id: int, epoch: int, number: int = 0) -> tuple[LogEnd, ...]:

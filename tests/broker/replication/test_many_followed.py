@@ -7,11 +7,11 @@ from types import SimpleNamespace
 
 import pytest
 
+from dev.support.replicas import TOPIC_ID, Replicas, run, turns, until
 from pegel_broker.replication.follower import fetcher, fetcher_session
 from pegel_broker.replication.leader import follower_fetch
 from pegel_broker.replication.leader.reading import Reader
 from pegel_controller.metadata import records as r
-from tests.support.replicas import TOPIC_ID, Replicas, run, turns, until
 
 MANY = 30
 

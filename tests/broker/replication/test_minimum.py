@@ -6,9 +6,9 @@ from dataclasses import replace
 
 import pytest
 
+from dev.support.replicas import Replicas, run, turns
 from pegel.protocol.errors import ErrorCode
 from pegel_controller.metadata.records import BrokerFencedRecord
-from tests.support.replicas import Replicas, run, turns
 
 
 async def _two_of_which_one_is_gone(replicas: Replicas) -> None:

@@ -8,6 +8,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from dev.support.broker_session import HandClock
+from dev.support.replicas import TOPIC, TOPIC_ID, Replicas, run, turns, until
 from pegel_broker.replication.follower import fetcher
 from pegel_broker.replication.partition.partition import Leader
 from pegel_broker.replication.partition.throttle import (
@@ -31,8 +33,6 @@ from pegel_broker.replication.partition.throttle import (
 )
 from pegel_controller.metadata import records as r
 from pegel_controller.metadata.image import RESOURCE_BROKER
-from tests.support.broker_session import HandClock
-from tests.support.replicas import TOPIC, TOPIC_ID, Replicas, run, turns, until
 
 VALUE = b"x" * 10_000
 

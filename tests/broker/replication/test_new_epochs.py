@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import asyncio
 
+from dev.support.replicas import Replicas, turns
 from pegel.protocol.errors import ErrorCode
-from tests.support.replicas import Replicas, turns
 
 
 def test_a_waiting_batch_is_acknowledged_in_the_new_epoch() -> None:

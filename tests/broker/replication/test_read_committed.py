@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import asyncio
 
+from dev.support.logs import admit
+from dev.support.replicas import TOPIC, WALL_MS, Replicas, until
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.record_batch import encode_batch
 from pegel.protocol.record_batch.control import EndMarker
@@ -13,8 +15,6 @@ from pegel_broker.replication.results import (
     PartitionFetchResult,
     PartitionProduceResult,
 )
-from tests.broker.log.harness import admit
-from tests.support.replicas import TOPIC, WALL_MS, Replicas, until
 
 FOR_EVER_MS = 60_000
 

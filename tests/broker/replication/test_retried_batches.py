@@ -6,13 +6,13 @@ from dataclasses import replace
 
 import pytest
 
+from dev.support.replicas import Replicas, batch, run, until
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.record_batch.batch import MAX_SEQUENCE, read_header
 from pegel_broker.replication.leader import retried_batches
 from pegel_broker.replication.leader.retried_batches import BEHIND_MAX, RetriedBatches
 from pegel_broker.replication.partition import partition
 from pegel_broker.replication.results import PartitionProduceResult
-from tests.support.replicas import Replicas, batch, run, until
 
 NOT_LEADER = ErrorCode.NOT_LEADER_OR_FOLLOWER
 PLACE = "orders", 0

@@ -6,14 +6,14 @@ import asyncio
 
 import pytest
 
+from dev.support.memory_disk import MemoryDisk
+from dev.support.replicas import Replicas, run
 from pegel.protocol.errors import ErrorCode
 from pegel_broker.log.directory import log_directory
 from pegel_broker.log.directory.log_directory import LogDirectory
 from pegel_broker.log.partition_log import PartitionLog
 from pegel_broker.replication.follower import fetcher
 from pegel_broker.replication.leader.follower_fetch import FollowerFetch
-from tests.support.memory_disk import MemoryDisk
-from tests.support.replicas import Replicas, run
 
 BATCHES = 50
 

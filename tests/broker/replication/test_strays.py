@@ -6,10 +6,10 @@ from uuid import UUID
 
 import pytest
 
+from dev.support.replicas import TOPIC, TOPIC_ID, Member, Replicas, run, until
 from pegel_controller.metadata import MetadataDelta, MetadataImage, image
 from pegel_controller.metadata import records as r
 from pegel_controller.metadata.snapshot import decode_snapshot, encode_snapshot
-from tests.support.replicas import TOPIC, TOPIC_ID, Member, Replicas, run, until
 
 
 def _files(member: Member) -> set[str]:

@@ -5,9 +5,9 @@ from __future__ import annotations
 import asyncio
 from dataclasses import replace
 
+from dev.support.replicas import TOPIC, Replicas, until
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.record_batch.batch import read_header
-from tests.support.replicas import TOPIC, Replicas, until
 
 
 async def _batches_of_five(replicas: Replicas, count: int, leader: int = 1) -> None:

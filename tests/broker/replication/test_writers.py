@@ -5,8 +5,8 @@ from __future__ import annotations
 import asyncio
 from dataclasses import replace
 
+from dev.support.replicas import TOPIC, TOPIC_ID, Replicas, run
 from pegel.protocol.errors import ErrorCode
-from tests.support.replicas import TOPIC, TOPIC_ID, Replicas, run
 
 
 def test_a_leader_that_was_asked_to_resign_rejects_writes() -> None:

@@ -8,6 +8,8 @@ from collections.abc import Callable, Coroutine
 
 import pytest
 
+from dev.support.fake_apis import HANDLERS
+from dev.support.fake_broker import FakeCluster, Fault
 from pegel.admin.types import ConfigResourceType, ConfigSource
 from pegel.client import AsyncClient
 from pegel.config import ClientOptions
@@ -24,8 +26,6 @@ from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.delete_records import DeleteRecordsResponse
 from pegel.protocol.messages.describe_configs import DescribeConfigsRequest
 from pegel.types import TopicPartition
-from tests.support.fake_apis import HANDLERS
-from tests.support.fake_broker import FakeCluster, Fault
 
 Body = Callable[[FakeCluster, AsyncClient], Coroutine[None, None, None]]
 TOPIC = ConfigResourceType.TOPIC

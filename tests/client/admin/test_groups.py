@@ -7,6 +7,7 @@ from collections.abc import Callable, Coroutine
 
 import pytest
 
+from dev.support.fake_broker import FakeCluster, Fault
 from pegel.admin.types import PartitionLag
 from pegel.client import AsyncClient
 from pegel.config import ClientOptions
@@ -21,7 +22,6 @@ from pegel.protocol.messages.offset_delete import (
 )
 from pegel.protocol.record_batch import encode_batch
 from pegel.types import CommittedOffset, TopicPartition
-from tests.support.fake_broker import FakeCluster, Fault
 
 Body = Callable[[FakeCluster, AsyncClient], Coroutine[None, None, None]]
 T0, T1 = TopicPartition("t", 0), TopicPartition("t", 1)

@@ -7,11 +7,11 @@ import logging
 
 import pytest
 
+from dev.support.fake_broker import FakeCluster
 from pegel import AsyncClient, ClientOptions, PegelError
 from pegel.cluster import outage
 from pegel.cluster.outage import Outage
 from pegel.errors import AuthenticationError, ConnectionFailedError
-from tests.support.fake_broker import FakeCluster
 
 GONE = ConnectionFailedError("no broker answers")
 

@@ -7,10 +7,10 @@ import time
 
 import pytest
 
+from dev.support.fake_broker import FakeCluster
 from pegel import AsyncClient
 from pegel.protocol.record_batch import encode_batch
 from pegel.types import TopicPartition
-from tests.support.fake_broker import FakeCluster
 
 T0 = TopicPartition("t", 0)
 

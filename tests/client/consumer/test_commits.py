@@ -7,6 +7,7 @@ from typing import cast
 
 import pytest
 
+from dev.support.fake_broker import FakeBroker, FakeCluster
 from pegel.client import AsyncClient
 from pegel.config import ClientOptions
 from pegel.errors import BrokerError, CommitFailedError, GroupError, TopicNotFoundError
@@ -16,7 +17,6 @@ from pegel.protocol.record_batch import encode_batch
 from pegel.protocol.schema import Message
 from pegel.types import CommittedOffset
 from tests.client.consumer.test_group import T, committed, drain, fill, member, run
-from tests.support.fake_broker import FakeBroker, FakeCluster
 
 
 @pytest.mark.parametrize(

@@ -8,6 +8,8 @@ from collections.abc import Callable, Coroutine
 
 import pytest
 
+from dev.support.fake_broker import FakeBroker, FakeCluster, Fault
+from dev.support.leftovers import assert_no_task_is_left
 from pegel.client import AsyncClient
 from pegel.config import ClientOptions
 from pegel.consumer.consumer import Consumer
@@ -31,8 +33,6 @@ from pegel.protocol.messages.fetch import (
 from pegel.protocol.record_batch import encode_batch
 from pegel.protocol.schema import Message
 from pegel.types import TopicPartition
-from tests.support.fake_broker import FakeBroker, FakeCluster, Fault
-from tests.support.leftovers import assert_no_task_is_left
 
 Body = Callable[[FakeCluster, AsyncClient], Coroutine[None, None, None]]
 OPTIONS = ClientOptions(request_timeout=2.0, connect_timeout=2.0, topic_grace=0.05, stall=0.05)

@@ -11,6 +11,8 @@ from dataclasses import replace
 
 import pytest
 
+from dev.support.fake_broker import FakeCluster, Fault
+from dev.support.leftovers import assert_no_task_is_left
 from pegel.client import AsyncClient
 from pegel.config import ClientOptions
 from pegel.consumer.consumer import Consumer
@@ -26,8 +28,6 @@ from pegel.protocol.messages.offset_commit import OffsetCommitRequest
 from pegel.protocol.record_batch import encode_batch
 from pegel.types import CommittedOffset, TopicPartition
 from tests.client.sync.served import served
-from tests.support.fake_broker import FakeCluster, Fault
-from tests.support.leftovers import assert_no_task_is_left
 
 Body = Callable[[FakeCluster, AsyncClient], Coroutine[None, None, None]]
 OPTIONS = ClientOptions(request_timeout=2.0, connect_timeout=2.0, topic_grace=0.05, stall=0.05)

@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
+from dev.support.broker_session import HandClock
 from pegel.consumer.cursor import Reader
 from pegel.consumer.heart import Attendance
 from pegel.consumer.progress import Progress
 from pegel.consumer.subscription import Subscription
 from pegel.protocol.record_batch import decode_batch, encode_batch
 from pegel.types import ConsumerBatch, TopicPartition
-from tests.support.broker_session import HandClock
 
 
 def _reading(subscription: Subscription, progress: Progress) -> Reader:

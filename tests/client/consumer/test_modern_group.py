@@ -9,6 +9,7 @@ from dataclasses import replace
 
 import pytest
 
+from dev.support.fake_broker import FakeCluster, Fault
 from pegel.client import AsyncClient
 from pegel.consumer.topics import parse_topics
 from pegel.errors import CommitFailedError, GroupError
@@ -24,7 +25,6 @@ from pegel.types import TopicPartition
 from tests.client.consumer.test_group import OPTIONS, Body, T, committed, drain, fill, member
 from tests.client.consumer.test_group import run as run_classic
 from tests.client.sync.served import served
-from tests.support.fake_broker import FakeCluster, Fault
 
 LOOKING = replace(OPTIONS, metadata_max_age=0.02)  # checks for new topics all the time
 

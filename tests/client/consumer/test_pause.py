@@ -9,12 +9,12 @@ from itertools import permutations
 
 import pytest
 
+from dev.support.fake_broker import FakeCluster
 from pegel.client import AsyncClient
 from pegel.config import ClientOptions
 from pegel.consumer.consumer import Consumer
 from pegel.protocol.record_batch import encode_batch
 from pegel.types import TopicPartition
-from tests.support.fake_broker import FakeCluster
 
 OPTIONS = ClientOptions(request_timeout=2.0, topic_grace=0.05, stall=0.05)
 T0, T1 = TopicPartition("t", 0), TopicPartition("t", 1)

@@ -7,13 +7,13 @@ import asyncio
 
 import pytest
 
+from dev.support.node import NodeUnderTest, run
 from pegel import AsyncClient, TopicPartition
 from pegel.cluster import request_splitting
 from pegel.cluster.request_splitting import AT_ONCE, in_portions
 from pegel.consumer import session
 from pegel.producer import sender
 from pegel.protocol import codec
-from tests.support.node import NodeUnderTest, run
 
 PARTITIONS = 10
 

@@ -6,13 +6,13 @@ import asyncio
 import random
 from collections.abc import Callable, Coroutine
 
+from dev.support.fake_broker import FakeCluster
 from pegel.client import AsyncClient
 from pegel.config import ClientOptions
 from pegel.consumer.consumer import Consumer
 from pegel.protocol.messages.metadata import MetadataRequest
 from pegel.protocol.record_batch import encode_batch
 from pegel.types import TopicPartition
-from tests.support.fake_broker import FakeCluster
 
 T0, T1 = TopicPartition("t", 0), TopicPartition("t", 1)
 NOBODY = -1

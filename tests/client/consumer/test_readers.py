@@ -11,6 +11,7 @@ from contextlib import contextmanager
 
 import pytest
 
+from dev.support.fake_broker import FakeCluster
 from pegel import (
     AsyncClient,
     Client,
@@ -21,7 +22,6 @@ from pegel import (
 )
 from pegel.protocol.record_batch import encode_batch
 from tests.client.sync.served import served
-from tests.support.fake_broker import FakeCluster
 
 T0 = TopicPartition("t", 0)
 

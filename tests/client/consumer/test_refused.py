@@ -7,6 +7,7 @@ from contextlib import suppress
 
 import pytest
 
+from dev.support.fake_broker import FakeCluster
 from pegel.client import AsyncClient
 from pegel.errors import AuthorizationError, GroupError
 from pegel.protocol.api_keys import ApiKey
@@ -19,7 +20,6 @@ from pegel.protocol.messages.share_group_describe import (
 )
 from pegel.types import TopicPartition
 from tests.client.consumer.test_group import T, drain, fill, member, run
-from tests.support.fake_broker import FakeCluster
 
 
 def test_an_unauthorized_consumer_retries_less_and_less_often() -> None:

@@ -7,6 +7,8 @@ import random
 
 import pytest
 
+from dev.support.fake_broker import FakeCluster
+from dev.support.seeds import quick_first
 from pegel import AsyncClient
 from pegel.consumer.fetched import Fetched
 from pegel.consumer.pace import Pace
@@ -15,8 +17,6 @@ from pegel.protocol.record_batch import Codec, CorruptBatchError, encode_batch, 
 from pegel.protocol.record_batch.batch import HEADER_SIZE, set_log_append_time, write_header
 from pegel.protocol.record_batch.control import EndMarker, encode_marker
 from pegel.types import TopicPartition
-from tests.support.fake_broker import FakeCluster
-from tests.support.seeds import quick_first
 
 T0 = TopicPartition("t", 0)
 

@@ -6,12 +6,12 @@ import asyncio
 
 import pytest
 
+from dev.support.fake_broker import FakeCluster, Fault
 from pegel.client import AsyncClient
 from pegel.errors import AuthorizationError, ClosedError
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
 from tests.client.consumer.test_group import T, drain, fill, member, run
-from tests.support.fake_broker import FakeCluster, Fault
 
 
 def test_a_failed_start_takes_no_records_from_the_next_one() -> None:

@@ -11,6 +11,8 @@ from itertools import islice
 
 import pytest
 
+from dev.support.fake_broker import FakeCluster
+from dev.support.seeds import quick_first
 from pegel import AsyncClient, ConsumerRecord
 from pegel.consumer.cursor import Cursor
 from pegel.consumer.fetched import Fetched
@@ -20,8 +22,6 @@ from pegel.protocol.record_batch import Codec, CorruptBatchError, encode_batch, 
 from pegel.protocol.record_batch.batch import HEADER_SIZE, write_header
 from pegel.types import ConsumerBatch, record_maker
 from tests.client.consumer.test_small_batches import T0, random_log, state_at
-from tests.support.fake_broker import FakeCluster
-from tests.support.seeds import quick_first
 
 
 def read_all(data, start, rng=None, aborted=None):

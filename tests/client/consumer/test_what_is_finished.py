@@ -8,6 +8,7 @@ from functools import partial
 
 import pytest
 
+from dev.support.fake_broker import FakeCluster
 from pegel.client import AsyncClient
 from pegel.consumer.consumer import Consumer
 from pegel.sync.client import Client
@@ -15,7 +16,6 @@ from pegel.types import ConsumerBatch, ConsumerRecord
 from tests.client.consumer import test_group
 from tests.client.consumer.test_group import T, drain, fill, run
 from tests.client.sync.served import served
-from tests.support.fake_broker import FakeCluster
 
 member = partial(test_group.member, max_records=10)
 

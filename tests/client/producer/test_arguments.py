@@ -9,12 +9,12 @@ from typing import Any
 import pytest
 
 import pegel.producer.batch
+from dev.support.fake_broker import FakeCluster
 from pegel.client import AsyncClient
 from pegel.config import ProducerOptions
 from pegel.errors import PegelError
 from pegel.producer.checks import _tell_seconds, check_timestamps
 from pegel.protocol.record_batch.encode import encode_batch
-from tests.support.fake_broker import FakeCluster
 
 Body = Callable[[FakeCluster, AsyncClient], Coroutine[None, None, None]]
 

@@ -7,13 +7,13 @@ import types
 
 import pytest
 
+from dev.support.fake_broker import FakeCluster
 from pegel.client import AsyncClient
 from pegel.errors import BrokerError
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
 from pegel.types import RecordMetadata
 from tests.client.producer.test_producer import _run, _values
-from tests.support.fake_broker import FakeCluster
 
 
 def test_an_async_callback_sends_a_failed_record_again() -> None:

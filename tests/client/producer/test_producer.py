@@ -9,6 +9,9 @@ from contextlib import asynccontextmanager
 
 import pytest
 
+from dev.support.fake_apis import HANDLERS
+from dev.support.fake_broker import FakeBroker, FakeCluster, Fault
+from dev.support.leftovers import assert_no_task_is_left
 from pegel.client import AsyncClient
 from pegel.config import ClientOptions
 from pegel.errors import (
@@ -30,9 +33,6 @@ from pegel.protocol.messages.produce import ProduceRequest
 from pegel.protocol.record_batch import encode_batch, read_header
 from pegel.protocol.schema import Message
 from pegel.runtime.clock import RealClock
-from tests.support.fake_apis import HANDLERS
-from tests.support.fake_broker import FakeBroker, FakeCluster, Fault
-from tests.support.leftovers import assert_no_task_is_left
 
 Body = Callable[[FakeCluster, AsyncClient], Coroutine[None, None, None]]
 OPTIONS = ClientOptions(request_timeout=2.0, connect_timeout=2.0, topic_grace=0.05, stall=0.05)

@@ -15,6 +15,7 @@ from itertools import count
 
 import pytest
 
+from dev.support.fake_broker import FakeCluster
 from pegel.client import AsyncClient
 from pegel.errors import BrokerError, ClosedError
 from pegel.producer.batch import Delivery
@@ -24,7 +25,6 @@ from pegel.protocol.errors import ErrorCode
 from pegel.protocol.record_batch import Record, decode_batch
 from pegel.runtime.clock import RealClock
 from pegel.types import Headers, RecordMetadata
-from tests.support.fake_broker import FakeCluster
 
 PARTITIONS = 3
 Body = Callable[[FakeCluster, AsyncClient], Coroutine[None, None, None]]

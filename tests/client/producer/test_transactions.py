@@ -10,6 +10,8 @@ from collections.abc import Callable, Coroutine
 
 import pytest
 
+from dev.support.fake_broker import FakeCluster, Fault
+from dev.support.leftovers import assert_no_task_is_left
 from pegel.client import AsyncClient
 from pegel.config import ClientOptions
 from pegel.errors import (
@@ -30,8 +32,6 @@ from pegel.protocol.messages.add_partitions_to_txn import AddPartitionsToTxnRequ
 from pegel.protocol.messages.end_txn import EndTxnRequest
 from pegel.protocol.messages.init_producer_id import InitProducerIdRequest
 from pegel.types import TopicPartition
-from tests.support.fake_broker import FakeCluster, Fault
-from tests.support.leftovers import assert_no_task_is_left
 
 Body = Callable[[FakeCluster, AsyncClient], Coroutine[None, None, None]]
 OPTIONS = ClientOptions(request_timeout=5.0, connect_timeout=5.0, stall=0.05)

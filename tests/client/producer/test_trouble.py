@@ -9,6 +9,8 @@ from unittest import mock
 
 import pytest
 
+from dev.support.fake_apis import HANDLERS
+from dev.support.fake_broker import FakeBroker, FakeCluster
 from pegel.client import AsyncClient
 from pegel.config import ClientOptions
 from pegel.errors import AuthorizationError, DeliveryTimeoutError, TopicNotFoundError
@@ -16,8 +18,6 @@ from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.init_producer_id import InitProducerIdRequest
 from pegel.protocol.schema import Message
-from tests.support.fake_apis import HANDLERS
-from tests.support.fake_broker import FakeBroker, FakeCluster
 
 NOBODY = -1
 # Whoever waits for one of these does not get through.

@@ -6,9 +6,9 @@ from typing import Any
 
 import pytest
 
+from dev.support.fake_broker import FakeCluster
 from pegel.client import AsyncClient
 from tests.client.producer.test_producer import _run, _values
-from tests.support.fake_broker import FakeCluster
 
 IMPOSSIBLE = [
     ({"headers": [("h", "text")]}, TypeError, "header's value is bytes, not str; encode text"),

@@ -9,6 +9,7 @@ import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
+from dev.support.messages import all_messages, make, versions_of
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.codec import (
     MAX_REQUEST_ELEMENTS,
@@ -35,7 +36,6 @@ from pegel.protocol.messages.offset_commit import (
     OffsetCommitRequestTopic,
 )
 from pegel.protocol.schema import Message
-from tests.client.protocol.generate import all_messages, make, versions_of
 
 
 def request_frame(message: Message, version: int) -> bytearray:

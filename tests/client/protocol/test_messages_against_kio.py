@@ -12,6 +12,7 @@ from typing import Any
 import pytest
 from kio.serial import entity_reader, entity_writer
 
+from dev.support.messages import all_messages, fields_of, make, versions_of
 from pegel.protocol.api_keys import APIS, FIRST_OWN_KEY, NEWEST, ApiKey
 from pegel.protocol.codec import (
     decode_request,
@@ -21,7 +22,6 @@ from pegel.protocol.codec import (
     read_request_header,
 )
 from pegel.protocol.schema import Message, Struct
-from tests.client.protocol.generate import all_messages, fields_of, make, versions_of
 
 SEEDS = 3
 

@@ -11,14 +11,7 @@ from types import SimpleNamespace
 import pytest
 import uvloop
 
-from pegel.protocol.framing import FrameProtocol
-from pegel.runtime import encryption
-from pegel.runtime.certificates import PemError, present, trust
-from pegel.runtime.encryption import EncryptedNetwork, EncryptedTransport
-from pegel.runtime.handshakes import Cause, HandshakeError
-from pegel.runtime.network import RealNetwork
-from pegel.security.tls import connecting_context
-from tests.support.certificates import (
+from dev.support.certificates import (
     ALICE,
     AUTHORITY,
     ELSEWHERE,
@@ -28,6 +21,13 @@ from tests.support.certificates import (
     OTHER_AUTHORITY,
     STRANGER,
 )
+from pegel.protocol.framing import FrameProtocol
+from pegel.runtime import encryption
+from pegel.runtime.certificates import PemError, present, trust
+from pegel.runtime.encryption import EncryptedNetwork, EncryptedTransport
+from pegel.runtime.handshakes import Cause, HandshakeError
+from pegel.runtime.network import RealNetwork
+from pegel.security.tls import connecting_context
 
 LOOPS = [asyncio.new_event_loop, uvloop.new_event_loop]
 

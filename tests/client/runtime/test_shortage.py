@@ -10,6 +10,8 @@ from pathlib import Path
 
 import pytest
 
+from dev.support.disk_queue import LoopDiskQueue
+from dev.support.memory_disk import MemoryDisk
 from pegel.runtime.disk import Outcome, RealDisk, SyncError
 from pegel.runtime.held_room import HELD_ROOM_FILE, HeldRoom
 from pegel.runtime.shortage import (
@@ -18,8 +20,6 @@ from pegel.runtime.shortage import (
     lacks_room,
     passes,
 )
-from tests.support.disk_queue import LoopDiskQueue
-from tests.support.memory_disk import MemoryDisk
 
 
 def run(main: Callable[[], Awaitable[None]]) -> None:

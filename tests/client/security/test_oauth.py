@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import pytest
 
+from dev.support.identity import identity_server
 from pegel import AuthenticationError, ClientCredentials, ConnectionFailedError, OAuthBearer
 from pegel.runtime import web
 from pegel.runtime.clock import RealClock
 from pegel.runtime.web import WebError, fetch, wrong_url
-from tests.support.identity import identity_server
 
 
 def test_a_token_is_cached_and_renewed_in_time(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -12,6 +12,7 @@ from cryptography.hazmat.primitives.hashes import SHA256
 from cryptography.hazmat.primitives.serialization import Encoding
 from cryptography.x509.oid import NameOID
 
+from dev.support.certificates import AUTHORITY, EXPIRED, STRANGER
 from pegel.runtime.certificates import certificates_in
 from pegel.security.x509 import (
     Certificate,
@@ -19,7 +20,6 @@ from pegel.security.x509 import (
     read_certificate,
     read_der,
 )
-from tests.support.certificates import AUTHORITY, EXPIRED, STRANGER
 
 _OIDS = {
     "C": NameOID.COUNTRY_NAME,

@@ -15,9 +15,9 @@ from typing import Any
 
 import pytest
 
+from dev.support.processes import PATIENT, WAIT
 from pegel.testing import LocalCluster
 from tests.client.suite.flavours import FLAVOURS, connect
-from tests.process.harness import PATIENT, WAIT
 
 VARIABLE = "PEGEL_TEST_BOOTSTRAP"
 

@@ -8,6 +8,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any
 
+from dev.support.leftovers import assert_no_task_is_left
 from pegel import AsyncClient, Client, ClientOptions
 from pegel.addons.queues.queue import Queue
 from pegel.consumer.consumer import Consumer
@@ -15,7 +16,6 @@ from pegel.producer.batch import Delivery, ManyDelivery
 from pegel.producer.producer import Producer
 from pegel.producer.transaction import Transaction
 from pegel.security.credentials import Credentials
-from tests.support.leftovers import assert_no_task_is_left
 
 OPTIONS = ClientOptions(request_timeout=20.0)
 FLAVOURS = ("asyncio", "sync")

@@ -10,6 +10,7 @@ from typing import Any
 
 import pytest
 
+from dev.support.processes import WAIT
 from pegel import (
     CommitFailedError,
     CommittedOffset,
@@ -20,7 +21,6 @@ from pegel import (
 )
 from tests.client.suite.conftest import System, until
 from tests.client.suite.flavours import connect
-from tests.process.harness import WAIT
 
 pytestmark = pytest.mark.process
 New = Callable[..., str]

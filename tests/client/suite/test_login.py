@@ -14,11 +14,11 @@ from dataclasses import dataclass, replace
 import pytest
 
 import pegel
+from dev.support.processes import PATIENT, WAIT
 from pegel.security.credentials import Credentials
 from pegel.testing import LocalCluster
 from tests.client.suite.conftest import until
 from tests.client.suite.flavours import FLAVOURS, OPTIONS, connect
-from tests.process.harness import PATIENT, WAIT
 
 pytestmark = pytest.mark.process
 VARIABLE = "PEGEL_TEST_LOGIN"

@@ -7,9 +7,9 @@ import uuid
 
 import pytest
 
+from dev.support.processes import WAIT
 from pegel import AsyncClient, TopicPartition
 from tests.client.suite.conftest import System
-from tests.process.harness import WAIT
 
 pytestmark = pytest.mark.process
 # The first generation, and one or two for members that arrive after it.

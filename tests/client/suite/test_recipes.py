@@ -12,10 +12,10 @@ from contextlib import redirect_stderr, redirect_stdout
 
 import pytest
 
+from dev.support.processes import WAIT
 from tests.client.suite.conftest import System
 from tests.client.suite.flavours import connect
 from tests.client.suite.manual import OF_TRANSACTIONS, RECIPES
-from tests.process.harness import WAIT
 
 pytestmark = pytest.mark.process
 

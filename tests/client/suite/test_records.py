@@ -8,6 +8,7 @@ from typing import Any
 
 import pytest
 
+from dev.support.processes import WAIT
 from pegel import (
     ConnectionFailedError,
     ErrorCode,
@@ -19,7 +20,6 @@ from pegel import (
 from pegel.producer.partitioner import murmur2
 from tests.client.suite.conftest import System
 from tests.client.suite.flavours import connect
-from tests.process.harness import WAIT
 
 pytestmark = pytest.mark.process
 New = Callable[..., str]

@@ -7,6 +7,7 @@ from typing import Any
 
 import pytest
 
+from dev.support.processes import WAIT
 from pegel import (
     BrokerError,
     ErrorCode,
@@ -16,7 +17,6 @@ from pegel import (
     TransactionError,
 )
 from tests.client.suite.conftest import until
-from tests.process.harness import WAIT
 
 pytestmark = pytest.mark.process
 New = Callable[..., str]

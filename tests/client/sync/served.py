@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from contextlib import AbstractAsyncContextManager, contextmanager
 from typing import TypeVar
 
-from tests.support.fake_broker import FakeCluster
+from dev.support.fake_broker import FakeCluster
 
 T = TypeVar("T")
 

@@ -7,8 +7,8 @@ import sys
 
 import pytest
 
+from dev.support.fake_broker import FakeCluster, Fault
 from pegel.protocol.api_keys import ApiKey
-from tests.support.fake_broker import FakeCluster, Fault
 
 # How long the end of the process waits for what is not acknowledged.
 _PATIENCE = """

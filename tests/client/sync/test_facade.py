@@ -9,6 +9,15 @@ from concurrent.futures import Future
 
 import pytest
 
+from dev.generate.facade import (
+    FACADES,
+    LEFT_OUT,
+    TARGET,
+    TYPES,
+    formatted,
+    generate,
+    without_asyncio,
+)
 from pegel.addons.locks.election import Election as AsyncElection
 from pegel.addons.locks.lock import Lock as AsyncLock
 from pegel.addons.locks.state import State as AsyncState
@@ -26,15 +35,6 @@ from pegel.sync.portal import Portal
 from pegel.sync.producer import Producer
 from pegel.sync.state import State
 from pegel.types import TopicPartition
-from tests.client.sync.generate import (
-    FACADES,
-    LEFT_OUT,
-    TARGET,
-    TYPES,
-    formatted,
-    generate,
-    without_asyncio,
-)
 from tests.client.sync.served import served
 
 PAIRS = [

@@ -11,6 +11,7 @@ from contextlib import contextmanager, suppress
 
 import pytest
 
+from dev.support.fake_broker import FakeCluster, Fault
 from pegel import (
     BrokerError,
     BufferFullError,
@@ -32,7 +33,6 @@ from pegel.sync.open_rows import OpenRows
 from pegel.sync.portal import Pending, Portal
 from pegel.sync.producer import Producer
 from tests.client.sync.served import served
-from tests.support.fake_broker import FakeCluster, Fault
 
 
 @contextmanager

@@ -11,6 +11,8 @@ from itertools import count
 
 import pytest
 
+from dev.support.fake_broker import Fault
+from dev.support.seeds import quick_first
 from pegel import BrokerError, Client, ClosedError, RequestTimeoutError
 from pegel.producer import loan
 from pegel.protocol.api_keys import ApiKey
@@ -20,8 +22,6 @@ from pegel.protocol.record_batch import decode_batch
 from pegel.runtime.network import BlockingSocket
 from tests.client.sync.served import served
 from tests.client.sync.test_handover import _busy
-from tests.support.fake_broker import Fault
-from tests.support.seeds import quick_first
 
 
 @pytest.fixture(autouse=True)

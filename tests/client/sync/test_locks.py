@@ -9,10 +9,10 @@ from collections.abc import Iterator
 
 import pytest
 
+from dev.support.processes import PATIENT
 from pegel import Client, LockError, LockTimeoutError
 from pegel.sync.portal import Portal
 from pegel.testing import LocalCluster
-from tests.process.harness import PATIENT
 
 pytestmark = pytest.mark.process
 

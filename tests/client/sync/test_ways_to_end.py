@@ -9,9 +9,9 @@ from collections.abc import Iterator
 import pytest
 
 import pegel
+from dev.support.processes import PATIENT
 from pegel.testing import LocalCluster
 from tests.client.sync import ending
-from tests.process.harness import PATIENT
 
 pytestmark = pytest.mark.process
 

@@ -10,11 +10,11 @@ from contextlib import suppress
 
 import pytest
 
+from dev.support.node import free_port
 from pegel.protocol.codec import encode_request
 from pegel.protocol.messages.api_versions import ApiVersionsRequest
 from pegel.runtime.free_ports import HOST
 from pegel.testing.network import OUTSIDE, FaultyNetwork
-from tests.support.node import free_port
 
 WAIT = 120.0
 QUIET = 0.15  # how long nothing has to come, to call it nothing

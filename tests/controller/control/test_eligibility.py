@@ -12,6 +12,7 @@ from random import Random
 
 import pytest
 
+from dev.support.seeds import quick_first
 from pegel.protocol.errors import ErrorCode
 from pegel_broker.replication.partition.isr import may_be_in_sync
 from pegel_broker.replication.partition.partition import Follower, Leader, Partition
@@ -19,7 +20,6 @@ from pegel_controller.config import topic_value
 from pegel_controller.metadata.image import MetadataImage
 from pegel_controller.rpc import messages as m
 from tests.controller.control.harness import Harness
-from tests.support.seeds import quick_first
 
 LAG = 5.0
 # The next event and its probability; leaders are killed more often than others.

@@ -126,7 +126,7 @@ def test_the_newest_events_are_kept_and_late_readers_learn_how_many_are_missing(
 
 
 def test_events_after_an_absurdly_high_number_are_empty() -> None:
-    """`python -m tests.fuzz --target controller --seed 249 --lives 1 --frames 23-38` sends this."""
+    """`python -m dev.fuzz --target controller --seed 249 --lives 1 --frames 23-38` sends this."""
     history = History((), 1)
     newest = 2**63 - 1
     assert history.after(newest) == ((), newest)

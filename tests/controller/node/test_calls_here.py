@@ -7,12 +7,12 @@ from collections.abc import AsyncGenerator
 from contextlib import asynccontextmanager
 from pathlib import Path
 
+from dev.support.world import real_world
 from pegel_controller.node.node import ControllerNode
 from pegel_controller.rpc import messages as m
 from pegel_controller.rpc.channel import ControllerChannel
 from tests.controller.node.test_node import Cluster, run, until
 from tests.controller.node.test_state_requests import KEY, PUT, offered
-from tests.support.world import real_world
 
 
 @asynccontextmanager

@@ -10,6 +10,7 @@ from unittest.mock import Mock
 
 import pytest
 
+from dev.support.broker_session import HandClock
 from pegel.protocol.errors import ErrorCode
 from pegel.runtime import World
 from pegel.runtime.clock import RealClock
@@ -23,7 +24,6 @@ from pegel_controller.rpc.framing import (
     decode_frame,
     encode_frame,
 )
-from tests.support.broker_session import HandClock
 
 
 def test_a_connection_lost_before_a_waiting_call_runs_is_awaited_again() -> None:

@@ -6,6 +6,8 @@ from pathlib import Path
 
 import pytest
 
+from dev.support.node import free_port
+from dev.support.world import real_world
 from pegel.protocol.errors import ErrorCode
 from pegel_controller.node.controller_addresses import Controllers
 from pegel_controller.node.node import ControllerNode
@@ -20,8 +22,6 @@ from pegel_controller.rpc.quorum_messages import (
     RemoveVoterRequest,
 )
 from tests.controller.node.test_node import Cluster, run, until
-from tests.support.node import free_port
-from tests.support.world import real_world
 
 WAIT = 30.0
 

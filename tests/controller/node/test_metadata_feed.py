@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import asyncio
 
+from dev.support.calls import counting_calls
 from pegel_controller.node.metadata_feed import MAX_FETCHED, MAX_HISTORY, MetadataFeed
 from pegel_controller.rpc.messages import MetadataEntry
-from tests.support.calls import counting_calls
 
 
 def feed_of(count: int) -> MetadataFeed:

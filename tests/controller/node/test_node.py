@@ -9,6 +9,8 @@ from pathlib import Path
 
 import pytest
 
+from dev.support.node import free_port
+from dev.support.world import real_world
 from pegel.protocol.errors import ErrorCode
 from pegel.runtime.version import current_version
 from pegel_controller.control import deferred_changes
@@ -23,8 +25,6 @@ from pegel_controller.rpc import messages as m
 from pegel_controller.rpc.channel import ControllerChannel, ControllerUnavailableError
 from pegel_controller.rpc.framing import RpcConnection, RpcRefusedError
 from pegel_controller.rpc.hello import ROLE_BROKER, HelloRequest, open_rpc
-from tests.support.node import free_port
-from tests.support.world import real_world
 
 CREATE = m.CreateTopicsRequest((m.CreatableTopic("t", 2, 1),), timeout_ms=5_000)
 

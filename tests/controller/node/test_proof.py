@@ -10,6 +10,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from dev.support.world import real_world
 from pegel_controller.rpc.framing import RpcConnection, RpcError, RpcRefusedError
 from pegel_controller.rpc.hello import (
     CALLER,
@@ -30,7 +31,6 @@ from pegel_controller.rpc.proof import (
     parse_secrets,
 )
 from pegel_controller.rpc.server import RpcServer, RpcService
-from tests.support.world import real_world
 
 OLD, NEW = b"the old secret of the nodes", b"the new secret of the nodes"
 

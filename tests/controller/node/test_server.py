@@ -8,11 +8,11 @@ from typing import cast
 
 import pytest
 
+from dev.support.world import real_world
 from pegel_controller.metadata.wire import Wire
 from pegel_controller.rpc.framing import Frame, Kind, RpcConnection, encode_frame
 from pegel_controller.rpc.hello import HELLO, ROLE_BROKER, HelloRequest, HelloResponse
 from pegel_controller.rpc.server import RpcServer, RpcService
-from tests.support.world import real_world
 
 
 def test_idle_connections_make_room_and_authenticated_ones_stay() -> None:

@@ -8,6 +8,7 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from unittest.mock import patch
 
+from dev.support.node import free_port
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.shared_state import LOCKS, OperationKind, queue_key
 from pegel_controller.control.options import ControllerResult
@@ -32,7 +33,6 @@ from pegel_controller.rpc.state_messages import (
     OpenStateSessionRequest,
 )
 from tests.controller.node.test_node import Cluster, FakeBroker, run, until
-from tests.support.node import free_port
 
 KEY = queue_key(LOCKS, "a", 1)
 PUT = ChangeStateRequest((), (StateOperation(OperationKind.PUT, KEY, value=b"v"),), ())

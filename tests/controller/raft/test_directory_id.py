@@ -8,12 +8,12 @@ from dataclasses import replace
 import msgpack
 import pytest
 
+from dev.support.memory_disk import MemoryDisk
 from pegel_controller.raft.log_view import Entry, EntryKind
 from pegel_controller.raft.ready import HardState
 from pegel_controller.raft.wal import DIRECTORY_FILE, RecordKind, WriteAheadLog
 from pegel_controller.raft.wal_format import frame
 from tests.controller.raft.test_full_disk import _alone
-from tests.support.memory_disk import MemoryDisk
 
 FILE = f"/raft/{DIRECTORY_FILE}"
 

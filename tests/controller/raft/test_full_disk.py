@@ -7,6 +7,8 @@ import random
 
 import pytest
 
+from dev.support.disk_queue import LoopDiskQueues
+from dev.support.memory_disk import MemoryDisk
 from pegel.runtime import World
 from pegel.runtime.clock import RealClock
 from pegel.runtime.held_room import HELD_ROOM_FILE
@@ -14,8 +16,6 @@ from pegel.runtime.network import RealNetwork
 from pegel_controller.raft.options import RaftOptions
 from pegel_controller.raft.runner import RaftRunner
 from tests.controller.raft.test_runner import Machine
-from tests.support.disk_queue import LoopDiskQueues
-from tests.support.memory_disk import MemoryDisk
 
 
 def _alone(disk: MemoryDisk, seed: int = 1, **options: int) -> tuple[RaftRunner, Machine]:

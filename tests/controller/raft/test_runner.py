@@ -13,6 +13,8 @@ from pathlib import Path
 
 import pytest
 
+from dev.support.disk_queue import LoopDiskQueue, LoopDiskQueues
+from dev.support.world import real_world
 from pegel.runtime.disk import RealDisk
 from pegel.runtime.held_room import HELD_ROOM_FILE
 from pegel_controller.raft import outbox
@@ -22,8 +24,6 @@ from pegel_controller.raft.options import RaftOptions
 from pegel_controller.raft.runner import RaftRunner
 from pegel_controller.raft.storage import SNAPSHOT_MARGIN
 from tests.controller.node.test_node import until
-from tests.support.disk_queue import LoopDiskQueue, LoopDiskQueues
-from tests.support.world import real_world
 
 VOTERS = {1: ("localhost", 1), 2: ("localhost", 2), 3: ("localhost", 3)}
 

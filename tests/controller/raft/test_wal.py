@@ -7,12 +7,12 @@ from pathlib import Path
 
 import pytest
 
+from dev.support.memory_disk import MemoryDisk
 from pegel.runtime.disk import RealDisk
 from pegel_controller.raft.errors import RaftError
 from pegel_controller.raft.log_view import Entry, EntryKind
 from pegel_controller.raft.ready import HardState, Membership, Snapshot
 from pegel_controller.raft.wal import Recovered, WriteAheadLog
-from tests.support.memory_disk import MemoryDisk
 
 DISK = RealDisk()
 

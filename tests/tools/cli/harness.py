@@ -6,7 +6,7 @@ import asyncio
 import sys
 from collections.abc import Callable, Coroutine
 
-from tests.support.fake_broker import FakeCluster
+from dev.support.fake_broker import FakeCluster
 
 Body = Callable[[FakeCluster], Coroutine[None, None, None]]
 

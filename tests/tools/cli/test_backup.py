@@ -9,8 +9,8 @@ import sys
 from pathlib import Path
 
 import pegel
+from dev.support.node import NodeUnderTest, run
 from pegel_tools.addons.backups.pace import Pace
-from tests.support.node import NodeUnderTest, run
 
 
 def test_the_commands(tmp_path: Path) -> None:

@@ -12,6 +12,8 @@ from typing import Any
 
 import pytest
 
+from dev.support.fake_broker import FakeBroker, FakeCluster
+from dev.support.fake_transactions import FakeTransaction
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.list_offsets import (
@@ -20,8 +22,6 @@ from pegel.protocol.messages.list_offsets import (
     ListOffsetsTopicResponse,
 )
 from pegel_tools.cli.consume import _Silence
-from tests.support.fake_broker import FakeBroker, FakeCluster
-from tests.support.fake_transactions import FakeTransaction
 from tests.tools.cli.harness import pegel, run, start
 
 

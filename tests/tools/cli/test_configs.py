@@ -9,7 +9,7 @@ from types import SimpleNamespace
 import pytest
 
 import pegel
-from tests.support.node import running_node
+from dev.support.node import running_node
 from tests.tools.cli.harness import pegel as command
 
 

@@ -11,6 +11,7 @@ from types import SimpleNamespace
 import pytest
 
 import pegel
+from dev.support.node import running_node
 from pegel.errors import PegelError
 from pegel.producer.producer import Producer
 from pegel.protocol import dead_letters as names
@@ -20,7 +21,6 @@ from pegel_tools.addons.queues.dead_letters import topic as module
 from pegel_tools.addons.queues.dead_letters.letter import Place, letter_of
 from pegel_tools.addons.queues.dead_letters.progress import Progress, waiting_before
 from pegel_tools.addons.queues.dead_letters.topic import DeadLetterTopic
-from tests.support.node import running_node
 from tests.tools.cli.harness import pegel as command
 
 LETTERS = "dlq.jobs"

@@ -7,10 +7,10 @@ import json
 import sys
 
 import pegel
+from dev.support.node import NodeUnderTest, run
 from pegel.admin.types import Feature
 from pegel_controller.metadata.features import SUPPORTED
 from pegel_tools.dry_run.features import why_not_lower
-from tests.support.node import NodeUnderTest, run
 
 NAME = "transaction.version"
 HIGHEST = SUPPORTED[NAME].highest

@@ -7,6 +7,7 @@ import signal
 
 import pytest
 
+from dev.support.fake_broker import FakeCluster
 from pegel.admin.types import GroupDescription, GroupMember, PartitionLag
 from pegel.errors import PegelError
 from pegel.protocol.record_batch import decode_batch, encode_batch
@@ -14,7 +15,6 @@ from pegel.types import TopicPartition
 from pegel_tools.cli.groups import _print_group
 from pegel_tools.cli.lines import JsonLines, PlainLines
 from pegel_tools.cli.times import show_seconds
-from tests.support.fake_broker import FakeCluster
 from tests.tools.cli.harness import pegel, run, start
 
 T0, T1 = TopicPartition("t", 0), TopicPartition("t", 1)

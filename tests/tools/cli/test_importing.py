@@ -13,6 +13,7 @@ from typing import Any
 
 import pytest
 
+from dev.support.fake_broker import FakeBroker, FakeCluster, FakeTopic, Fault
 from pegel.errors import PegelError
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
@@ -24,7 +25,6 @@ from pegel.protocol.messages.produce import (
 )
 from pegel_tools.cli import importing
 from pegel_tools.cli.input_lines import InputLines
-from tests.support.fake_broker import FakeBroker, FakeCluster, FakeTopic, Fault
 from tests.tools.cli.harness import pegel, run, start
 
 

@@ -13,9 +13,9 @@ from pathlib import Path
 import pytest
 
 import pegel
+from dev.support.processes import PATIENT, until
 from pegel.testing import LocalCluster
 from pegel_tools.cli.locked_command import LockedCommand
-from tests.process.harness import PATIENT, until
 from tests.tools.cli import harness
 
 pytestmark = pytest.mark.process

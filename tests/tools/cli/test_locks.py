@@ -9,8 +9,8 @@ from collections.abc import Iterator
 import pytest
 
 import pegel
+from dev.support.processes import PATIENT
 from pegel.testing import LocalCluster
-from tests.process.harness import PATIENT
 from tests.tools.cli import harness
 
 pytestmark = pytest.mark.process

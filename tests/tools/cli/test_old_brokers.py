@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import json
 
+from dev.support.fake_broker import FakeCluster
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.messages.describe_nodes import DescribedNode, DescribeNodesResponse
-from tests.support.fake_broker import FakeCluster
 from tests.tools.cli.harness import pegel, run
 
 

@@ -10,9 +10,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from dev.support.node import NodeUnderTest, produce_request, records, run
 from pegel.runtime.parsing.sizes import parse_rate
 from pegel_tools.cli.quotas import _amount
-from tests.support.node import NodeUnderTest, produce_request, records, run
 from tests.tools.cli.harness import pegel
 
 

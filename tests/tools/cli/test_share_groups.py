@@ -7,9 +7,9 @@ import json
 from types import SimpleNamespace
 
 import pegel
+from dev.support.node import running_node
 from pegel.admin.types import ConfigResourceType
 from tests.broker.handlers.test_share_offsets import beat, coordinator
-from tests.support.node import running_node
 from tests.tools.cli.harness import pegel as command
 
 

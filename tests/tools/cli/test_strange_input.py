@@ -13,6 +13,7 @@ import click
 import pytest
 from click.testing import CliRunner
 
+from dev.support.fake_broker import FakeCluster, Fault
 from pegel.errors import AuthenticationError, ConnectionFailedError, broker_error
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
@@ -20,7 +21,6 @@ from pegel.protocol.record_batch.decode import decode_batch
 from pegel.protocol.record_batch.encode import encode_batch
 from pegel_tools.cli.login import login_credentials, read_password
 from pegel_tools.cli.options import cluster_options, explain
-from tests.support.fake_broker import FakeCluster, Fault
 from tests.tools.cli.harness import pegel, run, start
 
 

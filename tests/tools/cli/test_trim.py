@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from types import SimpleNamespace
 
+from dev.support.node import NodeUnderTest, produce, records, run
 from pegel.protocol.record_batch.encode import encode_batch
-from tests.support.node import NodeUnderTest, produce, records, run
 from tests.tools.cli.harness import pegel
 
 

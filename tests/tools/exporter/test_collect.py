@@ -9,6 +9,8 @@ from typing import Any
 
 import pytest
 
+from dev.support.fake_apis import on_list_offsets
+from dev.support.fake_broker import FakeCluster
 from pegel.client import AsyncClient
 from pegel.config import ClientOptions
 from pegel.protocol.api_keys import ApiKey
@@ -20,8 +22,6 @@ from pegel.protocol.schema import Message
 from pegel.types import TopicPartition
 from pegel_tools.exporter.collect import ClusterWatch, GroupLag
 from pegel_tools.exporter.readings import readings
-from tests.support.fake_apis import on_list_offsets
-from tests.support.fake_broker import FakeCluster
 
 Body = Callable[[FakeCluster, AsyncClient, ClusterWatch], Coroutine[None, None, None]]
 KEY = ("g", "t")

@@ -10,12 +10,12 @@ from collections.abc import Callable, Coroutine
 import pytest
 
 import pegel
+from dev.support.node import running_node
 from pegel.addons.queues.offsets import SharePosition, share_positions
 from pegel.cluster.cluster import Cluster
 from pegel_tools.exporter import collect
 from pegel_tools.exporter.collect import ClusterWatch
 from pegel_tools.exporter.readings import readings
-from tests.support.node import running_node
 
 Positions = dict[pegel.TopicPartition, SharePosition]
 

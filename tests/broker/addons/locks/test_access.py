@@ -8,6 +8,7 @@ from random import Random
 
 import pytest
 
+from dev.support.broker_session import HandClock
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.shared_state import EVERYTHING
 from pegel.runtime.clock import RealClock
@@ -34,7 +35,6 @@ from pegel_controller.rpc.state_messages import (
     StateSessionsRequest,
     StateSessionsResponse,
 )
-from tests.support.broker_session import HandClock
 
 
 class Controllers:

@@ -7,6 +7,7 @@ from collections import Counter
 
 import pytest
 
+from dev.support.broker_session import HandClock
 from pegel_broker.addons.locks.pacing import (
     BETWEEN_PAUSES,
     LARGE_PER_SECOND,
@@ -15,7 +16,6 @@ from pegel_broker.addons.locks.pacing import (
     Slices,
     Spaced,
 )
-from tests.support.broker_session import HandClock
 
 
 @pytest.mark.parametrize("cost", [RESPONSE_COST, SLICE // 3, 2 * SLICE])

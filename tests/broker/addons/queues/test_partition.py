@@ -7,6 +7,7 @@ from collections import Counter
 
 import pytest
 
+from dev.support.seeds import quick_first
 from pegel.protocol.errors import ErrorCode
 from pegel_broker.addons.queues.leader.partition import (
     Acknowledge,
@@ -18,7 +19,6 @@ from pegel_broker.addons.queues.leader.partition import (
     SharePartition,
 )
 from pegel_broker.addons.queues.state.runs import State, StateBatch
-from tests.support.seeds import quick_first
 
 LIMITS = ShareLimits(max_deliveries=3, lock_seconds=10.0, max_locks=20)
 

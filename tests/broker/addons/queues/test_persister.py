@@ -8,6 +8,8 @@ from uuid import UUID
 
 import pytest
 
+from dev.support.calls import counting_calls
+from dev.support.seeds import quick_first
 from pegel.protocol.errors import ErrorCode
 from pegel_broker.addons.queues.state import shard as shards
 from pegel_broker.addons.queues.state.records import (
@@ -19,8 +21,6 @@ from pegel_broker.addons.queues.state.runs import State, StateBatch
 from pegel_broker.addons.queues.state.shard import Answer, ShareStateShard
 from pegel_broker.coordinator.runtime import steps
 from pegel_broker.coordinator.runtime.effects import Effects, Moment, Record, Write
-from tests.support.calls import counting_calls
-from tests.support.seeds import quick_first
 
 NOW = Moment(0.0, 1_000)
 TOPIC = UUID(int=7)

@@ -6,11 +6,11 @@ from random import Random
 
 import pytest
 
+from dev.support.seeds import quick_first
 from pegel_broker.coordinator.group.assignors.racks import Racks, trade_for_racks
 from pegel_broker.coordinator.group.assignors.range import assign_range, trade_numbers_for_racks
 from pegel_broker.coordinator.group.assignors.spec import Assignor, Numbered, Subscriber
 from pegel_broker.coordinator.group.assignors.uniform import assign_uniform
-from tests.support.seeds import quick_first
 
 A, B, C = 1, 2, 3
 

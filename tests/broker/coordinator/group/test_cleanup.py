@@ -8,14 +8,14 @@ from uuid import UUID
 
 import pytest
 
+from dev.support.calls import counting_calls
+from dev.support.seeds import quick_first
 from pegel.protocol.errors import ErrorCode
 from pegel_broker.coordinator.group import cleanup
 from pegel_broker.coordinator.group.options import GroupOptions
 from pegel_broker.coordinator.runtime import steps
 from tests.broker.coordinator.group.consumers import Cluster
 from tests.broker.coordinator.group.harness import GROUP, Coordinator
-from tests.support.calls import counting_calls
-from tests.support.seeds import quick_first
 
 OLD, NEW, KEPT = UUID(int=1), UUID(int=2), UUID(int=3)
 RECREATED = {"topic": NEW, "kept": KEPT}

@@ -11,10 +11,10 @@ from typing import Any
 
 import pytest
 
+from dev.support.seeds import quick_first
 from pegel.protocol.errors import ErrorCode
 from tests.broker.coordinator.group.consumers import Cluster, Consumer, check_owners, settle
 from tests.broker.coordinator.group.harness import GROUP, Call
-from tests.support.seeds import quick_first
 
 STEPS = 120
 

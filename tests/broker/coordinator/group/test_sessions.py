@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
+from dev.support.broker_session import HandClock
 from pegel_broker.coordinator.group.sessions import MemberConnections, Session
-from tests.support.broker_session import HandClock
 
 
 @pytest.mark.parametrize(

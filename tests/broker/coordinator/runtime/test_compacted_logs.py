@@ -7,12 +7,12 @@ from uuid import UUID
 
 import pytest
 
+from dev.support.compaction_history import History, records_of, table_of
+from dev.support.logs import read_all
 from pegel.protocol.record_batch.batch import iter_batches
 from pegel_broker.coordinator.group.offsets import CommittedOffset, OffsetTable
 from pegel_broker.coordinator.runtime.effects import Record
 from pegel_broker.coordinator.runtime.replaying import replay_batches
-from tests.broker.log.compaction_history import History, records_of, table_of
-from tests.broker.log.harness import read_all
 
 
 class Offsets:

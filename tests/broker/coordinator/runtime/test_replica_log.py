@@ -7,9 +7,9 @@ import errno
 from types import SimpleNamespace
 from typing import Any
 
+from dev.support.logs import TOPIC_ID, Harness, batch, config, settle
+from dev.support.replicas import Replicas
 from pegel_broker.coordinator.runtime import replica_log
-from tests.broker.log.harness import TOPIC_ID, Harness, batch, config, settle
-from tests.support.replicas import Replicas
 
 
 def test_a_read_that_fails_temporarily_is_retried(monkeypatch) -> None:  # type: ignore[no-untyped-def]

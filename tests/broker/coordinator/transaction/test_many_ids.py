@@ -8,13 +8,13 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from dev.support.calls import counting_calls
 from pegel_broker.coordinator.runtime import steps
 from pegel_broker.coordinator.transaction.known import TransactionMetadata
 from pegel_broker.coordinator.transaction.options import TransactionOptions
 from pegel_broker.coordinator.transaction.states import IDLE, State
 from pegel_broker.coordinator.transaction.table import TransactionTable
 from tests.broker.coordinator.transaction.harness import Coordinator, partitions
-from tests.support.calls import counting_calls
 
 HOUR = 3_600.0
 SHORT = TransactionOptions(id_expiration_ms=60_000)

@@ -11,9 +11,9 @@ from urllib.parse import urljoin
 
 import pytest
 
+from dev.support.node import NodeUnderTest, produce, records, run
 from pegel_controller.metadata import MetadataImage
 from pegel_tools.addons.page import live
-from tests.support.node import NodeUnderTest, produce, records, run
 
 OWN = "x-pegel-page: 1\r\ncontent-type: application/json\r\n"
 

@@ -12,6 +12,10 @@ from uuid import UUID
 
 import pytest
 
+from dev.support.certificates import NODE
+from dev.support.disk_queue import LoopDiskQueues
+from dev.support.node import NodeUnderTest, produce, records, run
+from dev.support.schema_registry import schema_registry
 from pegel import AsyncClient, Plain
 from pegel.runtime.clock import RealClock
 from pegel.runtime.network import RealNetwork
@@ -22,10 +26,6 @@ from pegel_tools.addons.page.serve import new_page_server
 from tests.broker.handlers.test_fenced_topics import enter
 from tests.broker.monitoring.http.test_page import OWN, ask
 from tests.client.addons.schemas.written import ADDRESS, avro
-from tests.support.certificates import NODE
-from tests.support.disk_queue import LoopDiskQueues
-from tests.support.node import NodeUnderTest, produce, records, run
-from tests.support.schema_registry import schema_registry
 
 
 async def get(node: NodeUnderTest, what: str, headers: str = "", **about: object) -> Any:

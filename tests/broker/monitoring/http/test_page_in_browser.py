@@ -8,10 +8,10 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from dev.support.browser import find_browser, open_page
+from dev.support.node import NodeUnderTest, produce, records, run
 from pegel.admin.types import LogDir
 from pegel_tools.health.verdict import Facts, judge, verdict_document
-from tests.support.browser import find_browser, open_page
-from tests.support.node import NodeUnderTest, produce, records, run
 from tests.tools.health.test_losses import cluster, topic
 
 if TYPE_CHECKING:

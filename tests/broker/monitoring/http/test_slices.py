@@ -1,7 +1,7 @@
 """The pages of a large node are written in slices, with a limit for each iteration of the event
 loop.
 
-How long a slice takes depends on the machine (see ``tests.monitoring.measure_scrape``); how much
+How long a slice takes depends on the machine (see ``dev.measure.scrape``); how much
 work it contains does not.
 """
 
@@ -16,6 +16,7 @@ from typing import Any
 
 import pytest
 
+from dev.support.node import NodeUnderTest, run
 from pegel.metrics import Column, Point, Reading, exposition
 from pegel.metrics.declaration import HISTOGRAM
 from pegel.metrics.http import HttpRequest, Route
@@ -24,7 +25,6 @@ from pegel_broker.monitoring.metrics import partitions
 from pegel_broker.monitoring.metrics.collector import NodeCollector
 from pegel_broker.replication.partition.partition import Leader
 from pegel_broker.replication.partition.replica import LocalReplica
-from tests.support.node import NodeUnderTest, run
 
 TOPICS, EACH = 10, 100
 # The longest possible names, which make the output long as well.

@@ -12,12 +12,12 @@ from pathlib import Path
 import pytest
 
 import pegel
+from dev.support.certificates import ALICE, AUTHORITY, NODE, STRANGER
+from dev.support.node import NodeUnderTest, run, running_node
 from pegel_broker.config.node_config import NodeConfig, NodeConfigError
 from pegel_broker.node.node import NodeError
 from pegel_controller.config.broker_keys import STANDARD_AUTHORIZER
 from pegel_controller.rpc.credential_messages import AlterCredentialsRequest, CredentialChange
-from tests.support.certificates import ALICE, AUTHORITY, NODE, STRANGER
-from tests.support.node import NodeUnderTest, run, running_node
 
 
 async def status(

@@ -11,6 +11,8 @@ from typing import Any, cast
 
 import pytest
 
+from dev.support.calls import counting_calls
+from dev.support.replicas import TOPIC, TOPIC_ID, WALL_MS, LoopClock, Member, Replicas, run, until
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.record_batch import encode_batch
 from pegel_broker.addons.queues.group.group import ShareGroup
@@ -23,8 +25,6 @@ from pegel_broker.monitoring.metrics.group_lag import INTERVAL, GroupLag, Lag, P
 from pegel_broker.replication.results import PartitionProduceResult
 from pegel_controller.metadata import records as r
 from pegel_controller.rpc import messages as m
-from tests.support.calls import counting_calls
-from tests.support.replicas import TOPIC, TOPIC_ID, WALL_MS, LoopClock, Member, Replicas, run, until
 
 # How many seconds after the records are written the lag is computed.
 LATER = 12.0

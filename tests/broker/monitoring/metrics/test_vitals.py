@@ -9,6 +9,10 @@ from dataclasses import replace
 
 import pytest
 
+from dev.support.disk_queue import LoopDiskQueues
+from dev.support.memory_disk import MemoryDisk
+from dev.support.node import NodeUnderTest, free_port, run, running_node
+from dev.support.replicas import until
 from pegel.runtime import World
 from pegel.runtime.clock import RealClock
 from pegel.runtime.network import RealNetwork
@@ -18,10 +22,6 @@ from pegel_broker.monitoring.metrics import vitals
 from pegel_broker.monitoring.metrics.collector import NodeCollector
 from pegel_broker.node.node import Node
 from pegel_broker.node.offline_replicas import on_metadata_log_failed
-from tests.support.disk_queue import LoopDiskQueues
-from tests.support.memory_disk import MemoryDisk
-from tests.support.node import NodeUnderTest, free_port, run, running_node
-from tests.support.replicas import until
 
 
 def test_a_stopping_node_does_not_use_a_closed_disk_queue(

@@ -13,6 +13,7 @@ import jwt
 import pytest
 from cryptography.hazmat.primitives.asymmetric import ed25519, rsa
 
+from dev.support.identity import AUDIENCE, ISSUER, SigningKey, key_set
 from pegel.runtime.clock import RealClock
 from pegel.runtime.web import WebError
 from pegel_broker.security.sasl import issuer as issuer_module
@@ -27,7 +28,6 @@ from pegel_broker.security.sasl.tokens import (
     prove,
     read_key_set,
 )
-from tests.support.identity import AUDIENCE, ISSUER, SigningKey, key_set
 
 KEY = SigningKey()
 KEYS = read_key_set(key_set(SigningKey("other"), KEY))

@@ -8,6 +8,7 @@ from contextlib import AsyncExitStack, suppress
 
 import pytest
 
+from dev.support.node import NodeUnderTest, run, running_node
 from pegel import (
     AsyncClient,
     BrokerError,
@@ -22,7 +23,6 @@ from pegel.addons.locks.election import Leader
 from pegel.protocol.messages.state_session import StateSessionRequest, StateSessionResponse
 from pegel.protocol.shared_state import SessionRequestKind
 from tests.client.sync.served import in_thread
-from tests.support.node import NodeUnderTest, run, running_node
 
 
 @pytest.fixture(autouse=True)

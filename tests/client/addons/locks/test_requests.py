@@ -10,6 +10,7 @@ from types import SimpleNamespace
 
 import pytest
 
+from dev.support.fake_broker import FakeCluster, Fault
 from pegel.addons.locks.places import Kind, leave, members
 from pegel.addons.locks.requests import StateRequests
 from pegel.cluster.cluster import Cluster
@@ -22,7 +23,6 @@ from pegel.protocol.messages.state_transaction import (
 )
 from pegel.runtime.clock import RealClock
 from pegel.runtime.network import RealNetwork
-from tests.support.fake_broker import FakeCluster, Fault
 
 
 @pytest.mark.parametrize(

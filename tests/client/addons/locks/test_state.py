@@ -7,10 +7,10 @@ from contextlib import aclosing
 
 import pytest
 
+from dev.support.node import NodeUnderTest, run
 from pegel import BrokerError, LockLostError, RecordTooLargeError
 from pegel.addons.locks.entries import StateChange
 from tests.client.addons.locks.test_locks import connect, end_sessions, until
-from tests.support.node import NodeUnderTest, run
 
 
 def test_values_are_read_written_and_deleted() -> None:

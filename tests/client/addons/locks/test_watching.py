@@ -7,6 +7,7 @@ from contextlib import aclosing
 
 import pytest
 
+from dev.support.fake_broker import Fault
 from pegel.addons.locks.requests import StateRequests
 from pegel.addons.locks.state import State
 from pegel.addons.locks.watching import Watch, Watches
@@ -25,7 +26,6 @@ from pegel.protocol.messages.watch_state import (
     WatchStateResponse,
 )
 from tests.client.addons.locks.test_requests import three_brokers
-from tests.support.fake_broker import Fault
 
 API = ApiKey.WATCH_STATE
 STATE_APIS = {API: APIS[API].max_version, ApiKey.STATE_TRANSACTION: 0}

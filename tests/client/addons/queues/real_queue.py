@@ -7,7 +7,7 @@ from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
 
 import pegel
-from tests.support.node import running_node
+from dev.support.node import running_node
 
 EARLIEST = {"share.auto.offset.reset": "earliest"}
 

@@ -8,6 +8,8 @@ from contextlib import suppress
 
 import pytest
 
+from dev.support.fake_apis import HANDLERS
+from dev.support.fake_broker import FakeCluster, Fault
 from pegel import AsyncClient, ClientOptions
 from pegel.addons.queues import keeper, supply
 from pegel.protocol.api_keys import ApiKey
@@ -17,8 +19,6 @@ from pegel.protocol.messages import share_acknowledge as a
 from pegel.protocol.messages import share_fetch as f
 from pegel.protocol.messages import share_group_heartbeat as h
 from pegel.protocol.record_batch import encode_batch
-from tests.support.fake_apis import HANDLERS
-from tests.support.fake_broker import FakeCluster, Fault
 
 ACCEPT, RELEASE, REJECT, RENEW = 1, 2, 3, 4
 LOCK_MS = 60

@@ -12,8 +12,8 @@ from typing import Any
 import pytest
 
 import pegel
+from dev.support.fake_broker import FakeCluster
 from tests.client.addons.queues.test_queue import ACCEPT, REJECT, RELEASE, FakeShares
-from tests.support.fake_broker import FakeCluster
 
 Program = Callable[[Any], Any]
 ENDINGS: list[tuple[Program, int]] = []

@@ -7,12 +7,12 @@ from typing import Any
 
 import pytest
 
+from dev.support.fake_apis import HANDLERS
+from dev.support.fake_broker import FakeCluster, Fault
 from pegel import AsyncClient
 from pegel.addons.queues.member import ShareMember
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.messages import share_group_heartbeat as h
-from tests.support.fake_apis import HANDLERS
-from tests.support.fake_broker import FakeCluster, Fault
 
 JOINS, LEAVES = 0, -1
 

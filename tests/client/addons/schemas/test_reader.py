@@ -11,6 +11,7 @@ from decimal import Decimal
 
 import pytest
 
+from dev.support.schema_registry import SchemaRegistry, guid, schema_registry
 from pegel.addons.schemas.framing import (
     KEY_HEADER,
     VALUE_HEADER,
@@ -28,7 +29,6 @@ from tests.client.addons.schemas.written import (
     json_schema,
     protobuf,
 )
-from tests.support.schema_registry import SchemaRegistry, guid, schema_registry
 
 TEXT = {"type": "string"}
 

@@ -21,6 +21,8 @@ from confluent_kafka.schema_registry.protobuf import ProtobufDeserializer
 from confluent_kafka.serialization import MessageField, SerializationContext
 
 import pegel
+from dev.support.fake_broker import FakeCluster
+from dev.support.schema_registry import SchemaRegistry, schema_registry
 from pegel.addons.schemas.framing import message_place, place_bytes
 from tests.client.addons.schemas.written import (
     ADDRESS,
@@ -31,8 +33,6 @@ from tests.client.addons.schemas.written import (
     protobuf,
 )
 from tests.client.sync.served import served
-from tests.support.fake_broker import FakeCluster
-from tests.support.schema_registry import SchemaRegistry, schema_registry
 
 VALUE = SerializationContext("orders", MessageField.VALUE)
 # A record type that contains itself.

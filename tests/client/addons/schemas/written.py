@@ -24,7 +24,7 @@ from google.protobuf.message_factory import GetMessageClass
 from google.protobuf.text_format import Parse
 from google.protobuf.timestamp_pb2 import DESCRIPTOR as TIMESTAMP
 
-from tests.support.schema_registry import SchemaRegistry
+from dev.support.schema_registry import SchemaRegistry
 
 Headers = list[tuple[str, bytes | None]]
 

@@ -16,10 +16,10 @@ from opentelemetry.sdk.trace.export.in_memory_span_exporter import InMemorySpanE
 from opentelemetry.trace import SpanKind, StatusCode
 
 import pegel
+from dev.support.fake_broker import FakeCluster
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
 from tests.client.sync.served import served
-from tests.support.fake_broker import FakeCluster
 
 
 class Spans:

@@ -8,6 +8,7 @@ from collections.abc import Callable, Coroutine
 
 import pytest
 
+from dev.support.fake_broker import FakeBroker, FakeCluster, Fault
 from pegel.cluster.network.backoff import Backoff, retry_pause
 from pegel.cluster.network.connection import Connection
 from pegel.cluster.network.pool import ConnectionPool, Endpoint
@@ -20,7 +21,6 @@ from pegel.protocol.messages.describe_log_dirs import DescribeLogDirsRequest
 from pegel.protocol.messages.metadata import MetadataRequest, MetadataResponse
 from pegel.runtime.clock import RealClock
 from pegel.runtime.network import RealNetwork
-from tests.support.fake_broker import FakeBroker, FakeCluster, Fault
 
 Body = Callable[[FakeCluster], Coroutine[None, None, None]]
 

@@ -10,9 +10,9 @@ import sys
 
 import pytest
 
+from dev.support.fake_broker import FakeCluster
 from pegel import AsyncClient, ClientOptions
 from pegel.runtime.network import RealNetwork, is_unheard
-from tests.support.fake_broker import FakeCluster
 
 pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="asks Linux about its packets")
 

@@ -9,6 +9,8 @@ from collections.abc import Callable, Coroutine
 import pytest
 import uvloop
 
+from dev.support.fake_apis import on_metadata
+from dev.support.fake_broker import FakeBroker, FakeCluster, Fault, stale_metadata
 from pegel.cluster.cluster import Cluster
 from pegel.cluster.list_offsets import LATEST, list_offsets
 from pegel.cluster.metadata_cache import ClusterView
@@ -36,8 +38,6 @@ from pegel.protocol.schema import Message
 from pegel.runtime.clock import RealClock
 from pegel.runtime.network import RealNetwork
 from pegel.types import TopicPartition
-from tests.support.fake_apis import on_metadata
-from tests.support.fake_broker import FakeBroker, FakeCluster, Fault, stale_metadata
 
 Body = Callable[[FakeCluster, Cluster], Coroutine[None, None, None]]
 

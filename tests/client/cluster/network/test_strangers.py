@@ -7,13 +7,13 @@ from collections.abc import Callable, Coroutine
 
 import pytest
 
+from dev.support.fake_broker import FakeCluster
+from dev.support.node import NodeUnderTest, run
 from pegel import AsyncClient
 from pegel.cluster.network.connection import Connection
 from pegel.errors import ConnectionFailedError
 from pegel.runtime.clock import RealClock
 from pegel.runtime.network import RealNetwork
-from tests.support.fake_broker import FakeCluster
-from tests.support.node import NodeUnderTest, run
 
 # No test waits for so long: a wrong port is reported at once.
 _TIMEOUT = 1000.0

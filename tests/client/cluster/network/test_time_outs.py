@@ -10,6 +10,7 @@ from typing import Any
 
 import pytest
 
+from dev.support.fake_broker import FakeBroker, FakeCluster, Fault
 from pegel.client import AsyncClient
 from pegel.cluster.cluster import Cluster
 from pegel.cluster.network.connection import Connection
@@ -22,7 +23,6 @@ from pegel.protocol.messages.offset_commit import OffsetCommitRequest, OffsetCom
 from pegel.runtime.clock import RealClock
 from pegel.runtime.network import RealNetwork
 from pegel.types import TopicPartition
-from tests.support.fake_broker import FakeBroker, FakeCluster, Fault
 
 # Far longer than the timeouts below: a call that waits for one of these fails by ``_PATIENCE``.
 _OPTIONS = ClientOptions(request_timeout=120.0, topic_grace=120.0)

@@ -11,10 +11,7 @@ from pathlib import Path
 import pytest
 
 import pegel
-from pegel.runtime.certificates import present, trust
-from pegel.runtime.encryption import EncryptedNetwork
-from pegel.runtime.network import RealNetwork
-from tests.support.certificates import (
+from dev.support.certificates import (
     ALICE,
     AUTHORITY,
     ELSEWHERE,
@@ -23,7 +20,10 @@ from tests.support.certificates import (
     OTHER_AUTHORITY,
     STRANGER,
 )
-from tests.support.fake_broker import FakeCluster
+from dev.support.fake_broker import FakeCluster
+from pegel.runtime.certificates import present, trust
+from pegel.runtime.encryption import EncryptedNetwork
+from pegel.runtime.network import RealNetwork
 from tests.tools.cli.harness import pegel as command
 
 Chosen = bool | str | pegel.Tls | None

@@ -6,6 +6,7 @@ import random
 
 import pytest
 
+from dev.support.messages import make, versions_of
 from pegel.protocol.api_keys import APIS, ApiKey
 from pegel.protocol.codec import decode_response, encode_response
 from pegel.protocol.errors import ErrorCode
@@ -23,7 +24,6 @@ from pegel.protocol.record_batch import encode_batch
 from pegel.testing.suite.answers import api_named, error_named, is_question, refusal, spoil
 from pegel.testing.suite.gaps import Gaps
 from pegel.testing.suite.plan import Deed, Plan, Rule
-from tests.client.protocol.generate import make, versions_of
 
 CODE = ErrorCode.NOT_LEADER_OR_FOLLOWER
 

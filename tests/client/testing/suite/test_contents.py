@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 
+from dev.support.fake_broker import FakeBroker, FakeCluster
 from pegel import AsyncClient
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.messages.fetch import FetchResponse
@@ -12,7 +13,6 @@ from pegel.protocol.messages.metadata import MetadataResponse
 from pegel.protocol.schema import Message
 from pegel.testing.suite.contents import contents
 from pegel.testing.suite.leaders import leader_of
-from tests.support.fake_broker import FakeBroker, FakeCluster
 
 
 def test_a_leader_that_was_replaced_and_does_not_know_it_is_not_believed() -> None:

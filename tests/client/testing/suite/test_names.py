@@ -8,6 +8,7 @@ import re
 
 import pytest
 
+from dev.support.messages import all_messages, make, versions_of
 from pegel.consumer.group_protocol import (
     MemberSubscription,
     decode_assignment,
@@ -38,7 +39,6 @@ from pegel.protocol.messages.metadata import (
 from pegel.protocol.schema import Message, Struct
 from pegel.testing.suite.names import Names, RefusedError, rename_topics, why_not
 from pegel.types import TopicPartition
-from tests.client.protocol.generate import all_messages, make, versions_of
 
 NAMES = Names("mine-")
 

@@ -8,11 +8,11 @@ from pathlib import Path
 from typing import Any
 
 import pegel
+from dev.support.node import running_node
 from pegel.runtime import Clock
 from pegel_tools.addons.backups.create import Created, create
 from pegel_tools.addons.backups.pace import Progress
 from pegel_tools.addons.backups.stores import DirectoryStore
-from tests.support.node import running_node
 
 TIMEOUT = 120.0
 

@@ -10,8 +10,8 @@ from typing import Any
 import pytest
 
 import pegel
+from dev.support.node import NodeUnderTest, run
 from pegel_controller.config.broker_keys import STANDARD_AUTHORIZER
-from tests.support.node import NodeUnderTest, run
 
 etcd3gw = pytest.importorskip("etcd3gw")
 ROOT = pegel.Scram512("root", "s")

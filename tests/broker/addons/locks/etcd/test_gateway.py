@@ -10,6 +10,7 @@ from typing import Any
 
 import pytest
 
+from dev.support.node import NodeUnderTest, run
 from pegel.metrics import http
 from pegel.protocol.messages.state_transaction import (
     StateOperation,
@@ -22,7 +23,6 @@ from pegel_broker.addons.locks.etcd.caller import Caller
 from pegel_broker.addons.locks.etcd.errors import Code, EtcdError
 from pegel_broker.addons.locks.etcd.writing import written
 from tests.broker.network.test_quotas import limit
-from tests.support.node import NodeUnderTest, run
 
 
 def b64(text: str) -> str:

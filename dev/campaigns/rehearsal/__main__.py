@@ -1,0 +1,90 @@
+"""Goes through the stories in ``steps`` under load; no acknowledged record may be missing."""
+
+from __future__ import annotations
+
+import argparse
+import asyncio
+import signal
+import subprocess
+import sys
+import tempfile
+from collections.abc import Callable, Sequence
+from pathlib import Path
+
+import pegel
+from dev.campaigns.rehearsal.hosts import TIMEOUT, Hosts, make_base, why_not
+from dev.campaigns.rehearsal.steps import ADDED, FIRST, STORIES, Operator
+from dev.support.load import Load
+from pegel_bench.chaos.releases import RELEASES, missing
+
+ROOT = Path(__file__).parents[3]
+PARTITIONS = 3
+Step = Callable[[Operator], None]
+
+
+def build(source: str, folder: Path, wheels: Path) -> Path:
+    """The wheel of ``source``. What it needs on the hosts' Python is put into ``wheels``."""
+    pip = [sys.executable, "-m", "pip", "--quiet"]
+    subprocess.run([*pip, "wheel", "--no-deps", "--wheel-dir", folder, source], check=True)
+    (wheel,) = folder.iterdir()
+    for_hosts = "--python-version=3.11", "--only-binary=:all:"
+    subprocess.run([*pip, "download", *for_hosts, "--dest", wheels, wheel], check=True)
+    return wheel
+
+
+def take(step: Step, operator: Operator) -> None:
+    print(f"  {step.__name__.replace('_', ' ')}", flush=True)
+    step(operator)
+    operator.wait_until_healthy()
+
+
+async def under_load(steps: Sequence[Step], operator: Operator) -> None:
+    password = (operator.folder / "admin.password").read_text().strip()
+    async with pegel.AsyncClient(
+        "broker-1:9092,broker-2:9092,broker-3:9092",
+        tls=str(operator.folder / "authority.pem"),
+        credentials=pegel.Scram512("admin", password),
+    ) as client:
+        await client.admin.create_topic("orders", partitions=PARTITIONS, timeout=TIMEOUT)
+        async with Load(client, "orders", PARTITIONS) as load:
+            for step in steps:
+                await asyncio.to_thread(take, step, operator)
+                await load.acknowledged(100)
+        wrong = await load.missing()
+        assert not wrong, wrong
+        print(f"  all {sum(load.sent):,} acknowledged records are there, once and in order")
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--story", choices=STORIES, help="only this one")
+    parser.add_argument("--base", type=Path, default=ROOT / ".tools" / "debian")
+    options = parser.parse_args()
+    commit = RELEASES["format-3"]
+    if reason := why_not() or missing(commit):
+        print(f"skipped: it {reason}")
+        return
+    signal.signal(signal.SIGTERM, signal.default_int_handler)
+    print("preparing Debian and the packages; the first time, this takes minutes", flush=True)
+    make_base(options.base)
+    with tempfile.TemporaryDirectory(prefix="pegel-rehearsal-") as name:
+        scratch = Path(name)
+        old = build(f"git+{ROOT.as_uri()}@{commit}", scratch / "old", scratch / "wheels")
+        new = build(str(ROOT), scratch / "new", scratch / "wheels")
+        for story in [options.story] if options.story else STORIES:
+            print(f"{story}:", flush=True)
+            hosts = Hosts(
+                options.base.resolve(), scratch / "wheels", scratch / story, range(1, ADDED + 1)
+            )
+            try:
+                hosts.boot(*FIRST)
+                operator = Operator(hosts, scratch / story, old, new)
+                first, *others = STORIES[story]
+                take(first, operator)
+                asyncio.run(under_load(others, operator))
+            finally:
+                hosts.close()
+
+
+if __name__ == "__main__":
+    main()

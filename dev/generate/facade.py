@@ -1,0 +1,576 @@
+"""Writes ``client/pegel/sync`` from the asynchronous classes: ``make facade``.
+
+Each public method becomes one with the same name, parameters, types and docstring, which runs
+the asynchronous one in the client's own thread. What differs by nature stands in ``BODIES``.
+"""
+
+from __future__ import annotations
+
+import ast
+import re
+import subprocess
+import sys
+from dataclasses import dataclass
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[2]
+CLIENT = ROOT / "client" / "pegel"
+TARGET = CLIENT / "sync"
+
+
+@dataclass(frozen=True)
+class Facade:
+    """One class to write; ``sources`` are the files of the class and of its bases."""
+
+    target: str
+    name: str
+    inner: str
+    sources: tuple[str, ...]
+    summary: str
+    extra_imports: str = ""
+
+
+FACADES = (
+    Facade(
+        "admin.py", "Admin", "admin.admin.Admin",
+        ("admin/admin.py", "admin/features.py", "admin/groups.py", "admin/quorum.py",
+         "admin/quotas.py", "admin/reassignments.py", "admin/records.py", "admin/rights.py",
+         "admin/transactions.py", "admin/users.py"),
+        "Admin calls of one client",
+    ),
+    Facade(
+        "producer.py", "Producer", "producer.producer.Producer", ("producer/producer.py",),
+        "Writes records",
+        "from pegel.sync.consumer import Consumer\n"
+        "from pegel.sync.handover import handover\n"
+        "from pegel.sync.portal import Pending, PendingCall\n"
+        "from pegel.sync.transaction import Transaction\n",
+    ),
+    Facade(
+        "transaction.py", "Transaction", "producer.transaction.Transaction",
+        ("producer/transaction.py",), "The block that is one transaction",
+    ),
+    Facade(
+        "consumer.py", "Consumer", "consumer.consumer.Consumer", ("consumer/consumer.py",),
+        "Reads records",
+        "import threading\nfrom collections.abc import Iterator\n"
+        "from pegel.consumer.cursor import Reader\n",
+    ),
+    Facade(
+        "queue.py", "Queue", "consumer.queue.queue.Queue", ("addons/queues/queue.py",),
+        "Jobs for one worker",
+        "from collections.abc import Iterator\nfrom pegel.addons.queues.loop import JobIterator\n",
+    ),
+    Facade(
+        "loss.py", "Loss", "cluster.state.ownership.Loss", ("addons/locks/ownership.py",),
+        "The news that a lock may be lost,",
+    ),
+    Facade(
+        "ownership.py", "Ownership", "cluster.state.ownership.Ownership",
+        ("addons/locks/ownership.py",),
+        "What the owner of a lock has,",
+        "from pegel.sync.loss import Loss\n",
+    ),
+    Facade(
+        "lock.py", "Lock", "cluster.state.lock.Lock",
+        ("addons/locks/exclusive.py", "addons/locks/lock.py"),
+        "A lock that at most one program or thread has at a time,",
+        "from pegel.sync.ownership import Ownership\n",
+    ),
+    Facade(
+        "election.py", "Election", "cluster.state.election.Election",
+        ("addons/locks/exclusive.py", "addons/locks/election.py"),
+        "An office that one of several candidates has at a time,",
+        "from collections.abc import Iterator\nfrom pegel.addons.locks.election import Leader\n"
+        "from pegel.sync.ownership import Ownership\n",
+    ),
+    Facade(
+        "state.py", "State", "cluster.state.state.State", ("addons/locks/state.py",),
+        "Small values that all programs of a cluster see,",
+        "from collections.abc import Iterator\nfrom pegel.sync.ownership import Ownership\n",
+    ),
+    Facade(
+        "client.py", "Client", "client.AsyncClient", ("client.py",), "A client of one cluster",
+        "from dataclasses import replace\n"
+        "from pegel.runtime.sigterm import SIGTERM\n"
+        "from pegel.sync.admin import Admin\n"
+        "from pegel.sync.consumer import Consumer\n"
+        "from pegel.sync.election import Election\n"
+        "from pegel.sync.lock import Lock\n"
+        "from pegel.sync.producer import Producer\n"
+        "from pegel.sync.queue import Queue\n"
+        "from pegel.sync.state import State\n",
+    ),
+)  # fmt: skip
+
+TYPES = {
+    "AsyncIterator[ConsumerBatch[K, V]]": "Iterator[ConsumerBatch[K, V]]",
+    "AsyncIterator[ConsumerRecord[K, V]]": "Iterator[ConsumerRecord[K, V]]",
+    "AsyncGenerator[Leader | None, None]": "Iterator[Leader | None]",
+    "AsyncGenerator[StateChange, None]": "Iterator[StateChange]",
+    "AsyncGenerator[dict[str, bytes], None]": "Iterator[dict[str, bytes]]",
+    "Delivery": "Pending[RecordMetadata]",
+    "ManyDelivery": "Pending[SendResult]",
+}
+
+_ENTERED = """
+        def __enter__(self) -> Ownership:
+            inner = self._portal.take(self._inner.__aenter__, self._inner.abandon)
+            return Ownership(self._portal, inner)
+"""
+# What is not simply the asynchronous method run elsewhere.
+BODIES = {
+    "Client.__init__": '''
+        def __init__(
+            self,
+            bootstrap: str | Sequence[str] = "localhost:9092",
+            *,
+            credentials: Credentials | None = None,
+            tls: bool | str | Tls | None = None,
+            options: ClientOptions | None = None,
+        ) -> None:
+            # Nothing but this client runs on the portal's loop: no thread for heartbeats.
+            chosen = replace(options or ClientOptions(), heartbeat_thread=False)
+            inner = AsyncClient(bootstrap, credentials=credentials, tls=tls, options=chosen)
+            self._portal = Portal()
+            self._inner = inner
+            self.admin = Admin(self._portal, inner.admin)
+            self.state = State(self._portal, inner.state)
+    ''',
+    "Client.close": '''
+        def close(self) -> None:
+            DOC
+            if self._portal.foreign:
+                return
+            try:
+                with suppress(ClosedError):
+                    self._portal.call(self._inner.close())
+            finally:
+                self._portal.stop()
+    ''',
+    "Producer.send": '''
+        def send(
+            self,
+            topic: str,
+            value: V | None,
+            *,
+            key: K | None = None,
+            partition: int | None = None,
+            headers: Headers = (),
+            timestamp: int | None = None,
+            timeout: float | None = None,
+        ) -> RecordMetadata:
+            DOC
+            return self._portal.send(topic, value, key, partition, headers, timestamp, timeout)
+    ''',
+    "Producer.send_soon": '''
+        def send_soon(
+            self,
+            topic: str,
+            value: V | None,
+            *,
+            key: K | None = None,
+            partition: int | None = None,
+            headers: Headers = (),
+            timestamp: int | None = None,
+            on_delivery: OnDelivery | None = None,
+        ) -> Pending[RecordMetadata]:
+            DOC
+            if timestamp is None:
+                pending = self._portal.put(topic, value, key, partition, headers, on_delivery)
+                if pending is not None:
+                    return pending
+            return self._portal.send_soon(
+                topic, value, key, partition, headers, timestamp, on_delivery
+            )
+    ''',
+    "Producer.flush": '''
+        def flush(self, timeout: float | None = None) -> None:
+            DOC
+            return self._portal.call_within(timeout, self._inner.flush)
+    ''',
+    "Producer.close": '''
+        def close(self, timeout: float = _CLOSE_TIMEOUT) -> None:
+            DOC
+            left = self._portal.finish(timeout)
+            return self._portal.call(self._inner.close(left))
+    ''',
+    "Producer.__aexit__": '''
+        def __exit__(
+            self,
+            kind: type[BaseException] | None,
+            error: BaseException | None,
+            traceback: TracebackType | None,
+        ) -> None:
+            if not self._portal.foreign:  # in a fork's child, the block is still the parent's
+                self._portal.finish(_CLOSE_TIMEOUT)
+                self._portal.call(self._inner.__aexit__(kind, error, traceback))
+    ''',
+    "Consumer.stop": '''
+        def stop(self) -> None:
+            DOC
+            self._inner.stop()
+    ''',
+    "Queue.stop": '''
+        def stop(self) -> None:
+            DOC
+            self._inner.stop()
+    ''',
+    "Consumer.batches": '''
+        def batches(self) -> Iterator[ConsumerBatch[K, V]]:
+            DOC
+            loop = Reader()
+            try:
+                while (batch := self._portal.call(self._inner.read(None, loop))) is not None:
+                    yield batch
+            finally:
+                loop.has_ended = True
+    ''',
+    "Consumer.__aiter__": '''
+        def __iter__(self) -> Iterator[ConsumerRecord[K, V]]:
+            DOC
+            loop = Reader()
+            try:
+                while True:
+                    yield from loop.records  # without a way into the other thread
+                    yield self._portal.call(self._inner.next_record(loop))
+            except StopAsyncIteration:
+                return
+            finally:
+                loop.has_ended = True
+    ''',
+    "Consumer.__anext__": '''
+        def __next__(self) -> ConsumerRecord[K, V]:
+            DOC
+            with self._lock:  # several threads may take turns
+                record = self._inner.next_of_batch()
+                if record is not None:
+                    return record
+                try:
+                    return self._portal.call(self._inner.__anext__())
+                except StopAsyncIteration:
+                    raise StopIteration from None
+    ''',
+    "Queue.__aiter__": '''
+        def __iter__(self) -> Iterator[Job]:
+            return JobIterator(self._next_job)
+    ''',
+    "Queue.__anext__": '''
+        def __next__(self) -> Job:
+            DOC
+            return self._next_job(Loop())
+
+        def _next_job(self, loop: Loop) -> Job:
+            async def release(job: Job) -> None:
+                job.release()
+
+            try:
+                return self._portal.take(lambda: self._inner.next_job(loop), release)
+            except StopAsyncIteration:
+                raise StopIteration from None
+    ''',
+    "Queue.close": '''
+        def close(self) -> None:
+            DOC
+            self.__exit__(*sys.exc_info())
+    ''',
+    # What an owner has is read here: the news of its loss must not wait for another thread.
+    "Loss.is_set": '''
+        def is_set(self) -> bool:
+            DOC
+            return self._inner.is_set()
+    ''',
+    "Ownership.check": '''
+        def check(self) -> None:
+            DOC
+            self._inner.check()
+    ''',
+    "Ownership.time_left": '''
+        def time_left(self) -> float:
+            DOC
+            return self._inner.time_left()
+    ''',
+    "Ownership.__repr__": '''
+        def __repr__(self) -> str:
+            return repr(self._inner)
+    ''',
+    "Ownership.__init__": '''
+        def __init__(self, portal: Portal, inner: AsyncOwnership) -> None:
+            self._portal, self._inner = portal, inner
+            self.name, self.key, self.token = inner.name, inner.key, inner.token
+            self.lost = Loss(portal, inner.lost)
+    ''',
+    "Lock.__aenter__": _ENTERED,
+    "Election.__aenter__": _ENTERED,
+    "Lock.acquire": '''
+        def acquire(self, timeout: float | None = None) -> Ownership:
+            DOC
+            inner = self._portal.take(
+                lambda: self._inner.acquire(timeout), lambda taken: taken.release()
+            )
+            return Ownership(self._portal, inner)
+    ''',
+    "Election.campaign": '''
+        def campaign(self, timeout: float | None = None) -> Ownership:
+            DOC
+            inner = self._portal.take(
+                lambda: self._inner.campaign(timeout), lambda taken: taken.release()
+            )
+            return Ownership(self._portal, inner)
+    ''',
+    "State.__getitem__": '''
+        def __getitem__(self, key: str) -> bytes:
+            """The value of a key: ``client.state["feature/x"]``. Raises KeyError."""
+            return self._portal.call(self._inner[key])
+    ''',
+    "State.__contains__": '''
+        def __contains__(self, key: str) -> bool:
+            """Whether the key has a value: ``"feature/x" in client.state``."""
+            return self.get(key) is not None
+    ''',
+    "__aexit__": '''
+        def __exit__(
+            self,
+            kind: type[BaseException] | None,
+            error: BaseException | None,
+            traceback: TracebackType | None,
+        ) -> None:
+            if not self._portal.foreign:  # in a fork's child, the block is still the parent's
+                self._portal.call(self._inner.__aexit__(kind, error, traceback))
+    ''',
+    "Client.__aexit__": '''
+        def __exit__(
+            self,
+            kind: type[BaseException] | None,
+            error: BaseException | None,
+            traceback: TracebackType | None,
+        ) -> None:
+            if self._portal.foreign:  # the block goes on in a fork's child: it is the parent's
+                return
+            try:
+                with suppress(ClosedError):  # it may be closed already
+                    self._portal.call(self._inner.__aexit__(kind, error, traceback))
+            finally:
+                self._portal.stop()
+    ''',
+    "__aenter__": '''
+        def __enter__(self) -> NAME:
+            self._portal.call(self._inner.__aenter__())
+            return self
+    ''',
+}  # fmt: skip
+# Of use to this package alone.
+LEFT_OUT = {
+    "next_of_batch", "next_record", "read", "take_part", "__repr__", "delivery_timeout",
+    "partitions_now", "has_own_partitioner", "choose_now", "watch_arriving", "look_up",
+    "close_with_client", "put_row", "lose_row", "cancel_when_lost", "leave_block", "mark_set",
+    "mark_released", "on_gone", "abandon", "send_checked", "lender", "next_job",
+}  # fmt: skip
+# The asynchronous object behind one that is given.
+UNWRAPPED = {
+    "consumer": "None if consumer is None else consumer._inner",
+    "lock": "None if lock is None else lock._inner",
+}
+# Programs may check with ``isinstance`` whether something is a ``pegel.Consumer``.
+ONCE_ASYNC = {"Consumer", "Producer"}
+# These have synchronous classes of their own, which are returned instead.
+WRAPPED = {
+    "Admin", "Consumer", "Election", "Lock", "Ownership", "Producer", "Queue", "State",
+    "Transaction",
+}  # fmt: skip
+DUNDERS = {"__aenter__", "__aexit__", "__aiter__", "__anext__"}
+
+
+BASES = (
+    "Exclusive", "FeatureAdmin", "GroupAdmin", "QuorumAdmin", "QuotaAdmin", "ReassignmentAdmin",
+    "RecordAdmin", "RightsAdmin", "TransactionAdmin", "UserAdmin",
+)  # fmt: skip
+
+
+def _classes(facade: Facade) -> list[ast.ClassDef]:
+    wanted = {facade.inner.rsplit(".", 1)[1], *BASES}
+    found: list[ast.ClassDef] = []
+    for source in facade.sources:
+        tree = ast.parse((CLIENT / source).read_text())
+        found += [n for n in tree.body if isinstance(n, ast.ClassDef) and n.name in wanted]
+    return found
+
+
+def _imports(facade: Facade) -> str:
+    lines: list[str] = []
+    for source in facade.sources:
+        for node in ast.parse((CLIENT / source).read_text()).body:
+            if isinstance(node, ast.Import):
+                lines.append(ast.unparse(node))
+            elif isinstance(node, ast.ImportFrom) and node.module != "__future__":
+                for alias in node.names:
+                    if alias.name not in WRAPPED:
+                        lines.append(f"from {node.module} import {ast.unparse(alias)}")
+    return "\n".join(dict.fromkeys(lines))
+
+
+def _constants(facade: Facade) -> str:
+    """Types and defaults of the module that signatures name."""
+    text = "".join(ast.unparse(c) for c in _classes(facade))
+    lines: list[str] = []
+    for source in facade.sources:
+        for node in ast.parse((CLIENT / source).read_text()).body:
+            if isinstance(node, ast.Assign) and isinstance(node.targets[0], ast.Name):
+                name = node.targets[0].id
+                if name in {"Offsets", "_CLOSE_TIMEOUT"} and name in text:
+                    lines.append(ast.unparse(node))
+    return "\n".join(lines)
+
+
+def _arguments(function: ast.FunctionDef | ast.AsyncFunctionDef) -> str:
+    args = function.args
+    parts = [_value(a.arg) for a in args.args[1:]]
+    if args.vararg is not None:
+        parts.append(f"*{args.vararg.arg}")
+    parts += [f"{a.arg}={_value(a.arg)}" for a in args.kwonlyargs]
+    return ", ".join(parts)
+
+
+def _value(name: str) -> str:
+    if name.startswith("on_"):
+        return f"self._portal.hook({name})"
+    return UNWRAPPED.get(name, name)
+
+
+def without_asyncio(doc: str) -> str:
+    """A docstring whose examples work here as well."""
+    return re.sub(r"async (with|for)\b|await ", lambda found: found[1] or "", doc)
+
+
+def _parameters(facade: Facade) -> str:
+    """Of its type: those of keys and values, where it has any."""
+    return "[K, V]" if facade.name in ONCE_ASYNC else ""
+
+
+def _method(facade: Facade, function: ast.FunctionDef | ast.AsyncFunctionDef) -> str:
+    name = function.name
+    doc = ast.get_docstring(function, clean=False)
+    if doc is not None:
+        doc = without_asyncio(doc)
+    own = BODIES.get(f"{facade.name}.{name}") or BODIES.get(name)
+    if own is not None:
+        lines = own.replace("NAME", facade.name + _parameters(facade)).strip("\n").splitlines()
+        text = "\n".join(line[4:] for line in lines).rstrip()
+        return text.replace("DOC", f'"""{doc}"""')
+    result = ast.unparse(function.returns) if function.returns is not None else "None"
+    result = TYPES.get(result, result)
+    head = f"def {name}({ast.unparse(function.args)}) -> {result}:"
+    if doc is not None:
+        head += f'\n        """{doc}"""'
+    is_property = any(ast.unparse(d) == "property" for d in function.decorator_list)
+    call = f"self._inner.{name}({_arguments(function)})"
+    if is_property:
+        body = f"return self._portal.run(lambda: self._inner.{name})"
+        return f"    @property\n    {head}\n        {body}"
+    if isinstance(function, ast.AsyncFunctionDef):
+        if result.startswith("Iterator"):
+            body = f"return self._portal.iterate({call})"
+        elif result.startswith("Pending"):
+            body = (
+                f"inner = self._portal.call({call})\n"
+                "        return PendingCall(self._portal.portal, inner, lambda: inner.done)"
+            )
+        elif name == "work":  # only the caller's thread may be the one that gets signals
+            body = f"with SIGTERM.watched():\n            return self._portal.call({call})"
+        elif facade.name == "Producer" and "timeout=timeout" in call:
+            call = call.replace("timeout=timeout", "timeout=left")
+            body = f"return self._portal.call_within(timeout, lambda left: {call})"
+        else:
+            body = f"return self._portal.call({call})"
+    else:
+        given = _arguments(function)
+        body = f"self._portal.run(self._inner.{name}{', ' if given else ''}{given})"
+        kind = result.split("[")[0]
+        body = f"return {kind}(self._portal, {body})" if kind in WRAPPED else f"return {body}"
+    return f"    {head}\n        {body}"
+
+
+def generate(facade: Facade) -> str:
+    """The module's text, not yet formatted."""
+    module, inner = facade.inner.rsplit(".", 1)
+    methods: list[str] = []
+    names: set[str] = set()
+    for cls in _classes(facade):
+        for node in cls.body:
+            if not isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef):
+                continue
+            public = not node.name.startswith("_") or node.name in DUNDERS
+            wanted = f"{facade.name}.{node.name}" in BODIES or (
+                public and node.name not in LEFT_OUT
+            )
+            if wanted and node.name not in names:
+                names.add(node.name)
+                methods.append(_method(facade, node))
+    if facade.name != "Client" and "__init__" not in names:
+        caller = "Caller" if facade.name == "Transaction" else "Portal"
+        inner_type = f"Async{facade.name}{_parameters(facade)}"
+        portal = "handover(portal, inner)" if facade.name == "Producer" else "portal"
+        methods.insert(
+            0,
+            (
+                f"    def __init__(self, portal: {caller}, inner: {inner_type}) -> None:\n"
+                f"        self._portal, self._inner = {portal}, inner"
+                + ("\n        self._lock = threading.Lock()" if facade.name == "Consumer" else "")
+            ),
+        )
+    alias = f" as Async{facade.name}" if facade.name != "Client" else ""
+    return "\n".join(
+        [
+            f'"""``{facade.name}``, synchronous. Generated by ``make facade``: do not edit."""',
+            "",
+            "from __future__ import annotations",
+            "",
+            "from abc import ABC",
+            "from contextlib import suppress",
+            _imports(facade),
+            f"from pegel.{module} import {inner}{alias}",
+            "from pegel.errors import ClosedError",
+            "from pegel.sync.portal import Caller, Portal",
+            facade.extra_imports,
+            "",
+            _constants(facade),
+            "",
+            f"class {facade.name}{'(ABC, Generic[K, V])' if facade.name in ONCE_ASYNC else ''}:",
+            f'    """{facade.summary} without asyncio, from any thread.',
+            "",
+            f"    Same names and types as ``pegel.{facade.inner}``, whose words hold here too.",
+            '    """',
+            "",
+            "\n\n".join(methods),
+            "",
+            f"{facade.name}.register(Async{facade.name})" if facade.name in ONCE_ASYNC else "",
+        ]
+    )
+
+
+def formatted(text: str, path: Path) -> str:
+    """As ``make format`` would leave it, without imports that are not used."""
+    for command in (
+        ["check", "--fix-only", "--quiet", "--select", "F401,I"],
+        ["format", "--quiet"],
+    ):
+        text = subprocess.run(
+            [sys.executable, "-m", "ruff", *command, "--stdin-filename", str(path), "-"],
+            input=text,
+            text=True,
+            capture_output=True,
+            check=True,
+            cwd=ROOT,
+        ).stdout
+    return text
+
+
+def main() -> None:
+    for facade in FACADES:
+        path = TARGET / facade.target
+        path.write_text(formatted(generate(facade), path))
+        print(f"wrote {path.relative_to(ROOT)}")
+
+
+if __name__ == "__main__":
+    main()

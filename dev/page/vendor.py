@@ -1,0 +1,80 @@
+"""Brings the libraries of the live page from npm: ``make page-libraries``.
+
+They are served as they come, but for the names that modules call each other by: a browser without a
+build step finds only files.
+"""
+
+from __future__ import annotations
+
+import json
+import subprocess
+import tarfile
+import tempfile
+from dataclasses import dataclass
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[2]
+TARGET = ROOT / "client" / "pegel" / "page" / "assets" / "vendor"
+
+
+@dataclass(frozen=True)
+class Library:
+    """``files``: by its name there, its name here. ``replaced``: text by text."""
+
+    package: str
+    files: dict[str, str]
+    replaced: tuple[tuple[str, str], ...] = ()
+    appended: str = ""
+
+
+LIBRARIES = (
+    Library(
+        "preact",
+        {"dist/preact.mjs": "preact.js", "hooks/dist/hooks.mjs": "hooks.js"},
+        (('from"preact"', 'from"./preact.js"'),),
+    ),
+    Library("htm", {"dist/htm.mjs": "htm.js"}),
+    Library(
+        "uplot",
+        {"dist/uPlot.iife.min.js": "uplot.js", "dist/uPlot.min.css": "uplot.css"},
+        appended="\nexport default uPlot;\n",
+    ),
+)
+
+
+def bring(library: Library) -> str:
+    """Write its files and its licence; the version."""
+    with tempfile.TemporaryDirectory() as folder:
+        subprocess.run(
+            ["npm", "pack", "--silent", library.package],
+            cwd=folder,
+            check=True,
+            stdout=subprocess.DEVNULL,
+        )
+        (archive,) = Path(folder).glob("*.tgz")
+        with tarfile.open(archive) as packed:
+            packed.extractall(folder, filter="data")
+        package = Path(folder) / "package"
+        version = str(json.loads((package / "package.json").read_text())["version"])
+        for source, name in library.files.items():
+            lines = (package / source).read_text().splitlines()
+            text = "\n".join(x for x in lines if not x.startswith("//# sourceMappingURL")) + "\n"
+            for old, new in library.replaced:
+                text = text.replace(old, new)
+            if name.endswith(".js"):
+                text += library.appended
+            (TARGET / name).write_text(text)
+        (licence,) = [p for p in package.iterdir() if p.name.lower().startswith("licen")]
+        (TARGET / f"{library.package}.LICENSE.txt").write_text(licence.read_text())
+        return version
+
+
+def main() -> None:
+    TARGET.mkdir(parents=True, exist_ok=True)
+    versions = {library.package: bring(library) for library in LIBRARIES}
+    (TARGET / "versions.json").write_text(json.dumps(versions, indent=1) + "\n")
+    print(", ".join(f"{name} {version}" for name, version in versions.items()))
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,238 @@
+"""A cluster of simulated machines and its clients, for faults to act on and checks to inspect."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable, Coroutine, Iterator
+from dataclasses import dataclass, field
+from random import Random
+from typing import Any
+
+import pegel
+from dev.simulation.cluster.kernel import Scheduler, SimLoop, Trace, bury
+from dev.simulation.cluster.machine import Machine, NodeMachine
+from dev.simulation.cluster.marks import Changed
+from dev.simulation.cluster.network import Network
+from pegel.config import ClientOptions
+from pegel.testing.delivery import History
+from pegel_broker.config.node_config import NodeConfig
+from pegel_broker.node.node import Node
+from pegel_broker.replication.partition.replica import LocalReplica
+from pegel_controller.metadata import MetadataImage
+
+CLIENT_PORT, CONTROLLER_PORT = 9092, 9093
+_NOTHING = MetadataImage()
+
+
+@dataclass(frozen=True, slots=True)
+class Shape:
+    """The kind of cluster that a seed has."""
+
+    nodes: int = 3
+    flush_each: bool = False  # flush.messages=1: any node may lose power
+    lag_ms: int = 4_000
+    settings: dict[str, str] = field(default_factory=dict)
+    drift: float = 0.0  # clock rates differ by up to this share
+    latency: tuple[float, float] = (0.0001, 0.0006)
+    power_victim: int = 1  # without flush_each, the only node that may lose power
+    racks: tuple[str, ...] = ()  # nodes get them in turn
+
+
+class Cluster:
+    """Nodes are numbered from 1; ``nodes[n]`` is the machine of node n."""
+
+    def __init__(self, seed: int, shape: Shape, trace: Trace | None = None) -> None:
+        self.seed = seed
+        self.shape = shape
+        self.trace = trace or Trace()
+        self.scheduler = Scheduler(self.trace)
+        self.network = Network(self.scheduler, Random(f"{seed}-network"))
+        self.network.latency = shape.latency
+        self.history = History()
+        self.violations: list[str] = []
+        # The latest epoch assigned to each transactional producer, by producer id.
+        self.producer_epochs: dict[int, int] = {}
+        self.changed = Changed()  # since the last check
+        self.healed = False  # the faults have ended
+        self.disks_replaced = False
+        # When a connection last broke without one of its ends being notified.
+        self.half_open_at = float("-inf")
+        self.voter_changes: list[asyncio.Task[None]] = []  # started by operators
+        self.work_ends = False  # workloads finish what they are doing, and stop
+        # Called after each step while ``complete`` advances the time.
+        self.look: Callable[[set[SimLoop]], None] | None = None
+        self.nodes: dict[int, NodeMachine] = {}
+        self.clients: dict[str, Machine] = {}
+        random = Random(f"{seed}-cluster")
+        ids = range(1, shape.nodes + 1)
+        controllers = {n: (f"n{n}", CONTROLLER_PORT) for n in ids[:3]}
+        self.controllers = tuple(controllers)
+        settings = {
+            "replica.lag.time.max.ms": str(shape.lag_ms),
+            "offsets.topic.num.partitions": "2",
+            "transaction.state.log.num.partitions": "2",
+            "group.consumer.session.timeout.ms": "6000",
+            "group.consumer.heartbeat.interval.ms": "500",
+            "group.consumer.assignment.interval.ms": "100",
+            "group.share.min.record.lock.duration.ms": "1000",
+            "group.share.record.lock.duration.ms": "4000",
+            "share.coordinator.state.topic.num.partitions": "2",
+            # The internal topics are compacted during the faults, in passes of a few keys each.
+            "offsets.topic.segment.bytes": "1500",
+            "transaction.state.log.segment.bytes": "1500",
+            "share.coordinator.state.topic.segment.bytes": "1500",
+            "log.cleaner.backoff.ms": "2000",
+            "log.cleaner.dedupe.buffer.size": "200",
+            **shape.settings,
+        }
+        if shape.flush_each:  # internal topics too
+            settings["log.flush.interval.messages"] = "1"
+        for n in ids:
+            roles = frozenset({"broker", "controller"} if n in controllers else {"broker"})
+            config = NodeConfig(
+                n,
+                "/data",
+                controllers,
+                roles,
+                listen=(f"n{n}", CLIENT_PORT),
+                settings=settings,
+                rack=shape.racks[(n - 1) % len(shape.racks)] if shape.racks else None,
+            )
+            machine = NodeMachine(self.scheduler, self.network, config, seed, self.note)
+            machine.clock.rate = 1.0 + shape.drift * (random.random() - 0.5)
+            self.nodes[n] = machine
+
+    @property
+    def now(self) -> float:
+        return self.scheduler.now
+
+    @property
+    def bootstrap(self) -> str:
+        return ",".join(f"n{n}:{CLIENT_PORT}" for n in self.nodes)
+
+    def note(self, text: str) -> None:
+        self.trace.add(self.now, text)
+
+    def may_lose_power(self, machine: NodeMachine) -> bool:
+        """Without a sync for each batch, fewer than min.insync.replicas nodes may lose power."""
+        return self.shape.flush_each or machine.config.node_id == self.shape.power_victim
+
+    @property
+    def may_lose_one_copy(self) -> bool:
+        """Whether records in sync on only one node may be lost, with its disk or page cache."""
+        return self.disks_replaced or (
+            not self.shape.flush_each and any(m.lost_power for m in self.nodes.values())
+        )
+
+    def fail(self, text: str) -> None:
+        """Report a violated guarantee."""
+        self.note(f"VIOLATION {text}")
+        self.violations.append(f"{text} (at {self.now:.3f} s)")
+
+    # -- clients
+
+    def new_machine(self, name: str) -> Machine:
+        return Machine(self.scheduler, self.network, name, self.seed)
+
+    def client(self, name: str) -> tuple[SimLoop, pegel.AsyncClient, Random]:
+        """A client process on its own machine."""
+        machine = self.clients.get(name)
+        if machine is None:
+            machine = self.clients[name] = self.new_machine(name)
+        loop = machine.new_loop()
+        client = pegel.AsyncClient(
+            self.bootstrap,
+            options=ClientOptions(client_id=name, request_timeout=5.0, connect_timeout=2.0),
+            network=self.network.for_process(loop, name),
+            clock=machine.clock,
+            rng=Random(f"{self.seed}-{loop.name}"),
+        )
+        return loop, client, Random(f"{self.seed}-{loop.name}-work")
+
+    def complete(self, loop: SimLoop, work: Coroutine[Any, Any, Any], within: float) -> Any:
+        """Advance the time until ``work`` is done, and return its result.
+
+        Raises:
+            TimeoutError: it is not done after ``within`` simulated seconds.
+        """
+        task = loop.start(work)
+        end = self.now + within
+        while not task.done():
+            if self.now >= end:
+                raise TimeoutError(f"not done within {within:g} simulated seconds")
+            self.scheduler.run_until(self.now + 0.02, self.look)
+        return task.result()
+
+    # -- state for checks and faults
+
+    def running(self) -> Iterator[tuple[int, Node]]:
+        """Nodes whose process exists, paused or not."""
+        for n, machine in self.nodes.items():
+            if machine.node is not None:
+                yield n, machine.node
+
+    def active_controller(self) -> int | None:
+        """The controller with the highest term among those that consider themselves active."""
+        found = [
+            (node.controller.raft.term, n)
+            for n, node in self.running()
+            if node.controller is not None and node.controller.active
+        ]
+        return max(found)[1] if found else None
+
+    def voters(self) -> tuple[int, ...]:
+        """The voting controllers, according to the active one; none if there is none.
+
+        There are none either until a change of the voters is committed: between two and three
+        voters, it may need a node that the others could spare afterwards. Excludes a node that runs
+        with a different directory than the one that has the vote.
+        """
+        active = self.active_controller()
+        node = None if active is None else self.nodes[active].node
+        if node is None or node.controller is None:
+            return ()
+        raft = node.controller.raft._require()
+        members = raft.membership
+        if members != raft.membership_at(raft.log.commit_index):
+            return ()
+
+        def has_vote(n: int) -> bool:
+            other = self.nodes[n].node
+            if other is None or other.controller is None or not other.controller.raft.running:
+                return True
+            return members.is_voter(n, other.controller.status().directory)
+
+        return tuple(filter(has_vote, members.voters))
+
+    def known_voters(self) -> Iterator[frozenset[int]]:
+        """Who votes, as each running controller knows it; that may be about to change."""
+        for _, node in self.running():
+            if node.controller is not None and node.controller.raft.running:
+                yield frozenset(node.controller.raft._require().membership.voters)
+
+    def image(self) -> MetadataImage:
+        """The latest committed metadata known to any running controller."""
+        newest = _NOTHING
+        for machine in self.nodes.values():
+            node = machine.node
+            if node is not None and node.controller is not None:
+                image = node.controller.image
+                if image.index > newest.index or newest is _NOTHING:
+                    newest = image
+        return newest
+
+    def replica(self) -> Iterator[tuple[int, LocalReplica]]:
+        for n, node in self.running():
+            if node.replicas is not None:
+                for replica in node.replicas.all_replicas():
+                    yield n, replica
+
+    def problems(self) -> list[str]:
+        """Unhandled exceptions in any process."""
+        machines = [*self.nodes.values(), *self.clients.values()]
+        return [problem for machine in machines for problem in machine.problems()]
+
+    def close(self) -> None:
+        machines = [*self.nodes.values(), *self.clients.values()]
+        bury(loop for machine in machines for loop in machine.graveyard)
+        self.scheduler.close()

@@ -1,0 +1,447 @@
+"""The test that detects the absence of each safeguard, faster and more reliably than seeds."""
+
+from __future__ import annotations
+
+_DIVERGENCE = "tests/broker/replication/test_divergence.py"
+_BELOW_MIN_ISR = "test_the_high_watermark_does_not_advance_below_min_isr"
+_FAULTS = "tests/broker/log/test_faults.py"
+_FAILED_SYNC = "test_after_a_failed_sync_the_log_directory_is_offline"
+_CONTROLLER = "tests/controller/control/test_controller.py"
+_RECOVERY = "tests/controller/control/test_recovery.py"
+_ON_DISK = (
+    "tests/broker/replication/test_acknowledging.py::"
+    "test_acks_all_means_that_every_in_sync_replica_has_the_record_on_disk"
+)
+_WRITERS = "tests/broker/replication/test_writers.py"
+_EARLIER_LIFE = "test_requests_and_fetches_of_an_earlier_incarnation_are_ignored"
+_MINIMUM = "tests/controller/control/test_minimum.py"
+_PRODUCER = "tests/client/producer/test_producer.py"
+_CLEANUP = "tests/broker/coordinator/group/test_cleanup.py"
+_OPEN_OFFSETS = "tests/broker/coordinator/group/test_transactions.py"
+_CONSUMER_GROUPS = "tests/broker/coordinator/group/test_consumer_groups.py"
+_TRANSACTIONS = "tests/broker/coordinator/transaction/test_promises.py"
+_COMPARES = "test_alter_partition_rejects_outdated_epochs"
+_MOVES = "tests/controller/control/test_reassignment.py"
+_FOLLOWER_LINKS = "tests/broker/replication/test_follower_links.py"
+_STANDING = "tests/broker/replication/test_follower_fetch.py"
+_CUTS = "tests/system/simulation/test_links.py"
+_STORIES = "tests/system/simulation/test_scripted.py"
+_SHARED_STATE = "tests/controller/control/test_shared_state.py"
+_SESSION = "test_a_session_ends_with_its_keys_unless_it_is_renewed"
+BY_TESTS = {
+    "an empty replica is not mistaken for the one that was there before": (
+        f"{_MOVES}::test_a_replica_that_returns_empty_does_not_count_as_its_predecessor"
+    ),
+    "a delayed fetch of a follower does not hold back the high watermark": (
+        f"{_STANDING}::test_a_delayed_request_does_not_hold_back_the_high_watermark"
+    ),
+    "a late request from before a follower's restart is ignored": (
+        "tests/broker/replication/test_partition.py::test_fetches_from_before_a_restart_are_ignored"
+    ),
+    "a follower requests discarded records again, even at the same offset": (
+        "tests/broker/replication/test_fetcher_session.py::"
+        "test_discarded_records_are_requested_again_at_the_same_offset"
+    ),
+    "a follower that its leader does not know yet has to ask again": (
+        f"{_STANDING}::test_a_follower_unknown_to_the_leader_has_to_retry"
+    ),
+    "a follower replaces a connection without responses": (
+        f"{_CUTS}::test_a_cut_between_two_brokers_delays_writes_for_seconds_and_none_after_the_repair[13]"
+    ),
+    "a controller replaces a connection without responses": (
+        f"{_CUTS}::test_a_controller_is_reachable_at_once_after_a_cut[9]"
+    ),
+    "no more requests are sent on a connection with an overdue response": (
+        "tests/client/cluster/network/test_time_outs.py::"
+        "test_after_a_timeout_a_broker_gets_a_new_connection"
+    ),
+    "a follower that is cut off leaves the ISR before replica.lag.time.max.ms": (
+        f"{_FOLLOWER_LINKS}::test_a_disconnected_follower_is_removed_sooner_than_a_slow_one"
+    ),
+    "a follower that cannot write leaves the ISR at once": (
+        f"{_STORIES}::test_writes_do_not_wait_for_a_follower_that_cannot_write[write]"
+    ),
+    "a follower that acks=all needs does not leave the ISR early": (
+        f"{_FOLLOWER_LINKS}::test_no_follower_needed_for_min_isr_is_removed_early"
+    ),
+    "a leader that was paused does not mistake its followers for disconnected": (
+        f"{_FOLLOWER_LINKS}::test_a_leader_that_was_paused_does_not_give_up_its_followers"
+    ),
+    "a follower with a slow disk still shows that it is alive": (
+        f"{_CUTS}::test_a_follower_with_a_slow_disk_does_not_count_as_disconnected"
+    ),
+    "a follower with an unstable link rejoins the ISR later each time": (
+        f"{_FOLLOWER_LINKS}::test_a_link_that_fails_repeatedly_is_trusted_later_each_time"
+    ),
+    "a leader accepts writes only while it has a lease": (
+        "tests/broker/replication/test_lease.py::test_a_leader_accepts_writes_until_its_lease_expires"
+    ),
+    "acks=all waits for the high watermark": _ON_DISK,
+    "the event loop does not write while the disk queue is writing": (
+        "tests/broker/log/test_at_once.py::test_queued_writes_come_first"
+    ),
+    "the high watermark never moves back": (
+        "tests/broker/replication/test_partition.py::"
+        "test_the_high_watermark_is_the_lowest_end_and_never_decreases"
+    ),
+    "a replica that is being added to the ISR already counts (maximal ISR)": (
+        f"{_DIVERGENCE}::test_an_unconfirmed_isr_expansion_counts_for_the_high_watermark[refused]"
+    ),
+    "a leader counts only records that are on its own disk": _ON_DISK,
+    "a follower acknowledges only records that are on its disk": _ON_DISK,
+    "a retried batch is not written twice": (
+        "tests/broker/log/test_cores.py::test_retries_of_the_last_five_batches_are_recognized"
+    ),
+    "no batch overtakes one that its producer has to retry": (
+        "tests/broker/replication/test_retried_batches.py::"
+        "test_no_batch_overtakes_one_that_was_rejected_without_a_lease[a new producer]"
+    ),
+    "a new leader does not mistake a producer's second batch for its first": (
+        "tests/broker/replication/test_retried_batches.py::"
+        "test_the_second_batch_is_not_accepted_while_the_old_leader_may_have_the_first"
+    ),
+    "followers learn the sequence numbers of producers": (
+        "tests/broker/replication/test_acknowledging.py::test_the_next_leader_recognizes_a_retry"
+    ),
+    "a restarted replica knows the sequence numbers of producers": (
+        "tests/broker/log/test_compaction.py::"
+        "test_a_producers_last_batch_is_kept_for_its_sequence_number"
+    ),
+    "a replica joins the ISR only after it has caught up": (
+        "tests/broker/replication/test_partition.py::test_a_follower_with_all_committed_records_joins_the_isr"
+    ),
+    "only a refused connection proves that a process is dead, not a timeout": (
+        "tests/controller/node/test_port_probe.py::test_only_a_refused_connection_proves_that_a_process_is_dead"
+    ),
+    "a broker's session lasts longer than its lease": (
+        f"{_CONTROLLER}::test_an_unresponsive_leader_is_not_replaced_before_its_lease_expires"
+    ),
+    "a follower deletes no records that its leader still has": (
+        f"{_DIVERGENCE}::test_a_follower_returns_only_committed_records"
+    ),
+    "a reopened log keeps its start offset": (
+        "tests/broker/replication/test_apply_metadata.py::test_a_start_opens_all_replicas_before_it_looks_for_stray_logs"
+    ),
+    "a standby coordinator forgets records that were truncated": (
+        "tests/broker/coordinator/runtime/test_standby.py::"
+        "test_a_standby_notices_a_truncation_during_its_read"
+    ),
+    "a new coordinator finds offsets of topics that were deleted": (
+        f"{_CLEANUP}::test_a_new_coordinator_finds_topics_that_were_created_again"
+    ),
+    "a tombstone never follows a commit that is being replicated": (
+        f"{_CLEANUP}::test_a_tombstone_does_not_delete_a_commit_for_the_new_topic"
+    ),
+    "a new coordinator loads what was committed": (
+        "tests/broker/coordinator/runtime/test_runtime.py::"
+        "test_only_the_last_record_of_a_key_is_replayed"
+    ),
+    "acks=all requires min.insync.replicas": f"{_DIVERGENCE}::{_BELOW_MIN_ISR}",
+    "the high watermark does not advance below min.insync.replicas": (
+        f"{_DIVERGENCE}::{_BELOW_MIN_ISR}"
+    ),
+    "a rejected ISR change is forgotten only if it was certainly not made": (
+        f"{_DIVERGENCE}::test_an_unconfirmed_isr_expansion_counts_for_the_high_watermark[refused]"
+    ),
+    "flush.messages=1 syncs before acknowledging": f"{_FAULTS}::{_FAILED_SYNC}",
+    "nothing is acknowledged after a failed write": f"{_FAULTS}::{_FAILED_SYNC}",
+    "a batch out of sequence is rejected": (
+        "tests/broker/log/test_cores.py::test_retries_of_the_last_five_batches_are_recognized"
+    ),
+    "an ISR change based on an old partition epoch is rejected": f"{_CONTROLLER}::{_COMPARES}",
+    "a fenced broker cannot join the ISR (KIP-841)": f"{_CONTROLLER}::{_COMPARES}",
+    "raising min.insync.replicas invalidates ISR changes in flight": (
+        f"{_MINIMUM}::test_a_minimum_that_was_lowered_and_raised_again_is_not_skipped"
+    ),
+    "lowering min.insync.replicas clears the eligible leader replicas (KIP-966)": (
+        f"{_CONTROLLER}::test_lowering_min_isr_ends_the_eligibility_of_removed_replicas[yes]"
+    ),
+    "a leader proposes no ISR change while its metadata is older than the last response": (
+        f"{_MINIMUM}::test_a_move_to_more_replicas_raises_the_minimum_in_the_same_entry"
+    ),
+    "a broker applies a new min.insync.replicas before the ISR that comes with it": (
+        "tests/broker/replication/test_minimum.py::"
+        "test_a_higher_minimum_applies_to_the_isr_that_arrives_with_it[yes]"
+    ),
+    "a controller grants leases only while it has one itself": (
+        "tests/system/simulation/test_leases.py::"
+        "test_a_controller_that_may_have_been_replaced_grants_no_lease"
+    ),
+    "a restarted broker does not resume the leadership it had before": (
+        "tests/system/simulation/test_scripted.py::"
+        "test_a_restarted_leader_that_lost_records_does_not_lead_before_it_has_registered"
+    ),
+    "a broker that is about to be fenced gets no new lease": (
+        f"{_CONTROLLER}::test_a_broker_gets_no_lease_before_it_has_applied_its_fencing"
+    ),
+    "only replicas in the ISR or ELR can be elected": (
+        f"{_CONTROLLER}::test_a_lost_page_cache_removes_a_replica_from_isr_and_elr"
+    ),
+    "a new controller waits until the leases of the old one have expired": (
+        f"{_CONTROLLER}::test_a_new_controller_drops_uncommitted_state_and_renews_sessions"
+    ),
+    "a host that lost its page cache leaves ISR and ELR": (
+        f"{_CONTROLLER}::test_a_lost_page_cache_removes_a_replica_from_isr_and_elr"
+    ),
+    "a log directory restored from an old copy does not lead": (
+        "tests/controller/control/test_last_known.py::"
+        "test_an_old_copy_of_a_disk_does_not_lead_before_the_others"
+    ),
+    "a replica on a new, empty disk does not lead if another may have acknowledged records": (
+        "tests/controller/control/test_last_known.py::"
+        "test_a_replaced_disk_does_not_lead_if_another_has_the_acknowledged_records"
+    ),
+    "if no replica can be trusted, the most complete log leads (KIP-966)": (
+        f"{_RECOVERY}::test_the_longest_log_leads_even_before_the_last_known_replica"
+    ),
+    "an election waits for replicas that may have more than the last known leader": (
+        f"{_RECOVERY}::test_a_replica_that_left_cleanly_can_lead"
+    ),
+    "a reported log end counts only until that broker restarts": (
+        f"{_RECOVERY}::test_a_log_end_from_an_earlier_incarnation_is_ignored"
+    ),
+    "a replica reports its log end only while there is no leader": (
+        "tests/broker/replication/test_log_ends.py::"
+        "test_the_log_end_is_reported_if_nobody_leads_in_the_requested_epoch"
+    ),
+    "records lost in a power failure are not expected by later starts": (
+        "tests/broker/log/test_recovery.py::"
+        "test_later_starts_do_not_miss_records_lost_in_a_power_failure"
+    ),
+    "a leader that was asked to resign accepts no more writes": (
+        f"{_WRITERS}::test_a_leader_that_was_asked_to_resign_rejects_writes"
+    ),
+    "a broker that shuts down accepts no more writes": (
+        f"{_WRITERS}::test_a_stopping_broker_rejects_writes"
+    ),
+    "a request from an earlier registration of a broker is rejected": (
+        f"{_CONTROLLER}::{_EARLIER_LIFE}"
+    ),
+    "an ISR change is rejected if a member has restarted since (KIP-903)": (
+        f"{_CONTROLLER}::{_EARLIER_LIFE}"
+    ),
+    "a lease starts when the heartbeat is sent, not when the response arrives": (
+        "tests/broker/membership/test_broker_lifecycle.py::test_a_lease_starts_when_the_heartbeat_is_sent"
+    ),
+    "leader epochs are truncated together with the log": (
+        "tests/broker/log/test_cores.py::test_epoch_lookups_follow_kip_279"
+    ),
+    "a torn batch at the end of a log is detected by its checksum": (
+        "tests/broker/log/test_recovery.py::"
+        "test_an_invalid_last_batch_is_truncated_only_if_a_crash_can_explain_it[yes]"
+    ),
+    "a last batch that is complete but invalid counts as damage": (
+        "tests/broker/log/test_recovery.py::test_zeros_instead_of_the_last_batch_are_not_truncated"
+    ),
+    "damage in the middle of a log is not truncated like a torn end": (
+        "tests/broker/log/test_recovery.py::"
+        "test_a_corrupt_log_stays_offline_and_does_not_affect_the_others"
+    ),
+    "a log that ends below its recovery point counts as damaged": (
+        "tests/broker/log/test_recovery.py::"
+        "test_a_log_that_ends_below_its_recovery_point_is_corrupt[True]"
+    ),
+    "a consumer rejects damaged records": (
+        "tests/client/protocol/record_batch/test_damage.py::test_a_corrupt_record_is_rejected_by_the_consumer"
+    ),
+    "a follower checks the batches that it copies": (
+        "tests/broker/log/test_recovery.py::test_a_follower_rejects_batches_corrupted_in_transit"
+    ),
+    "each batch of a producer gets its own sequence numbers": (
+        f"{_PRODUCER}::test_records_lost_by_an_unclean_election_do_not_stop_the_producer"
+    ),
+    "a producer starts a new epoch at sequence number 0": (
+        "tests/client/producer/test_idempotence.py::"
+        "test_a_new_epoch_begins_at_sequence_0_and_is_not_proven"
+    ),
+    "a leader tells followers and consumers where logs diverge": (
+        f"{_DIVERGENCE}::test_a_consumer_learns_that_records_it_read_were_truncated"
+    ),
+    "a follower truncates to the point of divergence, not to its high watermark (KIP-101)": (
+        f"{_DIVERGENCE}::test_epochs_unknown_to_the_leader_are_skipped_one_by_one"
+    ),
+    "a truncation considers the leader epochs of both logs (KIP-279)": (
+        f"{_DIVERGENCE}::test_a_follower_truncates_to_its_own_end_of_the_common_epoch"
+    ),
+    "consumers cannot read beyond the high watermark": (
+        f"{_DIVERGENCE}::test_a_follower_returns_only_committed_records"
+    ),
+    "older metadata does not change the role of a replica": (
+        "tests/broker/replication/test_partition.py::test_an_older_epoch_is_ignored"
+    ),
+    "a request with an old leader epoch is rejected": (
+        f"{_DIVERGENCE}::test_a_fetch_with_another_leader_epoch_is_rejected"
+    ),
+    "read_committed consumers stop before an open transaction": (
+        "tests/broker/replication/test_read_committed.py::"
+        "test_every_replica_returns_records_up_to_the_oldest_open_transaction"
+    ),
+    "a transaction has ended only when its marker is committed": (
+        "tests/broker/log/test_last_stable_offset.py::"
+        "test_a_transaction_is_unstable_until_its_marker_is_committed"
+    ),
+    "the first batch of a transaction is verified with its coordinator (KIP-890)": (
+        "tests/broker/log/test_producer_rules.py::"
+        "test_the_first_batch_of_a_transaction_needs_verification"
+    ),
+    "a verification by the coordinator expires with its transaction": (
+        "tests/broker/log/test_producer_rules.py::"
+        "test_a_late_verification_of_a_completed_transaction_is_ignored"
+    ),
+    "a late marker does not end the next transaction (KIP-890)": (
+        "tests/broker/log/test_producer_rules.py::"
+        "test_a_late_marker_does_not_end_the_next_transaction"
+    ),
+    "a replaced coordinator cannot end transactions": (
+        "tests/broker/log/test_producer_rules.py::test_markers_of_an_old_coordinator_are_rejected"
+    ),
+    "a reopened log knows which transactions were aborted": (
+        "tests/broker/log/test_transactions.py::test_the_log_knows_open_and_aborted_transactions[0]"
+    ),
+    "in compaction, an aborted record does not replace older ones": (
+        "tests/broker/log/test_compaction_rules.py::"
+        "test_only_committed_transactions_replace_older_records"
+    ),
+    "compaction keeps a marker while records of its transaction remain": (
+        "tests/broker/log/test_compaction_rules.py::test_a_marker_is_removed_some_time_after_its_transaction"
+    ),
+    "offsets committed in a transaction count only if it commits": (
+        f"{_OPEN_OFFSETS}::test_an_aborted_offset_is_never_visible"
+    ),
+    "the last offset written counts, no matter when its transaction ends": (
+        f"{_OPEN_OFFSETS}::test_the_last_written_offset_wins_whichever_transaction_ends_first"
+    ),
+    "deleted offsets do not return when a transaction commits": (
+        f"{_OPEN_OFFSETS}::test_deleted_offsets_do_not_return_with_a_transaction"
+    ),
+    "a member of an old generation cannot commit in a transaction (KIP-447)": (
+        f"{_OPEN_OFFSETS}::test_a_member_can_commit_during_the_next_rebalance"
+    ),
+    "a new coordinator knows which offsets were aborted": (
+        "tests/broker/coordinator/runtime/test_loading.py::"
+        "test_only_the_last_record_of_each_key_is_replayed_from_thousands_of_transactions"
+    ),
+    "a consumer that gets a partition waits for its predecessor's transaction (KIP-447)": (
+        "tests/broker/handlers/test_transaction_offsets.py::"
+        "test_an_offset_is_unstable_while_a_transaction_may_replace_it"
+    ),
+    "a member revokes its lost partitions before it gets the next epoch (KIP-848)": (
+        f"{_CONSUMER_GROUPS}::test_a_partition_moves_after_its_owner_has_revoked_it"
+    ),
+    "no member gets a partition that another one still has (KIP-848)": (
+        f"{_CONSUMER_GROUPS}::test_a_partition_moves_after_its_owner_has_revoked_it"
+    ),
+    "members learn only what is committed (KIP-848)": (
+        f"{_CONSUMER_GROUPS}::test_members_learn_only_committed_assignments"
+    ),
+    "changes that the log rejects have no effect on a group (KIP-848)": (
+        f"{_CONSUMER_GROUPS}::test_changes_that_the_log_rejects_are_undone"
+    ),
+    "a replaced leader of a share partition can no longer change its state (KIP-932)": (
+        "tests/broker/addons/queues/test_persister.py::"
+        "test_a_leader_that_was_replaced_can_write_no_more"
+    ),
+    "the next leader of a share partition knows which jobs are done (KIP-932)": (
+        "tests/broker/addons/queues/test_partition.py::"
+        "test_no_record_is_lost_and_none_comes_again_once_accepted[0]"
+    ),
+    "the next leader of a share partition writes the dead letters that are due (KIP-1191)": (
+        "tests/broker/handlers/test_dead_letters.py::"
+        "test_the_next_leader_writes_the_letters_that_are_due"
+    ),
+    "a dead letter is written only once no leader will deliver its job again (KIP-1191)": (
+        "tests/broker/handlers/test_dead_letters.py::"
+        "test_no_letter_is_written_before_the_persister_knows_of_it"
+    ),
+    "a job is delivered no more often than the limit allows (KIP-932)": (
+        "tests/broker/addons/queues/test_partition.py::"
+        "test_a_record_is_given_up_after_its_last_delivery"
+    ),
+    "a group coordinator applies transaction markers": (
+        "tests/broker/coordinator/runtime/test_runtime.py::"
+        "test_transactional_writes_and_their_marker_are_replayed_in_log_order"
+    ),
+    "a broker without support for transactions cannot join a cluster that uses them": (
+        "tests/controller/control/test_features.py::"
+        "test_a_broker_that_does_not_support_an_enabled_feature_cannot_register"
+    ),
+    "the outcome of a transaction cannot change once it is decided": (
+        f"{_TRANSACTIONS}::test_a_decided_commit_cannot_be_aborted"
+    ),
+    "a new coordinator completes transactions whose outcome is decided": (
+        f"{_TRANSACTIONS}::test_a_new_coordinator_completes_a_decided_transaction"
+    ),
+    "a transaction begins only after the previous one has ended in all partitions": (
+        f"{_TRANSACTIONS}::test_a_transaction_is_complete_once_all_partitions_have_their_marker"
+    ),
+    "a producer that was replaced cannot end a transaction": (
+        f"{_TRANSACTIONS}::test_a_fenced_producer_cannot_write_in_a_transaction"
+    ),
+    "a producer is fenced when its transaction times out": (
+        f"{_TRANSACTIONS}::test_a_producer_is_fenced_when_its_transaction_times_out"
+    ),
+    "a broker answers a read of shared state with everything that was committed before": (
+        "tests/broker/addons/locks/test_access.py::"
+        "test_a_read_waits_until_this_broker_has_what_was_committed_before"
+    ),
+    "a new controller gives each session its full time to live": f"{_SHARED_STATE}::{_SESSION}",
+    "a session lasts for its time to live after each renewal": f"{_SHARED_STATE}::{_SESSION}",
+    "a change of shared state that has taken the short cut is not made again before its commit": (
+        "tests/controller/node/test_short_cut.py::test_it_is_not_made_again_before_its_commit"
+    ),
+    "a committed change of shared state does not take the short cut again": (
+        "tests/controller/node/test_short_cut.py::test_a_change_that_is_committed_does_not_take_it"
+    ),
+    "a watch of shared state fails if it needs changes that are no longer kept": (
+        f"{_SHARED_STATE}::test_the_way_back_deletes_everything_but_tokens_still_grow"
+    ),
+    "a new owner of a lock writes only when no broker accepts an older token": (
+        "tests/controller/node/test_state_requests.py::"
+        "test_everywhere_waits_for_each_broker_that_could_accept_an_older_token"
+    ),
+    "a lock gets a new owner only when all brokers know that the previous one has left": (
+        "tests/broker/addons/locks/test_access.py::"
+        "test_a_new_owner_of_a_lock_is_known_to_all_brokers"
+    ),
+    "a topic with fencing.lock rejects records of the lock's former owners": (
+        "tests/broker/handlers/test_fenced_topics.py::"
+        "test_a_late_write_of_a_former_owner_is_refused_while_its_successor_writes"
+    ),
+    "changes of shared state beyond the rate limit have to wait": (
+        f"{_SHARED_STATE}::test_changes_beyond_the_rate_wait_while_reads_and_ends_of_sessions_do_not"
+    ),
+    "a controller with a new directory votes only for candidates that know it": (
+        "tests/controller/raft/test_new_directories.py::"
+        "test_an_empty_directory_that_has_voted_and_was_restarted"
+    ),
+    "a controller directory that lost acknowledged entries has no vote": (
+        f"{_STORIES}::test_a_node_restored_from_an_old_copy_has_no_vote_before_it_has_caught_up"
+    ),
+    "a broker that belongs to a cluster does not form another one": (
+        f"{_STORIES}::test_brokers_without_any_metadata_log_do_not_form_a_new_cluster"
+    ),
+    "a cluster is formed only when all of its controllers have answered": (
+        "tests/system/simulation/test_formation.py::"
+        "test_the_first_start_waits_for_the_last_controller_and_may_be_interrupted"
+    ),
+    "a controller ignores the Raft messages of another metadata log": (
+        "tests/system/simulation/test_formation.py::"
+        "test_a_controller_with_data_does_not_join_a_cluster_that_was_formed_again[this]"
+    ),
+    "a broker does not register with the controllers of another metadata log": (
+        "tests/system/simulation/test_formation.py::"
+        "test_a_broker_with_data_does_not_join_controllers_that_were_all_replaced[running]"
+    ),
+    "an empty replica does not lead while another may have the last copy": (
+        "tests/controller/control/test_recovery.py::"
+        "test_empty_replicas_do_not_lead_while_another_may_have_the_last_copy"
+    ),
+    "replicas that a replacement put on one rack move apart again": (
+        "tests/controller/control/test_rack_return.py::"
+        "test_replicas_return_evenly_to_a_rack_that_is_back"
+    ),
+    "files of a topic that the metadata never contained are not deleted": (
+        "tests/broker/replication/test_strays.py::"
+        "test_logs_of_topics_unknown_to_the_metadata_are_kept"
+    ),
+}

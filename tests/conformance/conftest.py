@@ -1,5 +1,0 @@
-"""Settings for all conformance tests: a machine that pauses for a moment fails none of them."""
-
-from tests.support.steady_time import steady_time
-
-__all__ = ["steady_time"]

@@ -1,0 +1,59 @@
+"""All states of small Raft worlds are checked; without one of its rules, Raft fails in one."""
+
+from __future__ import annotations
+
+import pytest
+
+from dev.simulation.raft.model.__main__ import SMALL, explore, main
+from dev.simulation.raft.model.world import Bounds
+from dev.simulation.raft.mutants import MUTANTS, take_away
+
+STATES = {
+    "two elections": 6_343,
+    "a leader faster than its disk, and a crash": 6_372,
+    "messages in any order": 8_717,
+}
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("name", SMALL)
+def test_every_state_of_a_small_world_keeps_the_guarantees(name: str) -> None:
+    result = explore(SMALL[name])
+    assert result.error is None, result.trace
+    assert result.whole
+    assert result.states == STATES[name], "the protocol has other states now: say why"
+
+
+@pytest.mark.parametrize(
+    ("mutant", "bounds"),
+    [
+        ("two votes in a term", Bounds(term=1, proposals=0, ordered=True)),
+        ("votes for a log that lacks entries", Bounds(proposals=0, ordered=True)),
+        pytest.param(
+            "answers leave before the sync",
+            Bounds(proposals=0, crashes=1, slow_disks=True, ordered=True),
+            marks=pytest.mark.long,
+        ),
+    ],
+)
+def test_a_missing_rule_is_detected(
+    mutant: str, bounds: Bounds, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    assert mutant in MUTANTS
+    take_away(mutant, monkeypatch)
+    result = explore(bounds, states_max=60_000)
+    assert result.error is not None
+    assert result.trace
+
+
+def test_a_violation_is_reported_with_its_trace_and_the_command_to_repeat_it(
+    monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    name = "two elections"
+    take_away("two votes in a term", monkeypatch)
+    monkeypatch.setattr("sys.argv", ["model", "--world", name])
+    assert main() == 1
+    told, trace, repeat = capsys.readouterr().out.splitlines()
+    assert told.startswith(f"{name}: ")
+    assert " / " in trace
+    assert repeat == f"  repeat: python -m dev.simulation.raft.model --world '{name}'"

@@ -1,0 +1,319 @@
+"""The dashboards: up to date, documented, with known metrics, and valid by Grafana's own types."""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+import shutil
+import subprocess
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from grafana.boards import BOARDS
+from grafana.generate import files
+from grafana.panels import Dashboard, Panel
+from pegel.metrics.clients import CLIENTS
+from pegel_bench.report.declared import BENCH
+from pegel_broker.monitoring.metrics.declared import BROKER
+from pegel_tools.exporter.declared import EXPORTER
+from tests.grafana.tools import ROOT, tool
+
+UNITS = {
+    "short",
+    "s",
+    "bytes",
+    "Bps",
+    "cps",
+    "reqps",
+    "percentunit",
+}
+# What no declaration of ours holds: Prometheus' own, and its client library's.
+OTHERS = re.compile(r"time|(process|python)_\w+")
+
+
+def _panels() -> Iterator[tuple[Dashboard, Panel]]:
+    for board in BOARDS:
+        for panel in board.panels:
+            if isinstance(panel, Panel):
+                yield board, panel
+
+
+def test_the_committed_files_are_up_to_date() -> None:
+    """``python -m grafana.generate`` writes them."""
+    wanted = files()
+    found = set((ROOT / "grafana" / "dashboards").glob("*.json"))
+    assert found == set(wanted)
+    for path, text in wanted.items():
+        assert path.read_text() == text, path.name
+
+
+def test_every_panel_says_what_is_normal_and_what_to_do_otherwise() -> None:
+    for board, panel in _panels():
+        where = f"{board.title}: {panel.title}"
+        assert len(panel.normal) > 1, where
+        assert len(panel.act) > 3, where
+        assert panel.normal[-1] == ".", where
+        assert panel.unit in UNITS, where
+        assert panel.width <= 24, where
+
+
+def _units(expr: str) -> set[str]:
+    """The possible units of an expression, by the names of its metrics."""
+    name = next(n for n in re.findall(r"([a-z_0-9]+)\{", expr))
+    if " / " in expr:
+        return {"percentunit", "s"}
+    if "increase(" in expr and "histogram_quantile" not in expr:
+        return {"short"}
+    if "histogram_quantile" not in expr and ("rate(" in expr or "deriv(" in expr):
+        if name.endswith("_bytes_total"):
+            return {"Bps"}
+        return {"percentunit"} if name.endswith("_seconds_total") else {"cps", "reqps"}
+    for part, unit in (
+        ("_seconds", "s"),
+        ("_bytes", "bytes"),
+        ("_imbalance", "percentunit"),
+        ("_rate", "reqps"),
+    ):
+        if part in name:
+            return {unit}
+    return {"short"}
+
+
+def test_units_match_the_metrics() -> None:
+    for board, panel in _panels():
+        for query in panel.queries:
+            assert panel.unit in _units(query.expr), f"{board.title}: {panel.title}: {query.expr}"
+
+
+def test_legends_distinguish_all_series() -> None:
+    """Lines in one panel have different names, with every label by which they are grouped."""
+    for board, panel in _panels():
+        where = f"{board.title}: {panel.title}"
+        if panel.kind == "table":  # its columns are the labels
+            continue
+        assert len({query.legend for query in panel.queries}) == len(panel.queries), where
+        for query in panel.queries:
+            grouped = re.findall(r"\bby ?\(([^)]*)\)", query.expr)
+            labels = {label.strip() for group in grouped for label in group.split(",")}
+            shown = set(re.findall(r"\{\{(\w+)\}\}", query.legend))
+            if grouped:
+                assert labels - {"le", "cluster", "job"} == shown, f"{where}: {query.legend}"
+
+
+def test_thresholds_increase_and_shares_start_at_zero() -> None:
+    for board, panel in _panels():
+        values = [value for value, _ in panel.limits]
+        assert values == sorted(set(values)), f"{board.title}: {panel.title}"
+        if panel.unit == "percentunit":
+            assert panel.minimum == 0, f"{board.title}: {panel.title}"
+
+
+def test_titles_and_ids_are_unique() -> None:
+    assert len({board.uid for board in BOARDS}) == len(BOARDS)
+    for text in files().values():
+        panels = json.loads(text)["panels"]
+        assert len({p["id"] for p in panels}) == len(panels)
+        titles = [p["title"] for p in panels]
+        assert len(set(titles)) == len(titles), titles
+
+
+def test_no_panels_overlap() -> None:
+    for path, text in files().items():
+        taken: dict[tuple[int, int], str] = {}
+        for panel in json.loads(text)["panels"]:
+            at = panel["gridPos"]
+            for x in range(at["x"], at["x"] + at["w"]):
+                for y in range(at["y"], at["y"] + at["h"]):
+                    assert x < 24, f"{path.name}: {panel['title']}"
+                    assert (x, y) not in taken, f"{path.name}: {panel['title']}, {taken[x, y]}"
+                    taken[x, y] = panel["title"]
+
+
+def _known() -> set[str]:
+    names: set[str] = set()
+    for catalogue in (BROKER, EXPORTER, CLIENTS, BENCH):
+        for metric in catalogue:
+            names.add(metric.name)
+            if metric.kind == "histogram":
+                names |= {f"{metric.name}_{suffix}" for suffix in ("bucket", "count", "sum")}
+    return names
+
+
+def test_every_metric_in_an_expression_is_declared() -> None:
+    known = _known()
+    for board, panel in _panels():
+        for query in panel.queries:
+            names = set(re.findall(r"\b[a-z]+_[a-z0-9_]+(?=\{)", query.expr))
+            assert names, query.expr
+            unknown = {n for n in names if n not in known and not OTHERS.fullmatch(n)}
+            assert not unknown, f"{board.title}: {panel.title}: {unknown}"
+
+
+def test_every_selector_uses_the_dashboard_variables() -> None:
+    for board, panel in _panels():
+        variables = {"cluster", "job", "instance", *(name for name, _, _ in board.extra)}
+        for query in panel.queries:
+            for selector in re.findall(r"\b[a-z]+(?:_[a-z0-9_]+)?\{([^}]*)\}", query.expr):
+                assert 'job=~"$job"' in selector, f"{board.title}: {panel.title}"
+                assert 'cluster=~"$cluster"' in selector, f"{board.title}: {panel.title}"
+            used = set(re.findall(r"\$(\w+)", query.expr)) - {"__rate_interval"}
+            assert used <= variables, f"{board.title}: {panel.title}: {used - variables}"
+
+
+def test_by_default_all_nodes_are_shown_even_without_a_cluster_label() -> None:
+    """``up`` would count the other targets of the same Prometheus too."""
+    for text in files().values():
+        _, *variables = json.loads(text)["templating"]["list"]
+        assert all(re.fullmatch(variable["allValue"], "") for variable in variables)
+    assert not [panel.title for _, panel in _panels() for q in panel.queries if "up{" in q.expr]
+
+
+def test_an_under_replicated_partition_is_shown_even_if_all_of_its_topic_are(
+    tmp_path: Path,
+) -> None:
+    """For example, while one of three brokers is down."""
+    (panel,) = (p for _, p in _panels() if p.title == "Partitions with a replica out of sync")
+    expression = re.sub(r"\{.*?\}", "", panel.queries[0].expr)
+    series = {
+        f'pegel_partition_{name}{{topic="{topic}",partition="{number}"}}': value
+        for topic, number, isr, replicas in (("a", 0, 2, 3), ("a", 1, 2, 3), ("b", 0, 3, 3))
+        for name, value in (("isr_size", isr), ("replicas", replicas))
+    }
+    path = tmp_path / "panel.yml"
+    path.write_text(
+        json.dumps(
+            {
+                "tests": [
+                    {
+                        "interval": "15s",
+                        "input_series": [
+                            {"series": k, "values": f"{v}x4"} for k, v in series.items()
+                        ],
+                        "promql_expr_test": [
+                            {
+                                "expr": f"count by (topic) ({expression})",
+                                "eval_time": "1m",
+                                "exp_samples": [{"labels": '{topic="a"}', "value": 2}],
+                            }
+                        ],
+                    }
+                ]
+            }
+        )
+    )
+    command = [tool("promtool"), "test", "rules", str(path)]
+    done = subprocess.run(command, capture_output=True, text=True, check=False)
+    assert done.returncode == 0, done.stdout + done.stderr
+
+
+# -- Grafana's own types
+
+_KINDS = {
+    "timeseries": ("timeseries", "TimeSeriesPanelCfg"),
+    "stat": ("stat", "StatPanelCfg"),
+    "table": ("table", "TablePanelCfg"),
+}
+
+
+def _schema(directory: Path) -> Path:
+    """``@grafana/schema`` and ``typescript``; skips the test if they may not be downloaded."""
+    named = os.environ.get("PEGEL_GRAFANA_SCHEMA")
+    if named:
+        return Path(named)
+    if not os.environ.get("PEGEL_FETCH_MONITORING_TOOLS"):
+        pytest.skip("make check-monitoring fetches @grafana/schema (needs npm)")
+    if shutil.which("npm") is None:
+        pytest.skip("npm is not installed")
+    (directory / "package.json").write_text("{}")
+    command = ["npm", "install", "--ignore-scripts", "--no-audit", "--no-fund"]
+    subprocess.run(
+        [*command, "@grafana/schema@13", "typescript@5"],
+        cwd=directory,
+        check=True,
+        timeout=300,
+        capture_output=True,
+    )
+    return directory
+
+
+def _typescript(number: int, dashboard: dict[str, Any]) -> str:
+    """A program that compiles only if the dashboard, its options and its fields match the types."""
+    lines = [
+        'import type { Dashboard, Panel, RowPanel } from "@grafana/schema";',
+        # JSON contains enumeration values as plain strings.
+        (
+            "type Json<T> = T extends string ? `${T}`"
+            " : T extends number | boolean | null | undefined"
+            " ? T : T extends (infer U)[] ? Json<U>[] : T extends object"
+            " ? { [K in keyof T]: Json<T[K]> } : T;"
+        ),
+    ]
+    for kind, (folder, name) in _KINDS.items():
+        path = f"@grafana/schema/dist/esm/raw/composable/{folder}/panelcfg/x/{name}_types.gen"
+        lines.append(f'import type * as {kind} from "{path}";')
+    bare = {k: v for k, v in dashboard.items() if k != "panels"}
+    lines.append(f"export const board{number}: Json<Dashboard> = {json.dumps(bare)};")
+    for panel in dashboard["panels"]:
+        name = f"panel{number}_{panel['id']}"
+        if panel["type"] == "row":
+            lines.append(f"export const {name}: Json<RowPanel> = {json.dumps(panel)};")
+            continue
+        lines.append(f"export const {name}: Json<Panel> = {json.dumps(panel)};")
+        kind = panel["type"]
+        options = json.dumps(panel["options"])
+        lines.append(f"export const {name}_options: Json<Partial<{kind}.Options>> = {options};")
+        custom = panel["fieldConfig"]["defaults"]["custom"]
+        if kind == "timeseries":
+            lines.append(
+                f"export const {name}_fields: Json<Partial<{kind}.FieldConfig>> = "
+                f"{json.dumps(custom)};"
+            )
+    return "\n".join(lines) + "\n"
+
+
+def test_grafanas_own_types_accept_every_dashboard(tmp_path: Path) -> None:
+    home = _schema(tmp_path)
+    folder = home / "check"
+    folder.mkdir(exist_ok=True)
+    for number, text in enumerate(files().values()):
+        program = _typescript(number, json.loads(text))
+        (folder / f"board{number}.ts").write_text(program)
+    (folder / "tsconfig.json").write_text(
+        json.dumps(
+            {
+                "compilerOptions": {
+                    "noEmit": True,
+                    "strict": True,
+                    "skipLibCheck": True,
+                    "module": "esnext",
+                    "moduleResolution": "bundler",
+                    "target": "es2022",
+                    "types": [],
+                },
+                "include": ["*.ts"],
+            }
+        )
+    )
+    compiler = home / "node_modules" / ".bin" / "tsc"
+
+    def compiled() -> subprocess.CompletedProcess[str]:
+        command = [str(compiler), "-p", str(folder)]
+        return subprocess.run(command, capture_output=True, text=True, check=False)
+
+    done = compiled()
+    assert done.returncode == 0, done.stdout[-4000:]
+    # The check can fail.
+    board = folder / "board0.ts"
+    board.write_text(board.read_text().replace('"drawStyle": "line"', '"drawStyle": "lines"'))
+    assert "is not assignable to type" in compiled().stdout
+
+
+def test_the_dashboard_of_groups_needs_only_the_brokers() -> None:
+    for board, panel in _panels():
+        if board.uid == "pegel-groups":
+            for query in panel.queries:
+                assert not re.search(r"kafka_|pegel_exporter_", query.expr), panel.title

@@ -1,0 +1,30 @@
+"""A short run of each application: a leader, each coordinator and the application are killed."""
+
+from __future__ import annotations
+
+import shutil
+
+import pytest
+
+from dev.campaigns.exactly_once.applications import APPLICATIONS
+from dev.campaigns.exactly_once.run import prepared
+from dev.support.kafka_jars import CLASSPATH, MISSING
+
+SECONDS = 20.0
+_NEEDS_JAVA = [
+    pytest.mark.java,
+    pytest.mark.skipif(shutil.which("javac") is None, reason="there is no javac here"),
+    pytest.mark.skipif(not CLASSPATH, reason=MISSING),
+]
+
+pytestmark = [pytest.mark.interop, pytest.mark.process, pytest.mark.long]
+
+
+@pytest.mark.parametrize(
+    "name",
+    [pytest.param(name, marks=_NEEDS_JAVA if name == "streams" else ()) for name in APPLICATIONS],
+)
+def test_each_record_counts_once_whatever_is_killed(name: str) -> None:
+    with prepared(APPLICATIONS[name], lambda _: None) as run:
+        result = run.play(SECONDS)
+    assert not result.findings, "\n".join(result.words())

@@ -1,0 +1,180 @@
+"""Workers as real processes: a small campaign, the guide's service, signals and rights."""
+
+from __future__ import annotations
+
+import os
+import signal
+import subprocess
+import sys
+from collections import Counter
+from contextlib import suppress
+from pathlib import Path
+
+import pytest
+from click.testing import CliRunner
+
+import pegel
+from dev.campaigns.jobs.campaign import ROOT, play
+from dev.campaigns.jobs.guide import save_files, survive_outage
+from dev.campaigns.jobs.judge import problems
+from dev.support.processes import WAIT
+from pegel.testing.suite.kafka import Kafka
+from pegel_tools.cli.work import work
+
+# Says that it has begun a job, and finishes it when its input ends. Signals are for the worker:
+# they still end a child, and the child's do not stop the worker.
+PROGRAM = """
+import os, signal, pegel
+
+def handle(job):
+    if not (child := os.fork()):
+        signal.raise_signal(signal.SIGTERM)
+        os._exit(0)
+    if os.waitstatus_to_exitcode(os.waitpid(child, 0)[1]) != -signal.SIGTERM:
+        os._exit(3)
+    print("begun", flush=True)
+    os.read(0, 1)
+
+if __name__ == "__main__":
+    with pegel.Client(os.environ["PEGEL_BOOTSTRAP"]) as client:
+        client.work("jobs", handle, group="g")
+"""
+BLOCKING_PROGRAM = """
+import os
+
+async def handle(job):
+    if job.value != b"blocks":
+        raise ValueError(job.value.decode())
+    print("begun", flush=True)
+    os.read(0, 1)
+"""
+SCRIPT = ["program.py"]
+COMMAND = ["-m", "pegel", "work", "program:handle", "--topic", "jobs", "--group", "g"]
+
+
+@pytest.mark.long
+@pytest.mark.process
+@pytest.mark.timeout(900)
+def test_a_small_campaign(tmp_path: Path) -> None:
+    result = play(tmp_path, count=300, rounds=1, seed=0, say=print)
+    assert not result.problems
+    assert result.faults["crashed workers"]
+
+
+def test_the_judge_notices_what_is_wrong() -> None:
+    jobs = ["good 0", "good 1", "good 2", "fails 3", "fails 4"]
+    begun = Counter({"fails 3": 3, "fails 4": 2})
+    found = problems(jobs, begun, Counter(["good 0"]), Counter(jobs[2:]))
+    assert [text.split("'")[1] for text in found] == ["good 1", "good 2", "fails 4"]
+
+
+@pytest.mark.long
+@pytest.mark.process
+def test_the_service_of_the_guide_outlasts_an_outage(tmp_path: Path) -> None:
+    """``make jobs`` does this with an outage of a minute."""
+    assert survive_outage(tmp_path, orders=10, seconds=0.0) >= 10
+
+
+@pytest.mark.long
+@pytest.mark.process
+def test_the_test_of_the_guide(tmp_path: Path) -> None:
+    save_files(tmp_path)
+    command = [sys.executable, "-m", "pytest", "-p", "no:cacheprovider", "--kafka-brokers=1"]
+    run = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=False)
+    assert "1 passed" in run.stdout, run.stdout + run.stderr
+    assert "only in this test" not in run.stdout
+
+
+@pytest.mark.process
+@pytest.mark.parametrize(
+    ("arguments", "signals", "code"),
+    [
+        (SCRIPT, [signal.SIGTERM], 0),
+        pytest.param(SCRIPT, [signal.SIGINT], -signal.SIGINT, marks=pytest.mark.long),
+        pytest.param(COMMAND, [signal.SIGINT], 0, marks=pytest.mark.long),
+        pytest.param(COMMAND, [signal.SIGTERM, signal.SIGINT], 1, marks=pytest.mark.long),
+    ],
+)
+def test_a_signal_finishes_the_job_or_gives_it_back(
+    kafka: Kafka, tmp_path: Path, arguments: list[str], signals: list[int], code: int
+) -> None:
+    kafka.write("jobs", b"job")
+    (tmp_path / "program.py").write_text(PROGRAM)
+    with subprocess.Popen(
+        [sys.executable, *arguments],
+        cwd=tmp_path,
+        env=os.environ | {"PEGEL_BOOTSTRAP": kafka.bootstrap, "PYTHONPATH": str(ROOT)},
+        stdin=subprocess.PIPE,
+        stdout=subprocess.PIPE,
+        preexec_fn=lambda: signal.signal(signal.SIGINT, signal.default_int_handler),  # noqa: PLW1509
+    ) as worker:
+        try:
+            assert worker.stdout.readline() == b"begun\n"
+            for number in signals:
+                worker.send_signal(number)
+            if code == 0:
+                worker.stdin.close()
+            assert worker.wait(WAIT) == code
+        finally:
+            worker.kill()
+    with pegel.Client(**kafka.pegel()) as client:
+        assert [lag.records for lag in client.admin.group_lag("g")] == [0 if code == 0 else 1]
+
+
+@pytest.mark.long
+@pytest.mark.process
+def test_a_third_signal_ends_a_worker_whose_event_loop_is_blocked(
+    kafka: Kafka, tmp_path: Path
+) -> None:
+    """The job before it fails, with an error that would clear the terminal."""
+    kafka.write("jobs", b"\x1b[2J")
+    kafka.write("jobs", b"blocks")
+    (tmp_path / "program.py").write_text(BLOCKING_PROGRAM)
+    with subprocess.Popen(
+        [sys.executable, *COMMAND, "--attempts", "1"],
+        cwd=tmp_path,
+        env=os.environ | {"PEGEL_BOOTSTRAP": kafka.bootstrap, "PYTHONPATH": str(ROOT)},
+        stdin=subprocess.PIPE,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.PIPE,
+    ) as worker:
+        try:
+            assert worker.stdout.readline() == b"begun\n"
+            while worker.poll() is None:  # signals that come together count as one
+                worker.terminate()
+                with suppress(subprocess.TimeoutExpired):
+                    worker.wait(0.1)
+        finally:
+            worker.kill()
+        log = worker.stderr.read()
+    assert (worker.returncode, b"stopped without waiting" in log) == (1, True)
+    assert (b"\x1b" in log, rb"ValueError: \x1b[2J" in log) == (False, True)
+
+
+def test_a_module_that_exits_on_import_is_an_error(
+    monkeypatch: pytest.MonkeyPatch, tmp_path: Path
+) -> None:
+    (tmp_path / "script_that_exits.py").write_text("raise SystemExit(0)")
+    monkeypatch.syspath_prepend(tmp_path)
+    result = CliRunner().invoke(work, ["script_that_exits:main", "--topic", "t", "--group", "g"])
+    assert (result.exit_code, "cannot be imported" in result.output) == (1, True)
+
+
+@pytest.mark.parametrize(
+    ("name", "says"),
+    [
+        ("billing", "is not module:function"),
+        ("src/billing.py:send", "is not module:function"),
+        ("no_such_module.py:send", "there is no module 'no_such_module.py'"),
+        ("json:send", "the module 'json' has no 'send'"),
+        ("json:__name__", "handler is a function"),
+        ("os:getpid", "called with one argument"),
+    ],
+)
+def test_a_function_that_the_command_cannot_call(
+    monkeypatch: pytest.MonkeyPatch, name: str, says: str
+) -> None:
+    monkeypatch.setattr(sys, "path", list(sys.path))
+    result = CliRunner().invoke(work, [name, "--topic", "t", "--group", "g", "-b", "localhost:1"])
+    assert result.exit_code in {1, 2}
+    assert says in " ".join(result.output.split())

@@ -1,0 +1,72 @@
+"""Thousands of connections to a real broker: idle ones, bursts, and incomplete requests. Their
+resources are released, and other clients are served."""
+
+from __future__ import annotations
+
+import os
+import resource
+import socket
+import struct
+from collections.abc import Iterator
+
+import pytest
+
+from dev.support.processes import until
+from pegel.testing import LocalCluster
+from pegel_bench.processes import resident_mb
+
+pytestmark = pytest.mark.process
+
+IDLE = 2_000
+STORMS = 10
+IDLE_KIB_MAX = 40  # per connection, in the broker
+API_VERSIONS = struct.pack(">ihhih", 10, 18, 0, 1, -1)
+
+
+@pytest.fixture
+def files() -> Iterator[None]:
+    """Raises the limit of open files; the broker inherits it."""
+    soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
+    if hard != resource.RLIM_INFINITY and hard < IDLE + 500:
+        pytest.skip(f"this system allows {hard} open files")
+    resource.setrlimit(resource.RLIMIT_NOFILE, (max(soft, IDLE + 500), hard))
+    yield
+    resource.setrlimit(resource.RLIMIT_NOFILE, (soft, hard))
+
+
+def _connect(address: tuple[str, int], sent: bytes) -> socket.socket:
+    connection = socket.create_connection(address)
+    connection.sendall(sent)
+    return connection
+
+
+def _is_answered(connection: socket.socket) -> bool:
+    size = struct.unpack(">i", connection.recv(4, socket.MSG_WAITALL))[0]
+    return len(connection.recv(size, socket.MSG_WAITALL)) == size
+
+
+@pytest.mark.usefixtures("files")
+def test_idle_connections_use_little_memory_and_bursts_leave_nothing_behind() -> None:
+    with LocalCluster(brokers=1) as cluster:
+        (node,) = cluster.nodes.values()
+        host, _, port = node.client.rpartition(":")
+        address = host, int(port)
+
+        def open_files() -> int:
+            return len(os.listdir(f"/proc/{node.pid}/fd"))
+
+        files, before = open_files(), resident_mb(node.pid)
+        idle = [_connect(address, API_VERSIONS) for _ in range(IDLE)]
+        assert all(map(_is_answered, idle))
+        assert open_files() >= files + IDLE
+        each = (resident_mb(node.pid) - before) * 1024 / IDLE
+        assert each <= IDLE_KIB_MAX
+        for _ in range(STORMS):  # complete requests, incomplete ones, and none at all
+            storm = [_connect(address, API_VERSIONS[: n % 15]) for n in range(300)]
+            for connection in storm:
+                connection.close()
+        idle[0].sendall(API_VERSIONS)
+        assert _is_answered(idle[0])
+        for connection in idle:
+            connection.close()
+        until(lambda: open_files() <= files, "the broker closes what its clients closed")

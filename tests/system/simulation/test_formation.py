@@ -1,0 +1,195 @@
+"""A cluster is formed once: by all of its controllers, and never over the data of an older one."""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Iterator
+from contextlib import contextmanager
+from dataclasses import replace
+
+import pytest
+
+from dev.simulation.cluster.cluster import Cluster, Shape
+from dev.simulation.cluster.machine import LOGS, NodeMachine
+from dev.simulation.cluster.site_faults import give_votes_back, recover_quorum
+from pegel_broker.membership import log_id_file
+from pegel_broker.monitoring.http.views import why_not_ready
+from pegel_controller.metadata.log_id import log_id_of
+from tests.system.simulation.test_scripted import Story, story
+
+RECORDS = [b"%d" % n for n in range(20)]
+SAME_ID = "5L6g3nShT-eMCtK--X86sw"
+
+
+@contextmanager
+def _unchecked(nodes: int = 3) -> Iterator[Story]:
+    """Stopped nodes with a configured cluster id. The usual checks assume a single cluster."""
+    cluster = Cluster(1, Shape(nodes=nodes))
+    for machine in cluster.nodes.values():
+        machine.config = replace(machine.config, cluster_id=SAME_ID)
+    told = Story(cluster)
+    cluster.look = None
+    yield told
+    assert not cluster.problems()
+    cluster.close()
+
+
+def _wait(told: Story, seconds: float) -> None:
+    told.cluster.scheduler.run_until(told.cluster.now + seconds)
+
+
+def _start_with_records(told: Story) -> None:
+    nodes = told.cluster.nodes
+    for machine in nodes.values():
+        machine.start()
+    told.until_healthy()
+    making = told.client.create_topic("t", partitions=1, replication=len(nodes))
+    told.cluster.complete(told.loop, making, 10.0)
+    told.write(*RECORDS)
+    _wait(told, 1.0)
+
+
+def _kill(*machines: NodeMachine) -> None:
+    for machine in machines:
+        machine.down = 1
+        machine.kill()
+
+
+def _why_not_ready(machine: NodeMachine) -> str:
+    assert machine.node is not None
+    return why_not_ready(machine.node.parts())
+
+
+def _segments(machine: NodeMachine) -> dict[str, bytes]:
+    return {path: data for path, data in machine.copy_disk().items() if path.endswith(".log")}
+
+
+def test_the_first_start_waits_for_the_last_controller_and_may_be_interrupted() -> None:
+    with _unchecked() as told:
+        first, second, last = told.cluster.nodes.values()
+        first.start()
+        second.start()
+        _wait(told, 2.0)
+        for machine in (first, second):  # an installation that is run twice
+            machine.kill()
+            machine.start()
+        _wait(told, 2.0)
+        assert told.cluster.active_controller() is None
+        assert _why_not_ready(first).startswith("waiting for controller 3: ")
+        last.start()
+        told.until_healthy()
+        assert _why_not_ready(first) == ""
+
+
+@pytest.mark.parametrize("was_in_sync", [True, False])
+def test_two_empty_nodes_wait_for_the_third_and_get_its_records_after_a_recovery(
+    was_in_sync: bool, caplog: pytest.LogCaptureFixture
+) -> None:
+    """They formed a new cluster, which the third joined, setting all its records aside."""
+    with story() as told, caplog.at_level(logging.WARNING, "pegel"):
+        cluster = told.cluster
+        *lost, survivor = cluster.nodes.values()
+        told.write(*RECORDS)
+        if not was_in_sync:
+            survivor.down = 1
+            survivor.stop()
+        told.pass_time(1.0)
+        _kill(*lost, survivor)
+        cluster.look = None  # the checks would notice that the last metadata changes are undone
+        for machine in lost:
+            machine.replace_disk()
+            machine.release()
+        _wait(told, 4.0)
+        assert cluster.active_controller() is None
+        survivor.release()
+        _wait(told, 4.0)
+        assert cluster.active_controller() is None
+        assert "2 of 3 controllers (1, 2) have lost their metadata log" in caplog.text
+        assert all("quorum recover" in _why_not_ready(m) for m in cluster.nodes.values())
+
+        _kill(survivor)
+        recover_quorum(survivor)
+        survivor.release()
+        _wait(told, 8.0)
+        for machine in lost:  # a second recovery would split the cluster
+            assert f"quorum add {machine.config.node_id}@" in _why_not_ready(machine)
+        cluster.complete(told.loop, give_votes_back(cluster, told.client), 30.0)
+        _wait(told, 12.0)
+        assert set(cluster.voters()) == {1, 2, 3}
+        assert [r.log.log_end_offset for _, r in cluster.replica()] == [len(RECORDS)] * 3
+
+
+def _form_again(told: Story, lost: list[NodeMachine]) -> None:
+    for machine in lost:
+        machine.replace_disk()
+        machine.release()
+    _wait(told, 2.0)
+    assert told.cluster.active_controller() is not None
+
+
+@pytest.mark.parametrize("release", ["this", "earlier"])
+def test_a_controller_with_data_does_not_join_a_cluster_that_was_formed_again(release: str) -> None:
+    with _unchecked() as told:
+        _start_with_records(told)
+        nodes = list(told.cluster.nodes.values())
+        survivor = nodes[2]
+        _kill(*nodes)
+        if release == "earlier":
+            survivor.disk.remove(f"{LOGS}/{log_id_file.FILE}")
+        copy, records = survivor.copy_disk(), _segments(survivor)
+        _form_again(told, nodes)
+        survivor.restore_disk(copy)
+        survivor.start()
+        _wait(told, 5.0)
+        assert "formed a second time" in _why_not_ready(survivor)
+        assert _segments(survivor) == records
+        assert survivor.node is not None
+        assert survivor.node.controller is not None
+        assert survivor.node.controller.raft.leader_id is None
+        assert "t" in survivor.node.controller.image.topics_by_name
+        assert told.cluster.active_controller() in {1, 2}, "the other cluster is not disturbed"
+
+
+@pytest.mark.parametrize("state", ["running", "stopped"])
+def test_a_broker_with_data_does_not_join_controllers_that_were_all_replaced(state: str) -> None:
+    with _unchecked(nodes=4) as told:
+        _start_with_records(told)
+        *controllers, broker = told.cluster.nodes.values()
+        records = _segments(broker)
+        _kill(*controllers, *([] if state == "running" else [broker]))
+        copies = [machine.copy_disk() for machine in controllers]
+        _form_again(told, controllers)
+        if state == "stopped":
+            broker.release()
+        _wait(told, 3.0)
+        assert "formed a second time" in _why_not_ready(broker)
+        assert _segments(broker) == records
+        assert 4 not in told.cluster.image().brokers
+
+        for machine, copy in zip(controllers, copies, strict=True):
+            machine.restore_disk(copy)
+        for machine in controllers:
+            machine.start()
+        _wait(told, 5.0)
+        assert _why_not_ready(broker) == "", "it joins its own cluster as soon as that is back"
+
+
+def test_the_log_of_an_earlier_release_gets_the_id_that_its_voter_set_has(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    with _unchecked() as told:
+        cluster = told.cluster
+        with monkeypatch.context() as earlier:
+            earlier.setattr("pegel_controller.metadata.log_id._KEY", "not known yet")
+            _start_with_records(told)
+        assert log_id_of(cluster.image()) == ""
+        for machine in cluster.nodes.values():
+            machine.disk.remove(f"{LOGS}/{log_id_file.FILE}")
+            machine.kill()
+            machine.start()
+            told.until_healthy()
+        for machine in cluster.nodes.values():
+            assert machine.node is not None
+            assert machine.node.controller is not None
+            named = machine.node.controller.raft.log_id.hex()
+            assert log_id_file.read_log_id(machine.disk, LOGS) == named != ""

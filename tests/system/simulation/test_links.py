@@ -1,0 +1,106 @@
+"""A broken link causes delays of seconds, and none after it is restored."""
+
+from __future__ import annotations
+
+from random import Random
+
+import pytest
+
+from dev.simulation.cluster.cluster import Shape
+from tests.system.simulation.test_scripted import Story, story
+
+LAG_MS = 30_000
+
+
+class _Most(Random):
+    """Every job takes as long as possible."""
+
+    def random(self) -> float:
+        return 1.0
+
+
+def _cut(told: Story, one: int, other: int) -> None:
+    for source, target in ((one, other), (other, one)):
+        told.cluster.network.cut(f"n{source}", f"n{target}")
+
+
+def _mend(told: Story, one: int, other: int) -> None:
+    for source, target in ((one, other), (other, one)):
+        told.cluster.network.mend(f"n{source}", f"n{target}")
+
+
+def _pass_quickly(told: Story, seconds: float) -> None:
+    told.cluster.scheduler.run_until(told.cluster.now + seconds)
+
+
+def _isr(told: Story) -> set[int]:
+    state = told.cluster.image().partition("t", 0)
+    assert state is not None
+    return set(state.isr)
+
+
+def _time_to_write(told: Story, *values: bytes) -> float:
+    began = told.cluster.now
+    told.write(*values)
+    return told.cluster.now - began
+
+
+@pytest.mark.parametrize("seconds", ["5", "13"])
+def test_a_cut_between_two_brokers_delays_writes_for_seconds_and_none_after_the_repair(
+    seconds: str,
+) -> None:
+    """Both reach the controller, so neither is fenced; writes were blocked for the whole cut."""
+    with story(shape=Shape(nodes=5, lag_ms=LAG_MS)) as told:
+        active = told.cluster.active_controller()
+        state = told.cluster.image().partition("t", 0)
+        assert state is not None
+        follower = next(n for n in state.isr if n not in {told.leader, active})
+        if told.leader == active:  # the follower's heartbeats would be lost too
+            follower = next(n for n in state.isr if n != told.leader)
+        told.write(b"before")
+        _cut(told, told.leader, follower)
+        assert _time_to_write(told, b"while one cannot have it") < 4.0
+        assert _isr(told) == set(state.isr) - {follower}
+        assert _time_to_write(told, b"without it") < 0.1
+        _pass_quickly(told, float(seconds))
+        _mend(told, told.leader, follower)
+        _pass_quickly(told, 2.0)
+        assert _isr(told) == set(state.isr)
+        assert _time_to_write(told, b"with all of them") < 0.1
+        told.until_healthy()
+
+
+def test_a_follower_with_a_slow_disk_does_not_count_as_disconnected() -> None:
+    with story(shape=Shape(lag_ms=LAG_MS)) as told:
+        told.write(b"before")
+        follower = next(n for n in told.cluster.nodes if n != told.leader)
+        disk = told.cluster.nodes[follower].disk
+        disk.slow, disk.random = 4.5, _Most()
+        assert 4.5 < _time_to_write(told, b"slowly") < 9.5
+        assert _isr(told) == {1, 2, 3}
+        told.cluster.nodes[follower].disk.slow = 0.0
+
+
+@pytest.mark.parametrize("seconds", ["3", "9", "40"])
+def test_a_controller_is_reachable_at_once_after_a_cut(seconds: str) -> None:
+    """TCP retransmits lost data after a pause that can be as long as the cut was."""
+    with story() as told:
+        cluster = told.cluster
+        active = cluster.active_controller()
+        assert active is not None
+        cut_off = next(n for n in (1, 2, 3) if n != active)
+        others = [n for n in (1, 2, 3) if n != cut_off]
+        for other in others:
+            _cut(told, cut_off, other)
+        _pass_quickly(told, float(seconds))
+        for other in others:
+            _mend(told, cut_off, other)
+        _pass_quickly(told, 2.0)
+        leader = cluster.nodes[cluster.active_controller() or 0].node
+        assert leader is not None
+        assert leader.controller is not None
+        now = cluster.nodes[cluster.active_controller() or 0].clock.monotonic()
+        heard = leader.controller.raft.followers()
+        assert all(now - view.heard_at < 0.5 for view in heard.values())
+        assert set(leader.controller.raft.follower_lag().values()) == {0}
+        told.until_healthy()
