@@ -29,10 +29,10 @@ demo: $(STAMP) ## stream the standard library through three brokers, kill a lead
 	@exec $(BIN)/python -m pegel_bench.demo
 
 healing: $(STAMP) ## kill one of five brokers for good under load, and measure how the rebuild affects clients
-	@$(BIN)/python -m pegel_bench.healing
+	@$(BIN)/python -m dev.measure.healing
 
 moving: $(STAMP) ## measure how fast 500 MB move between brokers, and how that affects a producer
-	@$(BIN)/python -m pegel_bench.moving
+	@$(BIN)/python -m dev.measure.moving
 
 scale: $(STAMP) ## measure the pure controller with 1,000 brokers and 100,000 partitions: CPU and memory
 	$(BIN)/python -m dev.simulation.scale
@@ -178,7 +178,7 @@ shared-state: $(STAMP) ## kill, pause and restart nodes for SECONDS=600 (HOSTS=1
 # ETCD=PROGRAM if it is not on the PATH; ARGS=--quick for a minute, ARGS=--help for the rest.
 .PHONY: compare-etcd
 compare-etcd: $(STAMP) ## compare locks and shared values with those of etcd, in turns (ARGS=--quick)
-	@$(BIN)/python -m pegel_bench.etcd $(if $(ETCD),--etcd $(ETCD)) $(ARGS)
+	@$(BIN)/python -m dev.measure.etcd $(if $(ETCD),--etcd $(ETCD)) $(ARGS)
 
 # ARGS="--doing records --stored-bytes 600" measures a part; ARGS=--help for the rest.
 .PHONY: compare-clients
@@ -189,7 +189,7 @@ compare-clients: $(STAMP) ## compare the compiled client with confluent-kafka an
 
 .PHONY: compare-celery
 compare-celery: $(STAMP) ## compare jobs of queues with those of Celery and Redis (ARGS="--celery PYTHON --redis PROGRAM")
-	@$(BIN)/python -m pegel_bench.jobs $(ARGS)
+	@$(BIN)/python -m dev.measure.celery $(ARGS)
 
 MINUTES ?= 10
 soak: $(STAMP) ## run three brokers under load for MINUTES=10, with retention, compaction and restarts; nothing may grow or be lost

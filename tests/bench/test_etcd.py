@@ -9,13 +9,13 @@ from collections.abc import Mapping
 
 import pytest
 
+from dev.measure.etcd import elections, loads, measures
+from dev.measure.etcd.__main__ import Measure, all_measures, in_turns, run_rounds, table
+from dev.measure.etcd.cluster import EtcdCluster, find_program
+from dev.measure.etcd.sides import PegelCluster, Side
 from dev.support.node import NodeUnderTest, run
 from pegel.runtime.parsing.addresses import write_address
 from pegel.testing import ClusterError
-from pegel_bench.etcd import elections, loads, measures
-from pegel_bench.etcd.__main__ import Measure, all_measures, in_turns, run_rounds, table
-from pegel_bench.etcd.cluster import EtcdCluster, find_program
-from pegel_bench.etcd.sides import PegelCluster, Side
 
 
 class OneNode:

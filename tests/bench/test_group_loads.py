@@ -7,10 +7,10 @@ from pathlib import Path
 import pytest
 from click.testing import CliRunner
 
+from dev.measure.celery.__main__ import Note, measure, rate, run_rounds, table
+from dev.measure.celery.sides import Side, pegel_side
 from pegel.testing import LocalCluster
 from pegel_bench import cli
-from pegel_bench.jobs.__main__ import Note, measure, rate, run_rounds, table
-from pegel_bench.jobs.sides import Side, pegel_side
 from tests.bench.test_crowd import rows_of
 
 

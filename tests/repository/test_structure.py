@@ -43,7 +43,6 @@ LOOSE = {
 DEPENDENCIES = {
     "aiokafka",
     "avro",
-    "celery",  # in the environment that `make compare-celery` is given
     "click",
     "confluent_kafka",
     "cramjam",

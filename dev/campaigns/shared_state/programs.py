@@ -10,9 +10,9 @@ from random import Random
 from typing import Protocol
 
 import pegel
+from dev.measure.etcd.http import JsonConnection
 from dev.support.linearizability import Operation
 from pegel.addons.locks.ownership import Ownership
-from pegel_bench.etcd.http import JsonConnection
 
 KEYS = 3
 # Then others follow: the order of many operations on one key takes long to find.

@@ -11,7 +11,7 @@ import sys
 
 import celery
 
-from pegel_bench.jobs.measured import PREFETCH, send_at, work
+from dev.measure.celery.measured import PREFETCH, send_at, work
 
 app = celery.Celery("jobs", broker=os.environ.get("PEGEL_BENCH_BROKER"))
 app.conf.update(

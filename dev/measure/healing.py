@@ -1,4 +1,4 @@
-"""Measure how rebuilding lost replicas affects clients: ``python -m pegel_bench.healing``.
+"""Measure how rebuilding lost replicas affects clients: ``python -m dev.measure.healing``.
 
 Five brokers have data, and an open loop writes at a fixed rate; latencies are measured from the
 time at which a write was scheduled. One broker is killed for good, and the cluster rebuilds its
@@ -110,10 +110,10 @@ async def measure(cluster: LocalCluster, partitions: int, megabytes: int, rate: 
         lost = cluster.leader_of(TOPIC, 0)
         writes.phase = "failover"
         cluster.kill(lost)
-        while not await admin.list_reassignments():  # noqa: ASYNC110 (it is another process)
+        while not await admin.list_reassignments():
             await asyncio.sleep(0.1)
         writes.phase, began = "copying", time.perf_counter()
-        while not await _whole(client, lost):  # noqa: ASYNC110
+        while not await _whole(client, lost):
             await asyncio.sleep(0.2)
         took = time.perf_counter() - began
         writes.phase = "calm"

@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import sys
 
-from pegel_bench.etcd.programs import JsonProgram, PegelProgram
+from dev.measure.etcd.programs import JsonProgram, PegelProgram
 
 
 async def own(kind: str, address: str, lock: str, ttl: str) -> None:

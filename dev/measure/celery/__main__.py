@@ -17,11 +17,11 @@ from pathlib import Path
 from statistics import median
 from typing import NamedTuple
 
+from dev.measure.celery.measured import NOTE
+from dev.measure.celery.sides import Side, celery_side, pegel_side
+from dev.measure.healing import point
 from pegel.errors import PegelError
 from pegel.testing import ClusterError
-from pegel_bench.healing import point
-from pegel_bench.jobs.measured import NOTE
-from pegel_bench.jobs.sides import Side, celery_side, pegel_side
 
 _PATIENCE = 300.0
 _LOOK = 0.05

@@ -7,12 +7,12 @@ import subprocess
 import tempfile
 from pathlib import Path
 
+from dev.measure.etcd.http import JsonConnection
 from pegel.errors import PegelError
 from pegel.runtime.free_ports import HOST, Ports
 from pegel.runtime.parsing.addresses import write_address
 from pegel.runtime.tether import Tether
 from pegel.testing import ClusterError
-from pegel_bench.etcd.http import JsonConnection
 from pegel_bench.processes import run_to_end, signals_held
 
 STOP_TIMEOUT = 10.0

@@ -14,12 +14,11 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 import pegel
-import pegel_bench
+from dev.measure.celery.measured import NOTES
 from pegel.admin.types import ConfigResourceType
 from pegel.runtime.free_ports import HOST, Ports
 from pegel.runtime.tether import Tether
 from pegel.testing import ClusterError, LocalCluster
-from pegel_bench.jobs.measured import NOTES
 from pegel_bench.processes import run_to_end, signals_held
 
 _STOP_TIMEOUT = 10.0
@@ -93,14 +92,14 @@ def celery_side(workers: int, python: str, redis: str) -> Iterator[Side]:
     ports = Ports()
     with tempfile.TemporaryDirectory(prefix="pegel-bench-redis-") as folder:
         port = str(ports.find(1)[0])
-        app = "pegel_bench.jobs.celery_side"
+        app = "dev.measure.celery.celery_side"
         side = Side(
             "Celery",
             [[python, "-m", "celery", "-A", app, "worker", "--concurrency", str(workers)]],
             [python, "-m", app],
             {
                 "PEGEL_BENCH_BROKER": f"redis://{HOST}:{port}/0",
-                "PYTHONPATH": str(Path(pegel_bench.__file__).parents[1]),
+                "PYTHONPATH": str(Path(__file__).parents[3]),
             },
         )
         try:
@@ -120,5 +119,5 @@ def pegel_side(workers: int) -> Iterator[Side]:
             client.admin.alter_config(
                 ConfigResourceType.GROUP, topic, {"share.auto.offset.reset": "earliest"}
             )
-        program = [sys.executable, "-m", "pegel_bench.jobs.pegel_side", cluster.bootstrap, topic]
+        program = [sys.executable, "-m", "dev.measure.celery.pegel_side", cluster.bootstrap, topic]
         yield Side("Pegel", [program] * workers, program)

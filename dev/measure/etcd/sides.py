@@ -7,8 +7,8 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Protocol
 
+from dev.measure.etcd.programs import JsonProgram, PegelProgram, Program
 from pegel.testing import LocalCluster
-from pegel_bench.etcd.programs import JsonProgram, PegelProgram, Program
 
 
 class Cluster(Protocol):
@@ -56,4 +56,4 @@ class Side:
         """The command of a process that takes a lock, says so, and keeps it."""
         address = self.bootstrap or next(iter(self.cluster.addresses.values()))
         kind = "pegel" if self.bootstrap else "json"
-        return [sys.executable, "-m", "pegel_bench.etcd.owner", kind, address, lock, str(ttl)]
+        return [sys.executable, "-m", "dev.measure.etcd.owner", kind, address, lock, str(ttl)]

@@ -1,4 +1,4 @@
-"""Measure how fast replicas move, and the effect on producers: ``python -m pegel_bench.moving``.
+"""Measure how fast replicas move, and the effect on producers: ``python -m dev.measure.moving``.
 
 Three brokers have a topic with batches of mixed sizes (200 B to 1 MB, equally many of each order of
 magnitude), and a fourth broker is empty. Each round uses a new topic and measures everything, so
@@ -25,6 +25,7 @@ from dataclasses import dataclass
 from statistics import median
 
 import pegel
+from dev.measure.healing import Writes, point
 from pegel.cluster.network.connection import Connection
 from pegel.protocol.messages.produce import (
     PartitionProduceData,
@@ -36,7 +37,6 @@ from pegel.protocol.record_batch.encode import encode_batch
 from pegel.runtime.clock import RealClock
 from pegel.runtime.network import RealNetwork
 from pegel.testing import LocalCluster
-from pegel_bench.healing import Writes, point
 from pegel_bench.load.wire import CONNECT_TIMEOUT, PRODUCE_VERSION
 from pegel_tools.balance.execution import replica_sizes
 
@@ -145,7 +145,7 @@ async def move(client: pegel.AsyncClient, topic: str, giver: int, receiver: int)
     for result in await admin.alter_reassignments(target):
         if result.error is not None:
             raise pegel.PegelError(f"{result.partition}: {result.error}")
-    while await admin.list_reassignments():  # noqa: ASYNC110 (it is another process)
+    while await admin.list_reassignments():
         await asyncio.sleep(LOOK_INTERVAL)
     took = time.perf_counter() - began
     sizes = await replica_sizes(admin, 10.0)

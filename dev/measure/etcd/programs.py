@@ -9,8 +9,8 @@ from contextlib import aclosing, suppress
 from typing import Protocol
 
 import pegel
+from dev.measure.etcd.http import TOO_MANY, HttpError, JsonConnection
 from pegel.addons.locks.ownership import Ownership
-from pegel_bench.etcd.http import TOO_MANY, HttpError, JsonConnection
 
 # Before a request that came too early is sent again.
 _PAUSE = 0.02

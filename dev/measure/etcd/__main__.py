@@ -19,13 +19,13 @@ from dataclasses import dataclass
 from functools import partial
 from statistics import median
 
+from dev.measure.etcd import elections, measures
+from dev.measure.etcd.cluster import EtcdCluster, find_program, version
+from dev.measure.etcd.measures import Figures
+from dev.measure.etcd.sides import PegelCluster, Side
 from pegel.errors import PegelError
 from pegel.runtime.version import current_version
 from pegel.testing import ClusterError
-from pegel_bench.etcd import elections, measures
-from pegel_bench.etcd.cluster import EtcdCluster, find_program, version
-from pegel_bench.etcd.measures import Figures
-from pegel_bench.etcd.sides import PegelCluster, Side
 
 _WRITERS = (16, 64)
 # The share of additional turns that come first and do not count: each program has to connect.

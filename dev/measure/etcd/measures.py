@@ -15,10 +15,10 @@ from contextlib import aclosing, asynccontextmanager, suppress
 from itertools import cycle, pairwise, product
 from statistics import median
 
+from dev.measure.etcd.programs import Program
+from dev.measure.etcd.sides import Side
 from pegel.errors import PegelError
 from pegel.runtime.patience import end_tasks
-from pegel_bench.etcd.programs import Program
-from pegel_bench.etcd.sides import Side
 
 # For programs that have sent their request to be in the queue, and for connections to be used once.
 SETTLE = 1.0

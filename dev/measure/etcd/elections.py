@@ -12,6 +12,7 @@ from itertools import count, product
 from statistics import median, quantiles
 
 import pegel
+from dev.measure.etcd import loads
 from pegel.cluster.cluster import Cluster
 from pegel.cluster.network.pool import Endpoint
 from pegel.config import ClientOptions, parse_bootstrap
@@ -19,7 +20,6 @@ from pegel.protocol.messages.metadata import MetadataRequest, MetadataResponse
 from pegel.runtime.clock import RealClock
 from pegel.runtime.network import RealNetwork
 from pegel.testing import LocalCluster
-from pegel_bench.etcd import loads
 
 _PARTITIONS = 10
 # Between questions to a broker, and until the changes that a pause had saved are used up.

@@ -7,7 +7,7 @@ import sys
 import time
 
 import pegel
-from pegel_bench.jobs.measured import PREFETCH, send_at, work
+from dev.measure.celery.measured import PREFETCH, send_at, work
 
 _TIME = struct.Struct("<d")
 
