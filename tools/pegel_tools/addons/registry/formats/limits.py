@@ -1,0 +1,40 @@
+"""Limits on a single schema and on the work of a check, and the errors for unusable schemas."""
+
+from __future__ import annotations
+
+# Bytes of a schema as it is sent, in UTF-8.
+SCHEMA_BYTES_MAX = 1_000_000
+# Bytes of a schema together with all that it refers to, also indirectly.
+TOTAL_BYTES_MAX = 4_000_000
+# Levels of objects and arrays in JSON. A record inside a record takes three or four.
+NESTING_MAX = 100
+# Fields of one Avro record: Apache's library takes quadratic time for them.
+RECORD_FIELDS_MAX = 5_000
+# Comparisons in one check, with all earlier versions together. Steps are counted instead of
+# seconds, so that a busy registry comes to the same verdict as an idle one.
+CHECK_STEPS_MAX = 500_000
+
+
+class InvalidSchemaError(ValueError):
+    """The schema cannot be used. The message says why, to the person who wrote it."""
+
+
+class SchemaTooLargeError(InvalidSchemaError):
+    """The schema exceeds a limit on size or nesting."""
+
+
+class CheckTooLongError(Exception):
+    """A check has used up its ``Budget``."""
+
+
+class Budget:
+    """The steps that one compatibility check has left."""
+
+    def __init__(self) -> None:
+        self._steps_left = CHECK_STEPS_MAX
+
+    def spend(self, steps: int = 1) -> None:
+        """Raises CheckTooLongError."""
+        self._steps_left -= steps
+        if self._steps_left < 0:
+            raise CheckTooLongError

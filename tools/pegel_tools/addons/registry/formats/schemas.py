@@ -1,0 +1,133 @@
+"""Parses schemas, and decides whether a new one may follow earlier ones.
+
+Both can take seconds for the largest schemas, and parsing Protobuf's text waits for protoc. So
+call them from a thread.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from itertools import islice
+
+from pegel_tools.addons.registry.formats.limits import (
+    CHECK_STEPS_MAX,
+    SCHEMA_BYTES_MAX,
+    TOTAL_BYTES_MAX,
+    Budget,
+    CheckTooLongError,
+    InvalidSchemaError,
+    SchemaTooLargeError,
+)
+from pegel_tools.addons.registry.formats.parsed import ParsedSchema, Roles, all_references
+
+SCHEMA_TYPES = ("AVRO", "JSON", "PROTOBUF")
+LEVELS = (
+    "NONE",
+    "BACKWARD",
+    "BACKWARD_TRANSITIVE",
+    "FORWARD",
+    "FORWARD_TRANSITIVE",
+    "FULL",
+    "FULL_TRANSITIVE",
+)
+_MESSAGES_MAX = 20
+_TOO_COMPLEX = (
+    f"the schemas are too complex to compare: a check may take {CHECK_STEPS_MAX:,} steps, and "
+    "follow about 100 types inside each other. Simplify the schema, or set a level that compares "
+    "less: one that is not transitive, or NONE"
+)
+
+
+def parse(schema_type: str, text: str, references: Mapping[str, ParsedSchema]) -> ParsedSchema:
+    """Check a schema. ``references`` are those that it refers to directly, by its names for them.
+
+    Protobuf may be source text, or a FileDescriptorProto in base64.
+
+    Raises:
+        InvalidSchemaError: also its subclass SchemaTooLargeError.
+        ImportError: the extra ``schemas`` is not installed.
+    """
+    if schema_type not in SCHEMA_TYPES:
+        raise InvalidSchemaError(
+            f"there is no schema type {schema_type!r:.40}: use {', '.join(SCHEMA_TYPES)}"
+        )
+    for name, other in references.items():
+        if other.schema_type != schema_type:
+            raise InvalidSchemaError(
+                f"the reference {name!r:.200} is of type {other.schema_type}, not {schema_type}"
+            )
+    try:
+        _check_size(text, references)
+        # Editors on Windows put a byte order mark at the start of a file.
+        schema = _parse(schema_type, text.removeprefix("\ufeff"), references)
+        _check_size(schema.text, references)  # or what is stored could not be parsed again
+    except RecursionError:
+        raise SchemaTooLargeError("the schema and its references are nested too deeply") from None
+    except UnicodeEncodeError:
+        raise InvalidSchemaError("the schema contains half of a surrogate pair") from None
+    return schema
+
+
+def _parse(schema_type: str, text: str, references: Mapping[str, ParsedSchema]) -> ParsedSchema:
+    if schema_type == "AVRO":
+        from pegel_tools.addons.registry.formats.avro_schema import AvroSchema
+
+        return AvroSchema(text, references)
+    raise InvalidSchemaError(f"schemas of type {schema_type} are not supported")
+
+
+def _check_size(text: str, references: Mapping[str, ParsedSchema]) -> None:
+    size = len(text.encode())
+    if size > SCHEMA_BYTES_MAX:
+        raise SchemaTooLargeError(
+            f"the schema has {size:,} bytes, and the limit is {SCHEMA_BYTES_MAX:,}: "
+            "move parts of it into references"
+        )
+    size += sum(len(other.text.encode()) for _, other in all_references(references))
+    if size > TOTAL_BYTES_MAX:
+        raise SchemaTooLargeError(
+            f"the schema and its references have {size:,} bytes, and the limit is "
+            f"{TOTAL_BYTES_MAX:,}"
+        )
+
+
+def incompatibilities(
+    level: str, new: ParsedSchema, earlier: Sequence[ParsedSchema], versions: Sequence[int] = ()
+) -> list[str]:
+    """Why ``new`` may not follow ``earlier`` at one of the ``LEVELS``; empty if it may.
+
+    ``earlier`` has the oldest first. Only the last is looked at, unless the level is transitive.
+    ``versions`` are their numbers, for the messages. Each message names a field and says what
+    would be allowed.
+    """
+    if level not in LEVELS:
+        raise ValueError(f"there is no compatibility level {level!r}")
+    names = [f"version {number}" for number in versions] or ["the earlier schema"] * len(earlier)
+    named = list(zip(names, earlier, strict=True))
+    if not level.endswith("_TRANSITIVE"):
+        named = named[-1:]
+    budget = Budget()
+    try:
+        for name, old in reversed(named):
+            if found := list(islice(_problems(level, new, old, name, budget), _MESSAGES_MAX)):
+                return list(dict.fromkeys(found))
+    except (CheckTooLongError, RecursionError):
+        return [_TOO_COMPLEX]
+    return []
+
+
+def _problems(
+    level: str, new: ParsedSchema, old: ParsedSchema, old_name: str, budget: Budget
+) -> Iterator[str]:
+    if level == "NONE":
+        return
+    if new.schema_type != old.schema_type:
+        yield (
+            f"the new schema is of type {new.schema_type}, and {old_name} of type "
+            f"{old.schema_type}. Use another subject, or set the level NONE"
+        )
+        return
+    if level.startswith(("BACKWARD", "FULL")):
+        yield from new.problems_reading(old, Roles("the new schema", old_name, True), budget)
+    if level.startswith(("FORWARD", "FULL")):
+        yield from old.problems_reading(new, Roles(old_name, "the new schema", False), budget)
