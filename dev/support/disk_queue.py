@@ -7,7 +7,7 @@ from collections import deque
 from collections.abc import Callable
 from typing import Any, TypeVar
 
-from pegel.runtime.disk import Outcome
+from pegel.runtime.disk import DiskResult
 
 T = TypeVar("T")
 
@@ -23,7 +23,7 @@ class LoopDiskQueue:
         self.held = False
         self.closed = False
         self.dropped = False
-        self._jobs: deque[tuple[Callable[[], Any], Callable[[Outcome[Any]], None]]] = deque()
+        self._jobs: deque[tuple[Callable[[], Any], Callable[[DiskResult[Any]], None]]] = deque()
         self._scheduled = False
 
     def submit(self, call: Callable[[], T]) -> asyncio.Future[T]:
@@ -31,7 +31,7 @@ class LoopDiskQueue:
         self.run(call, lambda outcome: outcome.settle(future))
         return future
 
-    def run(self, call: Callable[[], T], done: Callable[[Outcome[T]], None]) -> None:
+    def run(self, call: Callable[[], T], done: Callable[[DiskResult[T]], None]) -> None:
         if self.dropped:
             return  # the process was killed: do nothing, notify nobody
         if self.closed:
@@ -56,7 +56,7 @@ class LoopDiskQueue:
         self.held = False
         while self._jobs:  # callers are notified in a later turn of the loop, as with a thread
             call, done = self._jobs.popleft()
-            asyncio.get_running_loop().call_soon(done, Outcome(call, Exception))
+            asyncio.get_running_loop().call_soon(done, DiskResult(call, Exception))
 
     def _schedule(self) -> None:
         if self._jobs and not self._scheduled and not self.held:
@@ -73,7 +73,7 @@ class LoopDiskQueue:
 
     def _run_one(self) -> None:
         call, done = self._jobs.popleft()
-        done(Outcome(call, Exception))
+        done(DiskResult(call, Exception))
 
 
 class LoopDiskQueues:

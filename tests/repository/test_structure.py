@@ -183,7 +183,7 @@ CORES = [
     "client/pegel/testing/suite/sends.py",
     "client/pegel/testing/suite/timeline.py",
     "client/pegel/testing/suite/turns.py",
-    "client/pegel/runtime/beat.py",
+    "client/pegel/runtime/ticks.py",
 ]
 IMPURE_MODULES = {
     "asyncio", "concurrent", "multiprocessing", "os", "select", "selectors", "signal", "socket",

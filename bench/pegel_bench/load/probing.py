@@ -35,7 +35,7 @@ from pegel_bench.load.wire import (
 )
 
 # How long the prober waits for a response before it asks the other nodes as well.
-_PATIENCE = 0.02
+_TIMEOUT = 0.02
 _FETCH_BYTES = 4 * 1024 * 1024
 _READ_WAIT = 30.0
 
@@ -166,13 +166,13 @@ class _EveryNodeProbe(_Probe):
         frame = self._frame(number)
         before = self.result.acknowledged
         if self._leader is not None and self._send(self._leader, frame, number, now):
-            self._poll(_PATIENCE)
+            self._poll(_TIMEOUT)
             if self.result.acknowledged > before:
                 return
         self._leader = None
         for address in self._addresses:
             self._send(address, frame, number, now)
-        self._poll(_PATIENCE)
+        self._poll(_TIMEOUT)
 
     def _send(self, address: Address, frame: bytes, number: int, now: float) -> bool:
         waiting = self._waiting.setdefault(address, deque())

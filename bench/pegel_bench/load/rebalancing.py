@@ -17,7 +17,7 @@ import uvloop
 import pegel
 from pegel.config import GroupProtocol
 from pegel.errors import PegelError
-from pegel.runtime.patience import end_tasks
+from pegel.runtime.timeouts import end_tasks
 from pegel.types import TopicPartition
 from pegel_bench.load.access import access
 from pegel_bench.load.control import Control

@@ -40,7 +40,7 @@ BATCH = 50  # records per call
 KEYS = 1000
 PASSING_PARTITIONS = 6
 # Failed operations are retried for this long: longer than any restart takes.
-PATIENCE = 120.0
+TIMEOUT = 120.0
 READ_WITHIN = 60.0
 JOBS_AT_ONCE = 25  # for each partition, about once a second
 JUDGED_EVERY = 10.0
@@ -125,7 +125,7 @@ class Load:
             self.counts.findings.add(f"a client failed: {type(error).__name__}: {error}")
 
     async def _make_topics(self, client: pegel.AsyncClient) -> None:
-        for topic in await client.admin.list_topics(timeout=PATIENCE):
+        for topic in await client.admin.list_topics(timeout=TIMEOUT):
             if topic.name in {
                 LOG,
                 STATE,
@@ -134,7 +134,7 @@ class Load:
             }:  # left by an earlier soak test with other records
                 raise TopicExistsError(f"topic {topic.name!r} already exists")
         copies = {"min.insync.replicas": min(2, self._replication)}
-        make = partial(client.create_topic, replication=self._replication, timeout=PATIENCE)
+        make = partial(client.create_topic, replication=self._replication, timeout=TIMEOUT)
         log = {"retention.bytes": self._log_bytes, "segment.bytes": self._log_bytes // 8}
         await _until_done(partial(make, LOG, partitions=PARTITIONS, config=copies | log))
         short = {"retention.bytes": 2 * MIB, "segment.bytes": MIB // 4}
@@ -158,7 +158,7 @@ class Load:
     async def _write(self, client: pegel.AsyncClient, partition: int) -> None:
         pause = BATCH * PARTITIONS / self._rate
         number, due = 0, time.monotonic()
-        async with client.producer(acks="all", delivery_timeout=PATIENCE) as producer:
+        async with client.producer(acks="all", delivery_timeout=TIMEOUT) as producer:
             while not self._ends.is_set():
                 values = [value_of(n) for n in range(number, number + BATCH)]
                 number += BATCH
@@ -205,7 +205,7 @@ class Load:
                     if batch.offsets[0] > member.reached[batch.partition]:
                         start = (await consumer.beginning_offsets())[place]
                     member.take(batch.partition, batch.offsets, start)
-        committed = await client.admin.group_offsets(GROUP, timeout=PATIENCE)
+        committed = await client.admin.group_offsets(GROUP, timeout=TIMEOUT)
         for partition, reached in enumerate(member.reached):
             found = committed.get(TopicPartition(LOG, partition), CommittedOffset(0)).offset
             if found != reached:
@@ -233,7 +233,7 @@ class Load:
         """Copy for a while; returns whether the whole log has been copied."""
         leaves_at, tries = time.monotonic() + STAYS, 0
         async with (
-            client.producer(transactional_id=COPIES, delivery_timeout=PATIENCE) as producer,
+            client.producer(transactional_id=COPIES, delivery_timeout=TIMEOUT) as producer,
             client.consumer(LOG, group=COPIES, offset_reset="earliest") as consumer,
         ):
             for place, found in (await client.admin.group_offsets(COPIES)).items():
@@ -299,11 +299,11 @@ class Load:
         """Write jobs, and check what has become of them while the workers are busy with others."""
         async with pegel.AsyncClient(self._bootstrap, **access()) as client:
             workers = Workers(client, JOBS, PARTITIONS, f"{JOBS}-workers", "soak")
-            await workers.prepare(PATIENCE)
+            await workers.prepare(TIMEOUT)
             working = asyncio.create_task(workers.work())
             written = done = 0  # in each partition
             try:
-                async with client.producer(acks="all", delivery_timeout=PATIENCE) as producer:
+                async with client.producer(acks="all", delivery_timeout=TIMEOUT) as producer:
                     while not self._ends.is_set():
                         judge_at = time.monotonic() + JUDGED_EVERY
                         while time.monotonic() < judge_at and not self._ends.is_set():
@@ -343,7 +343,7 @@ class Load:
 
     async def _update(self, client: pegel.AsyncClient) -> None:
         number, compare_at = 0, time.monotonic() + 15.0
-        async with client.producer(acks="all", delivery_timeout=PATIENCE) as producer:
+        async with client.producer(acks="all", delivery_timeout=TIMEOUT) as producer:
             while not self._ends.is_set():
                 keys = [b"key-%d" % (n % KEYS) for n in range(number, number + BATCH)]
                 values = [value_of(n) for n in range(number, number + BATCH)]
@@ -381,9 +381,9 @@ class Load:
             name = f"soak-passing-{self.counts.passed}"
             async with pegel.AsyncClient(self._bootstrap, **access()) as client:
                 make = partial(client.create_topic, name, partitions=PASSING_PARTITIONS)
-                await _until_done(partial(make, replication=self._replication, timeout=PATIENCE))
-                await client.send_many(name, [value_of(n) for n in range(BATCH)], timeout=PATIENCE)
-                await _until_done(partial(client.delete_topic, name, timeout=PATIENCE))
+                await _until_done(partial(make, replication=self._replication, timeout=TIMEOUT))
+                await client.send_many(name, [value_of(n) for n in range(BATCH)], timeout=TIMEOUT)
+                await _until_done(partial(client.delete_topic, name, timeout=TIMEOUT))
             self.counts.passed += 1
             await self._paced(5.0)
 
@@ -394,7 +394,7 @@ async def _until_done(change: Callable[[], Awaitable[object]]) -> None:
     A controller that is restarted may have done it without responding: the retry then finds it
     done.
     """
-    until = time.monotonic() + PATIENCE
+    until = time.monotonic() + TIMEOUT
     while True:
         try:
             await change()

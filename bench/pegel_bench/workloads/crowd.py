@@ -28,7 +28,7 @@ from pegel_bench.workloads.failover import Failure, await_replicas
 # All at once: the first record of each partition is due immediately.
 _FIRST_RECORDS_RATE = 1_000_000.0
 # Apache Kafka takes a minute for a few thousand partitions.
-_PATIENCE = 900.0
+_TIMEOUT = 900.0
 _METADATA_QUESTIONS = 15
 _IDLE_SECONDS = 3.0
 # For the load that observes a broker failure, on a topic next to the many partitions.
@@ -119,7 +119,7 @@ def _write_to_each(bench: Bench, target: Target, spec: LoadSpec) -> float:
         warm_up=0.0,
         rate=_FIRST_RECORDS_RATE,
         seconds=spec.partitions / _FIRST_RECORDS_RATE,
-        drain=_PATIENCE,
+        drain=_TIMEOUT,
     )
     result = bench.load(target, first, "a record to each partition", measured=False)
     check_filled(target, result)
@@ -190,7 +190,7 @@ def _crowd(bench: Bench, target: Target, spec: LoadSpec, row: Row, quiet: Quiet)
             say("killing a broker")
             with bench.topic(target, _WATCHED_PARTITIONS) as watched:
                 figures["gap_ms"] = _gap(bench, target, replace(spec, topic=watched), row)
-            await_replicas(target, topic, _PATIENCE)
+            await_replicas(target, topic, _TIMEOUT)
         say("killing all brokers, starting them again")
         figures["back_s"] = _seconds_back(target, topic, spec.partitions)
 
@@ -222,7 +222,7 @@ def _gap(bench: Bench, target: Target, spec: LoadSpec, row: Row) -> float:
         warm_up=0.0,
         partitions=_WATCHED_PARTITIONS,
         rate=_WATCHED_RATE,
-        drain=_PATIENCE,
+        drain=_TIMEOUT,
         seconds=max(spec.seconds, 5.0) if own else _OTHERS_SECONDS,
     )
     failure = Failure(target, max(target.pids()), "kill")
@@ -259,10 +259,10 @@ def _seconds_back(target: Target, topic: str, count: int) -> float:
     asker = Asker(target.bootstrap, timeout=60.0)
     while True:
         try:
-            asker.leaders(topic, count, _PATIENCE)
+            asker.leaders(topic, count, _TIMEOUT)
             break
         except PegelError:
-            if time.monotonic() - began > _PATIENCE:
+            if time.monotonic() - began > _TIMEOUT:
                 raise
             time.sleep(0.05)
     asker.close()

@@ -330,7 +330,7 @@ def setting_problems(settings: Mapping[str, str]) -> list[str]:
         *problems,
         *_lease_problems(good),
         *_login_problems(good),
-        *_visitor_problems(good),
+        *_authentication_problems(good),
         *_token_problems(good),
         *_registry_problems(good),
     ]
@@ -362,7 +362,7 @@ def _login_problems(settings: Mapping[str, str]) -> Iterator[str]:
         )
 
 
-def _visitor_problems(settings: Mapping[str, str]) -> Iterator[str]:
+def _authentication_problems(settings: Mapping[str, str]) -> Iterator[str]:
     ways = _value(settings, "http.authentication")
     assert isinstance(ways, list)
     listed, keys = (_value(settings, key) for key in ("http.tokens.file", KEYS_URL))

@@ -12,8 +12,8 @@ from typing import NamedTuple
 from uuid import UUID
 
 from pegel.protocol.errors import ErrorCode
-from pegel.protocol.kept import Kept
 from pegel.protocol.messages.metadata import MetadataResponsePartition
+from pegel.protocol.pre_encoded import CachedStructs
 from pegel_controller.metadata import BrokerState, MetadataImage, PartitionState, TopicState
 
 Brokers = Mapping[int, BrokerState]
@@ -24,7 +24,7 @@ class _Known(NamedTuple):
 
     topic: TopicState
     brokers: Brokers
-    partitions: Kept[MetadataResponsePartition]
+    partitions: CachedStructs[MetadataResponsePartition]
 
 
 class DescribedTopics:
@@ -35,13 +35,13 @@ class DescribedTopics:
 
     def partitions(
         self, image: MetadataImage, topic: TopicState
-    ) -> Kept[MetadataResponsePartition]:
+    ) -> CachedStructs[MetadataResponsePartition]:
         known = self._known.get(topic.topic_id)
         if known is None or known.topic is not topic or known.brokers is not image.brokers:
             if len(self._known) > len(image.topics_by_id):  # some topics have been deleted
                 self._known.clear()
             make = partial(describe, image.brokers, topic)
-            known = _Known(topic, image.brokers, Kept(len(topic.partitions), make))
+            known = _Known(topic, image.brokers, CachedStructs(len(topic.partitions), make))
             self._known[topic.topic_id] = known
         return known.partitions
 

@@ -13,9 +13,9 @@ from pathlib import Path
 import click
 
 from pegel.runtime.disk import RealDisk
+from pegel.runtime.disk_retry import lacks_room
 from pegel.runtime.free_ports import HOST, RANGE, Ports
 from pegel.runtime.plurals import counted
-from pegel.runtime.shortage import lacks_room
 from pegel_broker.local_cluster.directory_lock import NODE_LOCK, holder, last_holder
 from pegel_broker.local_cluster.raft_files import has_entries, was_heard_of
 from pegel_broker.membership.local_nodes import joined_controllers, removed_brokers

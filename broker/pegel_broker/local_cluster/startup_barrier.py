@@ -12,13 +12,13 @@ from collections.abc import Callable, Collection
 from pegel_controller.metadata import MetadataImage
 
 # Maximum wait for a broker that hangs, or has to read a long log first.
-PATIENCE = 2.0
+TIMEOUT = 2.0
 _LOOK_INTERVAL = 0.002
 
 
 async def meet(image: Callable[[], MetadataImage], others: Collection[int]) -> bool:
-    """Wait until this broker sees ``others`` as live; False if it takes over ``PATIENCE``."""
-    for _ in range(round(PATIENCE / _LOOK_INTERVAL)):
+    """Wait until this broker sees ``others`` as live; False if it takes over ``TIMEOUT``."""
+    for _ in range(round(TIMEOUT / _LOOK_INTERVAL)):
         if knows(image(), others):
             return True
         await asyncio.sleep(_LOOK_INTERVAL)

@@ -20,11 +20,11 @@ from pegel_controller.metadata import PartitionState
 class ApiStats:
     """Requests of one API. Durations are in seconds.
 
-    ``patience``: how long a request may take without counting as slow.
+    ``allowed_wait``: how long a request may take without counting as slow.
     """
 
     name: str
-    patience: float = 0.0
+    allowed_wait: float = 0.0
     count: int = counter("requests_total", "Requests answered.")
     failed: int = counter(
         "failed_requests_total",

@@ -12,9 +12,9 @@ from contextlib import nullcontext, suppress
 from pegel.errors import error_name
 from pegel.protocol.errors import ErrorCode
 from pegel.runtime import World
-from pegel.runtime.beat import next_beat
 from pegel.runtime.log_events import Event
-from pegel.runtime.patience import Bell, end_tasks
+from pegel.runtime.ticks import next_tick
+from pegel.runtime.timeouts import BroadcastEvent, end_tasks
 from pegel_controller.metadata import MetadataDelta, MetadataImage, decode_records, decode_snapshot
 from pegel_controller.metadata.wire import Wire
 from pegel_controller.rpc import messages as m
@@ -136,10 +136,10 @@ class BrokerSession:
         self._yields = False
         self._may_leave = asyncio.Event()
         self._woken = False
-        self._bell = Bell()  # ends the wait for the next heartbeat
+        self._wakeup = BroadcastEvent()  # ends the wait for the next heartbeat
         self._tasks: list[asyncio.Task[None]] = []
         self._has_ended = False
-        self._patience = HEARTBEAT_TIMEOUT
+        self._heartbeat_timeout = HEARTBEAT_TIMEOUT
         self.on_failed: Callable[[str], None] = lambda _reason: None
         # Called again and again while no controller responds.
         self.on_silence: Callable[[], None] = lambda: None
@@ -207,7 +207,7 @@ class BrokerSession:
     def wake(self) -> None:
         """Send a heartbeat now: a new controller does not know this broker yet."""
         self._woken = True
-        self._bell.ring()
+        self._wakeup.notify_all()
 
     async def shut_down(self, timeout: float) -> bool:
         """Ask the controller to move every leader away. Returns whether it did so in time."""
@@ -235,7 +235,7 @@ class BrokerSession:
                 interval = EAGER_INTERVAL * 5
             if not self._woken:
                 with suppress(TimeoutError):
-                    await self._bell.wait(interval)
+                    await self._wakeup.wait(interval)
 
     async def _register(self) -> None:
         obstacle = ""
@@ -281,16 +281,18 @@ class BrokerSession:
         )
         self._expect_response()
         try:
-            response = await self._channel.call("heartbeat", request, self._patience)
+            response = await self._channel.call("heartbeat", request, self._heartbeat_timeout)
         except ControllerUnavailableError:
             self._channel.drop()
-            self._patience = min(2 * self._patience, HEARTBEAT_TIMEOUT_MAX)
+            self._heartbeat_timeout = min(2 * self._heartbeat_timeout, HEARTBEAT_TIMEOUT_MAX)
             raise
         finally:
             self._silence.cancel()
         assert isinstance(response, m.HeartbeatResponse)
         now = self._world.clock.monotonic()
-        self._patience = min(max(HEARTBEAT_TIMEOUT, 2 * (now - sent_at)), HEARTBEAT_TIMEOUT_MAX)
+        self._heartbeat_timeout = min(
+            max(HEARTBEAT_TIMEOUT, 2 * (now - sent_at)), HEARTBEAT_TIMEOUT_MAX
+        )
         self._known.append((now, self.image.index))
         self._answered_at = now
         if response.wall_ms >= 0:
@@ -350,7 +352,7 @@ class BrokerSession:
 
     def _until_next_beat(self) -> float:
         now = self._world.clock.monotonic()
-        return next_beat(now, self._interval) - now
+        return next_tick(now, self._interval) - now
 
     def _wants_fence(self) -> bool:
         """Whether to ask for fencing, so that this broker does not lead.

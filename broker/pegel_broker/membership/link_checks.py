@@ -13,8 +13,8 @@ from collections.abc import Awaitable, Callable, Iterable, Sequence
 from pegel.errors import PegelError
 from pegel.protocol.messages.api_versions import ApiVersionsRequest
 from pegel.protocol.schema import Message
-from pegel.runtime.beat import next_beat
 from pegel.runtime.clock import Clock
+from pegel.runtime.ticks import next_tick
 
 INTERVAL = 1.0
 TIMEOUT = 2.0
@@ -41,7 +41,7 @@ class LinkChecks:
     async def run(self) -> None:
         while True:
             now = self._clock.monotonic()
-            await asyncio.sleep(next_beat(now, INTERVAL) - now)
+            await asyncio.sleep(next_tick(now, INTERVAL) - now)
             await self.check()
 
     async def check(self) -> None:

@@ -53,13 +53,21 @@ _FETCH, _SHARE_FETCH = int(ApiKey.FETCH), int(ApiKey.SHARE_FETCH)
 class Slot:
     """The place of one response in the order of responses, and the timestamps of its request.
 
-    Times are monotonic seconds. ``patience`` is how long the client was willing to wait.
+    Times are monotonic seconds. ``allowed_wait`` is how long the client was willing to wait.
     ``throttled``: for how long before it was ``started`` its client was held back by a quota.
     """
 
     __slots__ = (
-        "arrived", "correlation_id", "message", "patience", "ready", "returned", "started", "stats",
-        "throttled", "version",
+        "allowed_wait",
+        "arrived",
+        "correlation_id",
+        "message",
+        "ready",
+        "returned",
+        "started",
+        "stats",
+        "throttled",
+        "version",
     )  # fmt: skip
 
     def __init__(
@@ -69,7 +77,7 @@ class Slot:
         self.version = version
         self.message: Message | None = None
         self.stats = stats
-        self.patience = self.throttled = 0.0
+        self.allowed_wait = self.throttled = 0.0
         self.arrived = arrived
         self.started = self.returned = self.ready = started
 
@@ -109,7 +117,7 @@ class Accounting:
         if api_key == _SHARE_FETCH:
             assert isinstance(message, ShareFetchRequest)
             return stats, message.max_wait_ms / 1000
-        return stats, stats.patience
+        return stats, stats.allowed_wait
 
     def on_added(self, in_flight: int) -> None:
         """A connection now has this many requests in flight, one more than before."""
@@ -144,7 +152,7 @@ class Accounting:
                 stats.has_errors = finder(type(message))
             if stats.has_errors(message) and count_errors(message, stats.errors):
                 stats.failed += 1
-        wanted = min(remote, slot.patience) + slot.throttled
+        wanted = min(remote, slot.allowed_wait) + slot.throttled
         if taken - wanted > _LOWEST_THRESHOLD and self._is_slow(taken - wanted):
             stats.slow += 1
             self._log_slow(slot, sent)
@@ -166,7 +174,7 @@ class Accounting:
         phases = {
             "queue": slot.started - slot.arrived - slot.throttled,
             "local": slot.returned - slot.started,
-            "remote": max(0.0, slot.ready - slot.returned - slot.patience),
+            "remote": max(0.0, slot.ready - slot.returned - slot.allowed_wait),
             "send": sent - slot.ready,
         }
         longest = max(phases, key=lambda name: phases[name])

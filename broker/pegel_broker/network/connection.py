@@ -271,11 +271,11 @@ class ClientConnection(FrameProtocol):
             self.listener,
         )
         accounting = self._accounting
-        stats, patience = accounting.of(header.api_key, message)
+        stats, allowed_wait = accounting.of(header.api_key, message)
         if stats is accounting.follower_fetch:
             self.is_patient = False  # every producer waits for followers
         slot = Slot(header.correlation_id, header.api_version, stats, self._read_at, started)
-        slot.patience = patience
+        slot.allowed_wait = allowed_wait
         if self._throttled_until > self._read_at:
             slot.throttled = self._throttled_until - max(self._throttled_from, self._read_at)
         handler, authorizer = handlers()[header.api_key], self._broker.authorizer

@@ -10,7 +10,7 @@ from functools import cache
 from typing import Any
 
 from pegel.protocol.errors import ErrorCode
-from pegel.protocol.kept import Kept
+from pegel.protocol.pre_encoded import CachedStructs
 from pegel.protocol.schema import Message, StructType
 
 Finder = Callable[[Message], bool]
@@ -57,7 +57,7 @@ def _counter(cls: StructType) -> Counter:
 
 
 def _compiled(head: str, body: list[str]) -> Any:
-    scope: dict[str, Any] = {"Kept": Kept}
+    scope: dict[str, Any] = {"CachedStructs": CachedStructs}
     exec("\n".join([head, *body]), scope)
     return scope["made"]
 
@@ -75,7 +75,7 @@ def _lines(cls: StructType, variable: str, depth: int, statement: str) -> list[s
             inner = _lines(field.element, f"m{depth}", depth + 1, statement)
             if inner:
                 if field.kept:
-                    where = f"({where}.failed if isinstance({where}, Kept) else {where})"
+                    where = f"({where}.failed if isinstance({where}, CachedStructs) else {where})"
                 lines.append(f"{pad}for m{depth} in {where} or ():")
                 lines += inner
     return lines

@@ -7,7 +7,7 @@ import gc
 from collections.abc import Callable
 from random import Random
 
-from pegel.runtime.beat import BEAT, next_beat
+from pegel.runtime.ticks import TICK, next_tick
 
 # A topic with a thousand partitions creates about 100,000 objects that stay. With Python's default
 # thresholds, each such burst would trigger several full collections on the event loop.
@@ -42,7 +42,7 @@ class Collector:
     def _on_beat(self) -> None:
         self.collect_if_due()
         loop = asyncio.get_running_loop()
-        loop.call_at(next_beat(loop.time(), BEAT), self._on_beat)
+        loop.call_at(next_tick(loop.time(), TICK), self._on_beat)
 
     def collect_if_due(self) -> None:
         index = self._index()

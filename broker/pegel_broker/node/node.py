@@ -10,19 +10,19 @@ from dataclasses import dataclass
 from functools import lru_cache, partial
 
 import pegel_broker.handlers  # noqa: F401 (registers every handler)
+from pegel.metrics.authenticator import HttpAuthenticator
 from pegel.metrics.http import HttpServer
 from pegel.metrics.listener import ListenerCounters
-from pegel.metrics.visitors import Visitors
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.schema import Message
 from pegel.runtime import World
-from pegel.runtime.beat import BEAT
 from pegel.runtime.certificates import PemError
 from pegel.runtime.disk import Lock, LockedError
+from pegel.runtime.disk_retry import lacks_room
 from pegel.runtime.log_events import Event
 from pegel.runtime.parsing.addresses import write_address
-from pegel.runtime.patience import end_tasks
-from pegel.runtime.shortage import lacks_room
+from pegel.runtime.ticks import TICK
+from pegel.runtime.timeouts import end_tasks
 from pegel_broker.addons.locks.etcd.gateway import EtcdGateway
 from pegel_broker.addons.page.routes import new_page
 from pegel_broker.config.node_config import (
@@ -66,8 +66,8 @@ from pegel_broker.membership.removed_brokers_file import (
     write_departures,
 )
 from pegel_broker.monitoring.http.access import open_to_all, state_refusal
+from pegel_broker.monitoring.http.authenticator import new_authenticator
 from pegel_broker.monitoring.http.server import last_page, new_server
-from pegel_broker.monitoring.http.visitors import new_visitors
 from pegel_broker.monitoring.metrics.group_lag import GroupLag
 from pegel_broker.monitoring.metrics.parts import Parts
 from pegel_broker.monitoring.metrics.vitals import Vitals
@@ -109,7 +109,7 @@ LOCK_FILE = "node.lock"
 CONTROLLED_SHUTDOWN_TIMEOUT = 1.0
 # Seconds to wait for acknowledgements of earlier writes when handing over a partition: a heartbeat
 # must not take longer than the lease allows.
-HAND_OVER_PATIENCE = 0.25
+HAND_OVER_TIMEOUT = 0.25
 RPC_TIMEOUT = 5.0
 _OPEN = "without authentication: anyone who can reach it can read, write and delete everything"
 
@@ -158,7 +158,7 @@ class Node:
         self._broker_world = world
         self.vitals = Vitals(world)
         self.http_counters = ListenerCounters()
-        self.visitors: Visitors | None = None
+        self.authenticator: HttpAuthenticator | None = None
         self._issuers = Issuers(config, world)
         self.group_lag: GroupLag | None = None
         self._http: HttpServer | None = None
@@ -198,7 +198,7 @@ class Node:
             session=self.session,
             group_lag=self.group_lag,
             certificate=self.encryptions.own,
-            visitors=self.visitors,
+            authenticator=self.authenticator,
         )
 
     # -- start
@@ -259,14 +259,16 @@ class Node:
             self.vitals.start()  # without this listener nobody could read them
             world = self._networks.of_pages(self.http_counters, encrypted=config.encrypts_pages)
             try:
-                self.visitors = new_visitors(config, self.world, self.parts, self._issuers.at())
+                self.authenticator = new_authenticator(
+                    config, self.world, self.parts, self._issuers.at()
+                )
             except NodeConfigError as error:
                 raise NodeError(str(error)) from None
             self._page = new_page(self.world, self._networks, self.parts)
             refusal = lru_cache(partial(state_refusal, config))  # these configs never change
             self._etcd = EtcdGateway(lambda: self.listener, refusal)
             self._http = new_server(
-                world, self.http_counters, self.parts, self.visitors, self._page, self._etcd
+                world, self.http_counters, self.parts, self.authenticator, self._page, self._etcd
             )
             self.addresses.http = await self._bind(self._http.start(*config.http), config.http)
         watching = log_obstacles(lambda: self.parts().obstacle)
@@ -522,7 +524,7 @@ class Node:
             self.replicas.pending_replicas.pending,
             self.replicas.log_ends,
             lambda: self.logs is not None and self.logs.is_full,
-            partial(self.replicas.acknowledge, patience=HAND_OVER_PATIENCE),
+            partial(self.replicas.acknowledge, timeout=HAND_OVER_TIMEOUT),
             self.controller.image_at if self.controller else lambda _index, _term: None,
             self._unreachable,
             config.number_at_start("broker.disk.timeout.ms") / 1000,
@@ -598,12 +600,12 @@ class Node:
         """
         assert self.replicas is not None
         assert self.listener is not None
-        patience = self.config.number_at_start("broker.session.timeout.ms") / 1000
+        session_timeout = self.config.number_at_start("broker.session.timeout.ms") / 1000
         # The session started together with the lease, and the controller notices its end up to one
         # beat later.
-        over_after = patience - self.config.number_at_start("broker.lease.ms") / 1000 + BEAT
+        over_after = session_timeout - self.config.number_at_start("broker.lease.ms") / 1000 + TICK
         if self.replicas.lease_lapsed_for(self.world.clock.monotonic()) > over_after:
-            self.listener.send_writers_away(patience)
+            self.listener.send_writers_away(session_timeout)
 
     async def _listen(self, listener: ClientListener, broker: Broker) -> list[tuple[str, int]]:
         """Open all client listeners and return their addresses. Raises NodeError."""
@@ -755,7 +757,7 @@ class Node:
         try:
             disk.write_file(path, boot_id)
         except OSError as error:
-            held = [d.held_room for d in self.logs.directories if d.held_room.give_back()]
+            held = [d.reserved_space for d in self.logs.directories if d.reserved_space.give_back()]
             if not held or not lacks_room(error):
                 raise
             disk.write_file(path, boot_id)
@@ -930,7 +932,7 @@ class Node:
             self.replicas.retire()
         if controlled and self.session is not None and not self.session.fenced:
             if self.replicas is not None:
-                await self.replicas.acknowledge_all(HAND_OVER_PATIENCE)
+                await self.replicas.acknowledge_all(HAND_OVER_TIMEOUT)
             moved = await self.session.shut_down(CONTROLLED_SHUTDOWN_TIMEOUT)
             _log.info(
                 "leadership handed over" if moved else "the controller did not answer in time"

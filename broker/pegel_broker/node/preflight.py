@@ -10,7 +10,7 @@ from collections.abc import Iterator
 from pegel.runtime import World
 from pegel.runtime.certificates import PemError
 from pegel_broker.config.node_config import CONTROLLER_PREFIX, NodeConfig, NodeConfigError
-from pegel_broker.monitoring.http.visitors import listed_tokens
+from pegel_broker.monitoring.http.authenticator import listed_tokens
 from pegel_broker.network.authentication import USERS_FILE_KEY, read_users
 from pegel_broker.security.node_secrets import read_secrets
 from pegel_broker.security.tls import NodeTls

@@ -206,30 +206,30 @@ class ReplicaManager:
                 self._lease.hand_over(topic_id, replica.core, epoch)
         return self._lease.handed_over()
 
-    async def acknowledge(self, given_up: Iterable[tuple[UUID, int, int]], patience: float) -> None:
-        """Wait up to ``patience`` seconds until the ISR has everything written to these partitions.
+    async def acknowledge(self, given_up: Iterable[tuple[UUID, int, int]], timeout: float) -> None:
+        """Wait up to ``timeout`` seconds until the ISR has everything written to these partitions.
 
         Records that only this broker has acknowledged would be lost with its leadership. And a
         producer that waits for acks=all and learns of the new leader first considers its writes
         rejected: librdkafka may then write them again under a new producer epoch.
         """
         found = [self._partitions.get_by_id(topic_id, number) for topic_id, number, _ in given_up]
-        await self._catch_up([(h, h.log.log_end_offset) for h in found if h is not None], patience)
+        await self._catch_up([(h, h.log.log_end_offset) for h in found if h is not None], timeout)
 
-    async def acknowledge_all(self, patience: float) -> None:
+    async def acknowledge_all(self, timeout: float) -> None:
         """Like ``acknowledge``, for every partition on this broker.
 
         It must accept no more writes.
         """
-        await self._catch_up([(h, h.log.log_end_offset) for h in self.unsorted()], patience)
+        await self._catch_up([(h, h.log.log_end_offset) for h in self.unsorted()], timeout)
 
     async def count_all(self, asked: Iterable[tuple[str, int]]) -> None:
         """Wait briefly for followers, so that the log ends reported next include acks=1 records."""
         found = [self._partitions.get(*key) for key in asked]
         await self._catch_up([(h, h.alone_until) for h in found if h is not None], COUNTED_WITHIN)
 
-    async def _catch_up(self, asked: Iterable[tuple[LocalReplica, int]], patience: float) -> None:
-        await followed_up_to(asked, self.clock.monotonic() + patience)
+    async def _catch_up(self, asked: Iterable[tuple[LocalReplica, int]], timeout: float) -> None:
+        await followed_up_to(asked, self.clock.monotonic() + timeout)
 
     def holds_lease(self, now: float) -> bool:
         """Whether no other broker can have been elected for the partitions led here."""

@@ -8,7 +8,7 @@ from collections.abc import Callable
 from heapq import heappop, heappush
 from typing import Any
 
-from pegel.runtime.beat import EARLY_MAX
+from pegel.runtime.ticks import EARLY_MAX
 
 # Sweep finished entries out of the heap once there are this many and they outnumber the live ones.
 _SWEEP_AT = 1_024

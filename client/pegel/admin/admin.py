@@ -317,7 +317,7 @@ class Admin(
             response = await self._ask_broker(broker, request, DescribeConfigsResponse, wait)
         else:
             response = await self._cluster.ask_any(
-                request, DescribeConfigsResponse, timeout=wait, patience=wait / 3
+                request, DescribeConfigsResponse, timeout=wait, attempt_timeout=wait / 3
             )
         if not response.results:
             raise left_out(_whose(kind, name))
@@ -383,7 +383,7 @@ class Admin(
             )
         else:
             response = await self._cluster.ask_any(
-                request, IncrementalAlterConfigsResponse, timeout=wait, patience=wait / 3
+                request, IncrementalAlterConfigsResponse, timeout=wait, attempt_timeout=wait / 3
             )
         if not response.responses:
             raise left_out(_whose(kind, name))
@@ -407,7 +407,7 @@ class Admin(
                     DescribeClusterRequest(include_fenced_brokers=fenced),
                     DescribeClusterResponse,
                     timeout=wait,
-                    patience=wait / 3,
+                    attempt_timeout=wait / 3,
                 )
                 break
         if response is None:  # Kafka before 2.8
@@ -575,7 +575,10 @@ class Admin(
         wait = self._timeout(timeout)
         try:
             response = await self._cluster.ask_any(
-                DescribeNodesRequest(), DescribeNodesResponse, timeout=wait, patience=wait / 3
+                DescribeNodesRequest(),
+                DescribeNodesResponse,
+                timeout=wait,
+                attempt_timeout=wait / 3,
             )
         except UnsupportedVersionError:
             raise UnsupportedFeatureError(
@@ -613,7 +616,7 @@ class Admin(
                 ]
             )
             response = await self._cluster.ask_any(
-                request, DescribeConfigsResponse, timeout=wait, patience=wait / 3
+                request, DescribeConfigsResponse, timeout=wait, attempt_timeout=wait / 3
             )
             for result in response.results:
                 if result.error_code == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION:

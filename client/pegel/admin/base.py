@@ -36,11 +36,11 @@ def soon_known(
     @functools.wraps(method)
     async def call(self: S, *args: P.args, **settings: P.kwargs) -> R:
         cluster = self._cluster
-        clock, patience = cluster.clock, settings.get("timeout")
+        clock, total_timeout = cluster.clock, settings.get("timeout")
         started = clock.monotonic()
         ends = started + cluster.options.topic_grace
-        if isinstance(patience, int | float):
-            ends = min(ends, started + patience)
+        if isinstance(total_timeout, int | float):
+            ends = min(ends, started + total_timeout)
         attempts = 0
         while True:
             try:
@@ -50,8 +50,8 @@ def soon_known(
                 if left <= 0:
                     raise
             await asyncio.sleep(min(left, cluster.retry_pause(attempts)))
-            if isinstance(patience, int | float):
-                settings["timeout"] = max(0.001, started + patience - clock.monotonic())
+            if isinstance(total_timeout, int | float):
+                settings["timeout"] = max(0.001, started + total_timeout - clock.monotonic())
             attempts += 1
 
     return cast(Callable[Concatenate[S, P], Coroutine[Any, Any, R]], call)
@@ -84,7 +84,7 @@ class AdminBase:
         codes_of: Callable[[M], Iterable[int]],
         *,
         timeout: float,
-        patience: float | None = None,
+        attempt_timeout: float | None = None,
         min_version: int = 0,
     ) -> M:
         """Send a request that only the controller can handle.
@@ -94,7 +94,7 @@ class AdminBase:
 
         Args:
             codes_of: the error codes of a response, which may include NOT_CONTROLLER.
-            patience: as in ``Cluster.ask_any``.
+            attempt_timeout: as in ``Cluster.ask_any``.
 
         Raises:
             BrokerError, ConnectionFailedError, RequestTimeoutError: no controller was found in
@@ -112,7 +112,7 @@ class AdminBase:
                         request,
                         response_type,
                         timeout=left,
-                        patience=patience,
+                        attempt_timeout=attempt_timeout,
                         min_version=min_version,
                     )
                 else:

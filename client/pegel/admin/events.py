@@ -85,7 +85,7 @@ async def events(
             request,
             DescribeEventsResponse,
             timeout=timeout + max_wait,
-            patience=timeout / 3 + max_wait,
+            attempt_timeout=timeout / 3 + max_wait,
         )
     except UnsupportedVersionError:
         raise UnsupportedFeatureError(
@@ -105,7 +105,10 @@ async def eligible_leader_replicas(
     while True:
         try:
             response = await cluster.ask_any(
-                request, DescribeTopicPartitionsResponse, timeout=timeout, patience=timeout / 3
+                request,
+                DescribeTopicPartitionsResponse,
+                timeout=timeout,
+                attempt_timeout=timeout / 3,
             )
         except UnsupportedVersionError:
             return {}

@@ -80,7 +80,7 @@ class ReassignmentAdmin(AdminBase):
             ListPartitionReassignmentsResponse,
             lambda r: [r.error_code],
             timeout=wait,
-            patience=wait / 3,
+            attempt_timeout=wait / 3,
         )
         if response.error_code:
             raise broker_error(

@@ -13,7 +13,7 @@ from pegel.security.acl.authorizer import Decision
 from pegel.types import CommittedOffset, TopicPartition
 
 # After this many seconds without a heartbeat, a classic member counts as lost.
-_CLASSIC_PATIENCE = 10.0
+_CLASSIC_SILENCE_MAX = 10.0
 
 
 class ConfigResourceType(IntEnum):
@@ -221,10 +221,10 @@ class MemberActivity:
         if self.session_left is None:
             return False
         # Classic members send one every 3 s unless configured otherwise.
-        patience = 1.5 * self.heartbeat_interval or min(
-            _CLASSIC_PATIENCE, (self.silence + self.session_left) / 2
+        silence_max = 1.5 * self.heartbeat_interval or min(
+            _CLASSIC_SILENCE_MAX, (self.silence + self.session_left) / 2
         )
-        return self.silence > patience
+        return self.silence > silence_max
 
 
 @dataclass(frozen=True, slots=True)

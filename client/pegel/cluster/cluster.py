@@ -19,7 +19,7 @@ from pegel.protocol.messages.metadata import MetadataRequest, MetadataResponse
 from pegel.protocol.schema import Message
 from pegel.runtime import Clock, Network
 from pegel.runtime.encryption import EncryptedNetwork
-from pegel.runtime.patience import unless
+from pegel.runtime.timeouts import unless
 from pegel.security.tls import client_contexts
 from pegel.types import TopicPartition
 
@@ -56,7 +56,7 @@ class Cluster:
         response_type: type[M],
         *,
         timeout: float | None = None,
-        patience: float | None = None,
+        attempt_timeout: float | None = None,
         min_version: int = 0,
         purpose: str = CONTROL,
         last: Endpoint | None = None,
@@ -67,8 +67,8 @@ class Cluster:
             purpose: use separate connections of this name.
             last: ask this broker only after all others.
             min_version: older versions cannot express the request.
-            patience: seconds to wait for one broker before asking the next, so that one that hangs
-                does not use up the time-out. Only for requests that may be repeated.
+            attempt_timeout: seconds to wait for one broker before asking the next, so that one that
+                hangs does not use up the time-out. Only for requests that may be repeated.
 
         Raises:
             ConnectionFailedError, RequestTimeoutError: no broker responded within the time-out.
@@ -84,13 +84,13 @@ class Cluster:
             endpoints = self.metadata.endpoints(purpose)
             if last is not None:
                 endpoints.sort(key=lambda endpoint: endpoint == last)
-            if patience is None:
+            if attempt_timeout is None:
                 await self._answering_first(endpoints, deadline - self.clock.monotonic())
             for endpoint in endpoints:
                 left = deadline - self.clock.monotonic()
                 if left <= 0:
                     break
-                turn = left if patience is None else min(left, patience)
+                turn = left if attempt_timeout is None else min(left, attempt_timeout)
                 try:
                     async with asyncio.timeout(turn):
                         response = await self.pool.ask(

@@ -23,8 +23,8 @@ from pegel.protocol.messages.find_coordinator import (
     FindCoordinatorResponse,
 )
 from pegel.protocol.schema import Message
-from pegel.runtime.patience import unless
 from pegel.runtime.plurals import counted, span
+from pegel.runtime.timeouts import unless
 
 M = TypeVar("M", bound=Message)
 

@@ -83,7 +83,7 @@ async def list_offsets(
                     leader,
                     dict(portion),
                     timeout=max(0.001, left),
-                    patience=timeout,
+                    total_timeout=timeout,
                     isolation_level=isolation_level,
                 )
                 for leader, wanted in by_leader.items()
@@ -133,7 +133,7 @@ async def ask_while_leading(
     times: Mapping[TopicPartition, int],
     *,
     timeout: float,
-    patience: float,
+    total_timeout: float,
     isolation_level: int = 0,
 ) -> tuple[dict[TopicPartition, OffsetAndTime], dict[TopicPartition, PegelError]]:
     """Like ``ask_leader``, but gives up on a broker that does not respond and no longer leads."""
@@ -145,7 +145,7 @@ async def ask_while_leading(
         times,
         epochs,
         timeout=timeout,
-        patience=patience,
+        total_timeout=total_timeout,
         isolation_level=isolation_level,
     )
     try:
@@ -161,7 +161,7 @@ async def ask_leader(
     leader_epochs: Mapping[TopicPartition, int],
     *,
     timeout: float,
-    patience: float,
+    total_timeout: float,
     isolation_level: int = 0,
 ) -> tuple[dict[TopicPartition, OffsetAndTime], dict[TopicPartition, PegelError]]:
     """Send one request to one broker; returns its results, and errors for the other partitions.
@@ -170,7 +170,7 @@ async def ask_leader(
         times: in milliseconds, or one of the constants above.
         leader_epochs: if known, a broker with a different epoch returns an error.
         timeout: in seconds, including the time to connect.
-        patience: seconds that the caller waits in total, for the message.
+        total_timeout: seconds that the caller waits in total, for the message.
     """
     topics: dict[str, ListOffsetsTopic] = {}
     for tp, time in times.items():
@@ -196,7 +196,7 @@ async def ask_leader(
                 leader, request, ListOffsetsResponse, timeout=timeout, min_version=min_version
             )
     except TimeoutError:
-        late = RequestTimeoutError(f"{leader} did not answer in {span(patience)}")
+        late = RequestTimeoutError(f"{leader} did not answer in {span(total_timeout)}")
         return {}, dict.fromkeys(times, late)
     except PegelError as error:
         return {}, dict.fromkeys(times, error)

@@ -146,8 +146,8 @@ class Metadata:
         if known is not None:
             return known
         options = self._options
-        patience = options.request_timeout if timeout is None else timeout
-        deadline = self._clock.monotonic() + patience
+        total_timeout = options.request_timeout if timeout is None else timeout
+        deadline = self._clock.monotonic() + total_timeout
         grace_ends = min(deadline, self._clock.monotonic() + options.topic_grace)
         attempts = 0
         said: ErrorCode | None = None  # the broker's error during this call
@@ -159,7 +159,7 @@ class Metadata:
             error: PegelError | None = None
             try:
                 left = max(0.001, deadline - self._clock.monotonic())
-                await self.refresh(timeout=left, patience=patience)
+                await self.refresh(timeout=left, total_timeout=total_timeout)
                 said = self.view.topic_errors.get(name)
             except PegelError as caught:
                 error = caught
@@ -225,11 +225,13 @@ class Metadata:
         """Whether to give up after this many refusals; only if no broker has ever responded."""
         return self._last_success == float("-inf") and refusals >= _SHUT_OUT_AFTER
 
-    async def refresh(self, *, timeout: float | None = None, patience: float | None = None) -> None:
+    async def refresh(
+        self, *, timeout: float | None = None, total_timeout: float | None = None
+    ) -> None:
         """Refresh now, or wait for a refresh that is already in progress.
 
         Args:
-            patience: seconds that the caller waits in total, of which ``timeout`` is left.
+            total_timeout: seconds that the caller waits in total, of which ``timeout`` is left.
 
         Raises:
             ConnectionFailedError, RequestTimeoutError: no broker responds; names the addresses.
@@ -246,7 +248,7 @@ class Metadata:
                 async with asyncio.timeout(wait):
                     await asyncio.shield(task)
             except TimeoutError:
-                raise self.no_answer(patience or wait) from None
+                raise self.no_answer(total_timeout or wait) from None
             except asyncio.CancelledError:
                 if task.cancelled() and self._closed:
                     raise ClosedError("the client is closed") from None

@@ -10,7 +10,7 @@ from pegel.runtime.plurals import span
 
 _log = logging.getLogger("pegel.cluster")
 # Shorter interruptions are not worth a line: a single broker that is restarted takes as long.
-_PATIENCE = 1.0
+_REPORT_AFTER = 1.0
 
 
 class Outage:
@@ -34,7 +34,7 @@ class Outage:
             return  # callers get it at once
         if self._since is None:
             self._since = now
-        if self._reported or now - self._since < _PATIENCE:
+        if self._reported or now - self._since < _REPORT_AFTER:
             return
         self._reported = True
         _log.warning("%s; trying until one does", error)

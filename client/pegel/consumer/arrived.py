@@ -177,7 +177,8 @@ class Arrived:
             self._paused_bytes -= sum(fetched.size for fetched in kept)
             self._fetcher.ready.extendleft(reversed(kept))
         self._fetcher.wake()
-        self._fetcher.ring()  # a reader may already be waiting, and no new data may ever arrive
+        # A reader may already be waiting, and no new data may ever arrive.
+        self._fetcher.wake_readers()
 
     def raise_trouble(self) -> None:
         """Raise any error that the reader must know about."""

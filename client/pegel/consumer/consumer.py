@@ -407,7 +407,7 @@ class Consumer(Generic[K, V]):
                 elif (
                     deserializers is None
                     or isinstance(batch, Walk)
-                    or deserializers.can_read(batch.columns, fetcher.ring)
+                    or deserializers.can_read(batch.columns, fetcher.wake_readers)
                 ):
                     return batch
                 else:

@@ -35,7 +35,7 @@ from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.fetch import FetchRequest, FetchResponse, PartitionData
 from pegel.protocol.record_batch import CorruptBatchError
 from pegel.protocol.schema import NULL_UUID, Message
-from pegel.runtime.patience import Bell
+from pegel.runtime.timeouts import BroadcastEvent
 from pegel.types import TopicPartition
 
 _WATCH_INTERVAL = 0.2
@@ -102,7 +102,7 @@ class Fetcher:
         self.buffered_bytes = 0
         self.error: Exception | None = None
         self._stopped: dict[TopicPartition, PartitionState] = {}
-        self._bell = Bell()
+        self._wakeup = BroadcastEvent()
         self._run_scheduled = False
         self._timer: asyncio.TimerHandle | None = None
         self._watch: asyncio.TimerHandle | None = None
@@ -121,8 +121,8 @@ class Fetcher:
             await self.rings(ends)
 
     async def rings(self, ends: float | None) -> None:
-        """Return at the next ``ring``. Raises TimeoutError: there was none before ``ends``."""
-        await self._bell.wait(None if ends is None else ends - self._loop.time())
+        """Return at the next ``wake_readers``. Raises TimeoutError at ``ends``."""
+        await self._wakeup.wait(None if ends is None else ends - self._loop.time())
 
     def release(self, fetched: Fetched) -> None:
         """The reader has finished with this data, or no longer wants it."""
@@ -156,26 +156,26 @@ class Fetcher:
             self._run_scheduled = True
             self._loop.call_soon(self._run)
 
-    def ring(self) -> None:
+    def wake_readers(self) -> None:
         """Let ``wait`` return."""
-        self._bell.ring()
+        self._wakeup.notify_all()
 
     def ring_from_anywhere(self) -> None:
-        """As ``ring``, from any thread or a signal handler."""
+        """As ``wake_readers``, from any thread or a signal handler."""
         with suppress(RuntimeError):  # the loop is closed, so nobody waits
-            self._loop.call_soon_threadsafe(self.ring)
+            self._loop.call_soon_threadsafe(self.wake_readers)
 
     def fail(self, error: Exception) -> None:
         """Report an error to the reader, once."""
         if self.error is None:
             self.error = error
-        self._bell.ring()
+        self._wakeup.notify_all()
 
     def stop(self, state: PartitionState, error: PegelError) -> None:
         """Stop fetching this partition; the reader gets the error on every call until it seeks."""
         state.stopped = error
         self._stopped[state.topic_partition] = state
-        self._bell.ring()
+        self._wakeup.notify_all()
 
     def trouble(self) -> Exception | None:
         """The error that the reader must see now: once, except for stopped partitions."""
@@ -205,7 +205,7 @@ class Fetcher:
         self._cluster.pool.drop_all(self._purpose)
         self._positions.close()
         self.ready.clear()
-        self._bell.ring()
+        self._wakeup.notify_all()
 
     # -- deciding what to fetch
 
@@ -421,7 +421,7 @@ class Fetcher:
         state.on_fetched(last.next_offset, last.partition_leader_epoch, fetched.size)
         self.buffered_bytes += fetched.size
         self.ready.append(fetched)
-        self._bell.ring()
+        self._wakeup.notify_all()
 
     def _on_error(
         self,
@@ -481,8 +481,8 @@ class Fetcher:
                 state.told_epoch = known.leader_epoch
                 state.retry_at = 0.0
         for node in self._nodes.values():
-            patience = self._options.max_wait + self._cluster.options.stall
-            if node.future is not None and now - node.sent_at > patience and self._moved(node):
+            stalled_after = self._options.max_wait + self._cluster.options.stall
+            if node.future is not None and now - node.sent_at > stalled_after and self._moved(node):
                 self._cluster.pool.drop(node.endpoint.node_id, self._purpose)
         self.wake()
 

@@ -28,7 +28,7 @@ from pegel.protocol.messages.consumer_group_heartbeat import (
 )
 
 _log = logging.getLogger("pegel.consumer")
-_PATIENCE = 1.5  # sessions, for another consumer with the same instance id to end
+_TAKEOVER_SESSIONS = 1.5  # sessions, for another consumer with the same instance id to end
 _LOOK_AGAIN = 1.0  # for a topic that this client's brokers do not know yet
 # The group has moved on to an epoch that this member has not heard of yet. In a transaction, the
 # coordinator says it with the older code.
@@ -190,7 +190,7 @@ class ModernMember:
                 self._around.group,
                 self._options.instance_id,
             )
-        elif now - self._refused_since > _PATIENCE * self._around.options.session_timeout:
+        elif now - self._refused_since > _TAKEOVER_SESSIONS * self._around.options.session_timeout:
             self.core.on_refused(attempt, ErrorCode.UNRELEASED_INSTANCE_ID, None)
 
 

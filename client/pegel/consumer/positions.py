@@ -169,7 +169,7 @@ class Positions:
         wait = self._cluster.options.request_timeout
         level = self._options.isolation_level
         return await ask_while_leading(
-            self._cluster, leader, times, timeout=wait, patience=wait, isolation_level=level
+            self._cluster, leader, times, timeout=wait, total_timeout=wait, isolation_level=level
         )
 
     async def _check(self, leader: Endpoint, states: list[PartitionState]) -> None:

@@ -17,10 +17,10 @@ from urllib.parse import parse_qsl
 
 import h11
 
+from pegel.metrics.authenticator import AccessDeniedError, HttpAuthenticator, RequestCredentials
 from pegel.metrics.http_types import HttpRequest, Page, Route, json_page, text_page
 from pegel.metrics.listener import ListenerCounters
 from pegel.metrics.site import Asked, Site, Stream
-from pegel.metrics.visitors import Shown, TurnedAwayError, Visitors
 from pegel.runtime import DiskQueue
 from pegel.runtime.network import Listener, Network
 
@@ -56,12 +56,12 @@ class HttpServer:
         quick: Mapping[str, Route],
         slow: Mapping[str, Route],
         counters: ListenerCounters | None = None,
-        visitors: Visitors | None = None,
+        authenticator: HttpAuthenticator | None = None,
         open_paths: Collection[str] = (),
         site: Site | None = None,
         api: Site | None = None,
     ) -> None:
-        """With ``visitors``, all paths except the ``open_paths`` require authentication.
+        """With ``authenticator``, all paths except the ``open_paths`` require authentication.
 
         Requests that ``site`` or ``api`` serve go to them instead of the routes. The ``api`` checks
         itself what its users may do.
@@ -81,7 +81,7 @@ class HttpServer:
         self._new_queue = new_queue
         self._quick = quick
         self._slow = slow
-        self._visitors, self._open_paths = visitors, frozenset(open_paths)
+        self._authenticator, self._open_paths = authenticator, frozenset(open_paths)
         # Connections that are being authenticated.
         self._entering: dict[_Connection, asyncio.Task[None]] = {}
         self._queue: DiskQueue | None = None
@@ -163,26 +163,30 @@ class HttpServer:
 
     def receive(self, connection: _Connection, request: HttpRequest, *, compress: bool) -> None:
         """Call ``handle`` if the visitor is authorized."""
-        if self._visitors is None or request.path in self._open_paths:
+        if self._authenticator is None or request.path in self._open_paths:
             self.handle(connection, request, compress=compress)
             return
-        entering = self._let_in(self._visitors, connection, request, compress)
+        entering = self._let_in(self._authenticator, connection, request, compress)
         self._entering[connection] = asyncio.create_task(entering, name="visitor")
 
     async def _let_in(
-        self, visitors: Visitors, connection: _Connection, request: HttpRequest, compress: bool
+        self,
+        authenticator: HttpAuthenticator,
+        connection: _Connection,
+        request: HttpRequest,
+        compress: bool,
     ) -> None:
-        shown = connection.shown(
+        credentials = connection.credentials(
             scrapes=request.path == "/metrics",
             calls=self.api is not None and self.api.serves(request),
             browses=self.site is not None and self.site.serves(request),
         )
         try:
-            user = await visitors.admit(shown)
-        except TurnedAwayError as error:
+            user = await authenticator.admit(credentials)
+        except AccessDeniedError as error:
             connection.is_turned_away = True
             await asyncio.sleep(error.delay)
-            headers = [("www-authenticate", way) for way in visitors.challenges]
+            headers = [("www-authenticate", way) for way in authenticator.challenges]
             page = text_page(f"{error}\n", error.status)
             answer = page._replace(headers=tuple(headers) if error.status == 401 else ())
         except Exception as error:
@@ -472,12 +476,12 @@ class _Connection(asyncio.Protocol):
         peer = self._transport and self._transport.get_extra_info("peername")
         return f"{peer[0]}:{peer[1]}" if isinstance(peer, tuple) else "?"
 
-    def shown(self, *, scrapes: bool, calls: bool, browses: bool) -> Shown:
+    def credentials(self, *, scrapes: bool, calls: bool, browses: bool) -> RequestCredentials:
         """What the request contains to authenticate the visitor."""
         assert self._transport is not None
         assert self._request is not None
         tls = self._transport.get_extra_info("ssl_object")
-        return Shown(
+        return RequestCredentials(
             dict(self._request.headers).get(b"authorization", b""),
             None if tls is None else tls.getpeercert(binary_form=True),
             self._peer,

@@ -12,7 +12,7 @@ from pegel.protocol.messages.describe_transactions import (
 )
 from pegel.runtime.plurals import span
 
-_PATIENCE = 2.0
+_TIMEOUT = 2.0
 
 
 async def explain_fencing(
@@ -35,7 +35,7 @@ async def explain_fencing(
             DescribeTransactionsRequest(transactional_ids=[coordinator.name]),
             DescribeTransactionsResponse,
             lambda r: max((s.error_code for s in r.transaction_states), default=0),
-            timeout=_PATIENCE,
+            timeout=_TIMEOUT,
         )
         state = next((s for s in response.transaction_states if not s.error_code), None)
     except PegelError:

@@ -297,7 +297,7 @@ async def ask_identity(
                 request,
                 InitProducerIdResponse,
                 timeout=min(turn * len(cluster.metadata.endpoints()), options.request_timeout),
-                patience=turn,
+                attempt_timeout=turn,
             )
             if response.error_code == ErrorCode.CLUSTER_AUTHORIZATION_FAILED:
                 raise AuthorizationError(

@@ -12,8 +12,8 @@ from typing import Any, NamedTuple
 
 from pegel.protocol.api_keys import NEWEST
 from pegel.protocol.errors import ProtocolError
-from pegel.protocol.kept import EncodedList, Kept
-from pegel.protocol.meaning import MEANT, refuse
+from pegel.protocol.non_ignorable import NON_IGNORABLE, refuse
+from pegel.protocol.pre_encoded import CachedStructs, EncodedList
 from pegel.protocol.schema import Field, StructType
 from pegel.protocol.wire import HELPERS, Budget, TagWriter, Writer, cheap_elements
 
@@ -70,7 +70,7 @@ class _Compiler:
             **HELPERS,
             "new": object.__new__,
             "refuse": refuse,
-            "ENCODED": (Kept, EncodedList),
+            "ENCODED": (CachedStructs, EncodedList),
         }
         self._count = 0
 
@@ -107,7 +107,7 @@ class _Compiler:
 
     def _refuse_what_is_lost(self) -> list[str]:
         """Code that rejects fields which this version cannot express; empty if there are none."""
-        meant = MEANT.get(self._cls.__name__, ())
+        meant = NON_IGNORABLE.get(self._cls.__name__, ())
         lines: list[str] = []
         for field in self._cls.fields:
             since = field.versions[0]

@@ -17,7 +17,7 @@ from collections.abc import Sequence
 from typing import cast
 
 from pegel.protocol.schema import Buffer
-from pegel.protocol.turn import Turn, turn_of
+from pegel.protocol.time_slice import TimeSlice, time_slice_of
 from pegel.runtime.output_buffer import unfilled
 
 _SIZE = struct.Struct(">i")
@@ -69,7 +69,7 @@ class FrameProtocol(asyncio.BufferedProtocol):
         self.partial_since: float | None = None
         self.transport: asyncio.Transport | None = None
         self._loop: asyncio.AbstractEventLoop  # set by ``on_connected``
-        self._turn: Turn
+        self._turn: TimeSlice
         self._drain_waiters: list[asyncio.Future[None]] = []
         self._reading_paused = False
         # Complete frames are left in the chunk; nothing more is read until they have been
@@ -176,7 +176,7 @@ class FrameProtocol(asyncio.BufferedProtocol):
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         self.transport = cast(asyncio.Transport, transport)
         self._loop = asyncio.get_running_loop()
-        self._turn = turn_of(self._loop)
+        self._turn = time_slice_of(self._loop)
         self.on_connected()
 
     def connection_lost(self, exc: Exception | None) -> None:

@@ -51,7 +51,7 @@ class Field:
     ``resource_type``), "coordinated" (a group or a transaction), "topics" and "transactions" (a
     pattern for them), "subscription" and "assignment" (bytes that contain topics).
 
-    ``kept``: an array of structs that can also be given as ``Kept``.
+    ``kept``: an array of structs that can also be given as ``CachedStructs``.
 
     ``cheap``: an array of numbers that take little time each; see ``cheap_elements``.
     """

@@ -169,7 +169,7 @@ class Disk(Protocol):
         ...
 
 
-class Outcome(Generic[T]):
+class DiskResult(Generic[T]):
     """The result or exception of a call on a disk queue."""
 
     __slots__ = ("_result", "error")
@@ -205,7 +205,7 @@ class DiskQueue(Protocol):
         """Queue ``call``; the future gets its result or exception, on the running loop."""
         ...
 
-    def run(self, call: Callable[[], T], done: Callable[[Outcome[T]], None]) -> None:
+    def run(self, call: Callable[[], T], done: Callable[[DiskResult[T]], None]) -> None:
         """Like ``submit``, but the loop calls ``done`` directly; for calls made by every request.
 
         A future's callback would run one iteration later, and each iteration means a poll and
@@ -511,7 +511,7 @@ def _holder(lock: int) -> int:
     return int(text) if text.isdigit() else 0
 
 
-_Job = tuple[Callable[[], Any], Callable[["Outcome[Any]"], None]]
+_Job = tuple[Callable[[], Any], Callable[["DiskResult[Any]"], None]]
 
 
 class ThreadDiskQueue:
@@ -522,7 +522,7 @@ class ThreadDiskQueue:
         # Implemented in C: a job costs one lock operation, while a semaphore costs a dozen Python
         # calls.
         self._jobs: SimpleQueue[_Job | None] = SimpleQueue()
-        self._done: deque[tuple[Callable[[Outcome[Any]], None], Outcome[Any]]] = deque()
+        self._done: deque[tuple[Callable[[DiskResult[Any]], None], DiskResult[Any]]] = deque()
         self._closed = False
         self._scheduled = False
         self._thread = threading.Thread(target=self._work, name=name, daemon=True)
@@ -533,7 +533,7 @@ class ThreadDiskQueue:
         self.run(call, lambda outcome: outcome.settle(future))
         return future
 
-    def run(self, call: Callable[[], T], done: Callable[[Outcome[T]], None]) -> None:
+    def run(self, call: Callable[[], T], done: Callable[[DiskResult[T]], None]) -> None:
         if self._closed:
             raise RuntimeError("this disk queue is closed")
         self._jobs.put((call, done))
@@ -546,7 +546,7 @@ class ThreadDiskQueue:
     def _work(self) -> None:
         while (job := self._jobs.get()) is not None:
             call, done = job
-            self._done.append((done, Outcome(call)))
+            self._done.append((done, DiskResult(call)))
             if not self._scheduled:
                 self._scheduled = True
                 with contextlib.suppress(RuntimeError):  # the loop is closed, so nobody is waiting

@@ -17,7 +17,7 @@ from pegel.runtime.disk import (
     File,
     Lock,
 )
-from pegel.runtime.held_room import reserve_of
+from pegel.runtime.reserved_space import reserve_of
 from pegel.testing.switches import DiskState, Switches
 
 _LOOK_SECONDS = 0.002

@@ -16,7 +16,7 @@ from dataclasses import dataclass, field
 from typing import Any, Literal, TypeVar
 
 from pegel.runtime.free_ports import HOST
-from pegel.runtime.patience import end_tasks
+from pegel.runtime.timeouts import end_tasks
 
 Kind = Literal["client", "controller"]
 KINDS: tuple[Kind, ...] = ("client", "controller")

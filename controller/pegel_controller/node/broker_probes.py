@@ -8,7 +8,7 @@ from collections.abc import Coroutine, Iterable
 
 from pegel.runtime import World
 from pegel.runtime.log_events import Event
-from pegel.runtime.patience import end_tasks
+from pegel.runtime.timeouts import end_tasks
 from pegel_controller.control.controller import Controller
 from pegel_controller.node.leadership import Leadership
 from pegel_controller.node.port_probe import process_is_gone

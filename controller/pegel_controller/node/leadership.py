@@ -9,7 +9,7 @@ from typing import Any
 
 from pegel.protocol.errors import ErrorCode
 from pegel.runtime.clock import Clock
-from pegel.runtime.patience import PromptWaiter, refuse
+from pegel.runtime.timeouts import PromptWaiter, refuse
 from pegel_controller.control.controller import Controller
 from pegel_controller.control.options import ControllerResult
 from pegel_controller.metadata import decode_records, encode_records

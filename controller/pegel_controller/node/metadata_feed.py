@@ -6,7 +6,7 @@ from bisect import bisect_right
 from collections import deque
 from contextlib import suppress
 
-from pegel.runtime.patience import Bell
+from pegel.runtime.timeouts import BroadcastEvent
 from pegel_controller.rpc.messages import MetadataEntry
 
 # Brokers that need older entries get a snapshot of the image instead.
@@ -28,9 +28,9 @@ class MetadataFeed:
         self.index = 0
         self._entries: deque[MetadataEntry] = deque()
         self._bytes = 0
-        self._bell = Bell()
+        self._wakeup = BroadcastEvent()
         self._urgent_index = 0
-        self._urgent_bell = Bell()
+        self._urgent_wakeup = BroadcastEvent()
 
     def append(self, entry: MetadataEntry, *, is_urgent: bool = True) -> None:
         """Add a newly committed entry and wake the fetches that wait for it."""
@@ -41,7 +41,7 @@ class MetadataFeed:
             dropped = self._entries.popleft()
             self._bytes -= len(dropped.data)
             self.base = dropped.index
-        self._bell.ring()
+        self._wakeup.notify_all()
         if is_urgent:
             self.hurry()
 
@@ -49,14 +49,14 @@ class MetadataFeed:
         """All entries so far are urgent."""
         if self._urgent_index != self.index:
             self._urgent_index = self.index
-            self._urgent_bell.ring()
+            self._urgent_wakeup.notify_all()
 
     def restart(self, index: int) -> None:
         """Start over after a snapshot at ``index`` has replaced the log."""
         self._entries.clear()
         self._bytes = 0
         self.base = self.index = index
-        self._bell.ring()
+        self._wakeup.notify_all()
         self.hurry()
 
     def after(self, index: int, max_bytes: int) -> tuple[MetadataEntry, ...] | None:
@@ -79,7 +79,7 @@ class MetadataFeed:
     async def changed(self, timeout: float) -> None:
         """Return at the next entry, or after ``timeout`` seconds."""
         with suppress(TimeoutError):
-            await self._bell.wait(timeout)
+            await self._wakeup.wait(timeout)
 
     async def collect(self, index: int, timeout: float) -> None:
         """Return once there is an urgent entry after ``index``, or after ``timeout`` seconds.
@@ -88,4 +88,4 @@ class MetadataFeed:
         """
         if self._urgent_index <= index and self.index - index < MAX_FETCHED:
             with suppress(TimeoutError):
-                await self._urgent_bell.wait(timeout)
+                await self._urgent_wakeup.wait(timeout)

@@ -144,9 +144,9 @@ class ControllerRequests:
         answer = controller.history.answers.get(request_id)
         if answer is not None:
             response = response_to(request, answer)
-            await self._everywhere(answer.index, _patience(request))
+            await self._everywhere(answer.index, _timeout_of(request))
             if isinstance(request, m.ElectLeadersRequest):
-                return await self._handed_over(response, now + _patience(request))
+                return await self._handed_over(response, now + _timeout_of(request))
             return response
         match request:
             case m.HeartbeatRequest():
@@ -274,7 +274,7 @@ class ControllerRequests:
         """Respond when every live broker has applied the change, or the time is up."""
         response = await self._leadership.respond(result, request_id=request_id)
         if result.records:
-            await self._everywhere(self._controller.committed.index, _patience(request))
+            await self._everywhere(self._controller.committed.index, _timeout_of(request))
         return response
 
     async def _everywhere(self, index: int, timeout: float) -> None:
@@ -286,7 +286,7 @@ class ControllerRequests:
         now = self._clock.monotonic()
         result = self._controller.elect_leaders(now, request)
         response = await self._spread(result, request, request_id)
-        return await self._handed_over(response, now + _patience(request))
+        return await self._handed_over(response, now + _timeout_of(request))
 
     async def _handed_over(self, response: Wire, deadline: float) -> Wire:
         """Respond when live leaders have handed over and all brokers know, or the time is up."""
@@ -328,7 +328,7 @@ def _is_final(response: Wire) -> bool:
     return True
 
 
-def _patience(request: Wire) -> float:
+def _timeout_of(request: Wire) -> float:
     """Seconds that the client is willing to wait; not every request for a change says so."""
     timeout_ms = getattr(request, "timeout_ms", MAX_TOPIC_WAIT * 1000)
     return min(max(timeout_ms, 0) / 1000, MAX_TOPIC_WAIT)

@@ -17,7 +17,7 @@ from collections.abc import Sequence
 from pegel.protocol.errors import ErrorCode
 from pegel.runtime.clock import Clock
 from pegel.runtime.parsing.addresses import write_address
-from pegel.runtime.patience import end_tasks
+from pegel.runtime.timeouts import end_tasks
 from pegel_controller.control.controller import Controller
 from pegel_controller.metadata import records as r
 from pegel_controller.node.controller_addresses import ControllerAddresses

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from pegel.runtime.beat import next_beat
+from pegel.runtime.ticks import next_tick
 from pegel_controller.raft.errors import RaftError
 from pegel_controller.raft.messages import (
     AppendRequest,
@@ -38,7 +38,7 @@ class Replication:
         # After a standstill of this process, silence means nothing until the next round.
         stood_still = now > leader.heartbeat_at + options.heartbeat_interval
         # Only here: rounds for reads must not delay the check for silence.
-        leader.heartbeat_at = next_beat(now, options.heartbeat_interval)
+        leader.heartbeat_at = next_tick(now, options.heartbeat_interval)
         heard_at = quorum_time(
             server.memberships.newest.voters, heard, self._rounds.remembering(leader)
         )

@@ -8,7 +8,7 @@ from functools import partial
 from random import Random
 
 from pegel.runtime import World
-from pegel.runtime.disk import Outcome
+from pegel.runtime.disk import DiskResult
 from pegel_controller.raft import views
 from pegel_controller.raft.errors import RaftClosedError, RaftError
 from pegel_controller.raft.interfaces import RaftStateMachine, RaftStatus, RaftTransport
@@ -408,7 +408,7 @@ class RaftRunner:
         self._sync_began = self._world.clock.monotonic()
         self._storage.save(batch, partial(self._persisted, batch))
 
-    def _persisted(self, batch: Sequence[Ready], outcome: Outcome[None]) -> None:
+    def _persisted(self, batch: Sequence[Ready], outcome: DiskResult[None]) -> None:
         self._syncing = False
         if self._closed:
             return

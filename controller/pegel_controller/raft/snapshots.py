@@ -8,8 +8,8 @@ from collections.abc import Callable, Iterable
 from contextlib import suppress
 from functools import partial
 
-from pegel.runtime.patience import end_tasks
-from pegel.runtime.shortage import passes
+from pegel.runtime.disk_retry import is_temporary
+from pegel.runtime.timeouts import end_tasks
 from pegel_controller.raft.interfaces import RaftStateMachine
 from pegel_controller.raft.node import RaftNode
 from pegel_controller.raft.options import RaftOptions
@@ -101,7 +101,7 @@ class Snapshots:
         try:
             snapshot = await self._storage.save_snapshot(await with_pauses(pieces), snapshot_of)
         except Exception as error:
-            if passes(error):
+            if is_temporary(error):
                 _log.warning("the snapshot of the metadata is postponed: %s", error)
                 self._task, self._not_before = None, self._loop.time() + SNAPSHOT_RETRY
             else:

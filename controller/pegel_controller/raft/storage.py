@@ -13,9 +13,9 @@ from functools import partial
 from typing import TypeVar
 
 from pegel.runtime import World
-from pegel.runtime.disk import DiskQueue, Outcome
-from pegel.runtime.held_room import HeldRoom
-from pegel.runtime.shortage import PatientQueue, lacks_room
+from pegel.runtime.disk import DiskQueue, DiskResult
+from pegel.runtime.disk_retry import RetryingDiskQueue, lacks_room
+from pegel.runtime.reserved_space import ReservedSpace
 from pegel_controller.raft.ready import HardState, Ready, Snapshot
 from pegel_controller.raft.voters import new_directory
 from pegel_controller.raft.wal import Recovered, WriteAheadLog
@@ -43,11 +43,11 @@ class RaftStorage:
         self._random = world.random
         self._usage = partial(world.disk.usage, directory)
         self._wal = WriteAheadLog(world.disk, directory, segment_bytes)
-        self._queue = PatientQueue(world.new_disk_queue(f"raft-{node_id}"), self._on_shortage)
+        self._queue = RetryingDiskQueue(world.new_disk_queue(f"raft-{node_id}"), self._on_shortage)
         self._new_snapshot_queue = partial(world.new_disk_queue, f"raft-snapshot-{node_id}")
         self._snapshot_queue: DiskQueue | None = None
         self._unsaved_commit: HardState | None = None
-        self._held_room = HeldRoom(world.disk, directory)
+        self._reserved_space = ReservedSpace(world.disk, directory)
         self._holds_room = False
         self._room_timer: asyncio.TimerHandle | None = None
         self._stopped = False
@@ -59,11 +59,11 @@ class RaftStorage:
 
     def _recover(self, made: bytes) -> Recovered:
         try:
-            found = self._with_held_room(self._wal.recover)
+            found = self._with_reserved_space(self._wal.recover)
             if not found.hard_state.directory:
                 named = replace(found.hard_state, directory=made)
                 try:
-                    self._with_held_room(partial(self._wal.append, None, (), named, sync=True))
+                    self._with_reserved_space(partial(self._wal.append, None, (), named, sync=True))
                     found.hard_state = named
                 except OSError as error:
                     if not lacks_room(error):
@@ -71,14 +71,14 @@ class RaftStorage:
                     _log.warning("the disk is full: the metadata log's directory gets its id later")
             return found
         finally:
-            self._holds_room = self._held_room.hold()
+            self._holds_room = self._reserved_space.hold()
 
-    def _with_held_room(self, work: Callable[[], T]) -> T:
+    def _with_reserved_space(self, work: Callable[[], T]) -> T:
         """If the disk is full, use the space that is reserved for that."""
         try:
             return work()
         except OSError as error:
-            if not lacks_room(error) or not self._held_room.give_back():
+            if not lacks_room(error) or not self._reserved_space.give_back():
                 raise
             return work()
 
@@ -115,7 +115,7 @@ class RaftStorage:
         for ready in batch:
             self._unsaved_commit = ready.hard_state or self._unsaved_commit
 
-    def save(self, batch: Sequence[Ready], done: Callable[[Outcome[None]], None]) -> None:
+    def save(self, batch: Sequence[Ready], done: Callable[[DiskResult[None]], None]) -> None:
         """Save all of ``batch`` with one sync; then the event loop calls ``done``."""
         self._queue.insist(partial(_take_all, self._steps(batch)), done)
 
@@ -177,7 +177,7 @@ class RaftStorage:
         elif lacks_room(error) and self._holds_room:
             _log.warning("the metadata log uses the space that is reserved for it: %s", error)
             self._holds_room = False
-            self._queue.run(self._held_room.give_back, lambda _outcome: None, at_once=True)
+            self._queue.run(self._reserved_space.give_back, lambda _outcome: None, at_once=True)
             self._arm_room()
 
     def _arm_room(self) -> None:
@@ -187,12 +187,12 @@ class RaftStorage:
         if self._stopped:
             return
 
-        def held(outcome: Outcome[bool]) -> None:
+        def held(outcome: DiskResult[bool]) -> None:
             self._holds_room = outcome.error is None and outcome.result()
             if not self._holds_room and not self._stopped:
                 self._arm_room()
 
-        self._queue.run(self._held_room.hold, held, at_once=True)
+        self._queue.run(self._reserved_space.hold, held, at_once=True)
 
 
 def _take_all(steps: deque[Step]) -> None:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable
 
-from pegel.runtime.beat import EARLY_MAX
+from pegel.runtime.ticks import EARLY_MAX
 
 # Seconds. If a timer fires later than this, the event loop or the process was stalled.
 STOOD_STILL = 0.050

@@ -22,7 +22,7 @@ import msgpack
 from crc32c import crc32c
 
 from pegel.runtime.disk import Disk, File
-from pegel.runtime.shortage import lacks_room
+from pegel.runtime.disk_retry import lacks_room
 from pegel_controller.raft.errors import RaftError
 from pegel_controller.raft.log_view import Entry, EntryKind
 from pegel_controller.raft.ready import HardState, Snapshot
@@ -125,7 +125,7 @@ class WriteAheadLog:
     ) -> None:
         """Write these in this order, and sync once.
 
-        After a temporary ``OSError`` (``pegel.runtime.shortage``), the log is unchanged, and you
+        After a temporary ``OSError`` (``pegel.runtime.disk_retry``), the log is unchanged, and you
         can call this again; after any other, the log is unusable.
 
         ``compacted`` is the index of a leader's snapshot (already saved) that replaces all entries

@@ -12,8 +12,8 @@ from pegel.errors import in_words
 from pegel.protocol.errors import ErrorCode
 from pegel.runtime import World
 from pegel.runtime.log_events import LogLimit
-from pegel.runtime.patience import end_tasks, refuse, within
 from pegel.runtime.plurals import span
+from pegel.runtime.timeouts import end_tasks, refuse, within
 from pegel.runtime.version import current_version
 from pegel_controller.metadata.log_id import are_different
 from pegel_controller.metadata.wire import Wire

@@ -16,7 +16,7 @@ from itertools import cycle
 from pegel.errors import in_words
 from pegel.runtime import World
 from pegel.runtime.log_events import LogLimit
-from pegel.runtime.patience import end_tasks, retrieve
+from pegel.runtime.timeouts import end_tasks, retrieve
 from pegel.runtime.version import current_version
 from pegel_controller.metadata.features import abilities
 from pegel_controller.rpc.framing import Frame, RpcConnection, RpcError

@@ -15,7 +15,7 @@ from pegel.protocol.schema import Buffer
 from pegel.runtime import World
 from pegel.runtime.log_events import LogLimit
 from pegel.runtime.network import Listener
-from pegel.runtime.patience import end_tasks, refuse
+from pegel.runtime.timeouts import end_tasks, refuse
 from pegel_controller.metadata.wire import Wire
 from pegel_controller.rpc.framing import (
     MAX_HELLO_BYTES,

@@ -13,21 +13,11 @@ import random
 from typing import Literal
 
 from dev.campaigns.crash_points.tally import POINTS, Tally, require
-from dev.support.logs import (
-    NOW,
-    PATH,
-    TOPIC_ID,
-    Harness,
-    batch,
-    config,
-    drain,
-    read_all,
-    settle,
-)
+from dev.support.logs import NOW, PATH, TOPIC_ID, Harness, batch, config, drain, read_all, settle
 from dev.support.memory_disk import MemoryDisk
 from pegel.protocol.record_batch.batch import check_batch, iter_batches
 from pegel.protocol.record_batch.compression import CorruptBatchError
-from pegel.runtime.held_room import HELD_ROOM_FILE
+from pegel.runtime.reserved_space import RESERVED_SPACE_FILE
 from pegel_broker.log import LogDirectoryError, LogManager
 from pegel_broker.log.checkpoint_files import LOG_START_FILE
 from pegel_broker.log.errors import LogError
@@ -183,7 +173,7 @@ def damage_every_file(end: End, stride: int = 1) -> list[Tally]:
         tallies: dict[str, Tally] = {}
         for path in sorted(origin.files):
             name = path.rpartition("/")[2]
-            if name == HELD_ROOM_FILE:
+            if name == RESERVED_SPACE_FILE:
                 continue  # it is empty
             kind = "*" + name[20:] if name[:20].isdigit() else name
             title = f"{kind}, {end}"

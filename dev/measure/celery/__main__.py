@@ -23,7 +23,7 @@ from dev.measure.healing import point
 from pegel.errors import PegelError
 from pegel.testing import ClusterError
 
-_PATIENCE = 300.0
+_TIMEOUT = 300.0
 _LOOK = 0.05
 
 
@@ -40,10 +40,10 @@ Figures = dict[str, float]
 
 def await_notes(path: Path, count: int) -> list[Note]:
     """What the workers have written, once all jobs are done. Raises ClusterError."""
-    deadline = time.monotonic() + _PATIENCE
+    deadline = time.monotonic() + _TIMEOUT
     while not path.exists() or path.stat().st_size < count * NOTE.size:
         if time.monotonic() > deadline:
-            raise ClusterError(f"the workers have not done {count:,} jobs in {_PATIENCE:g} s")
+            raise ClusterError(f"the workers have not done {count:,} jobs in {_TIMEOUT:g} s")
         time.sleep(_LOOK)
     return [Note(*fields) for fields in NOTE.iter_unpack(path.read_bytes())]
 

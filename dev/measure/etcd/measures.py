@@ -18,7 +18,7 @@ from statistics import median
 from dev.measure.etcd.programs import Program
 from dev.measure.etcd.sides import Side
 from pegel.errors import PegelError
-from pegel.runtime.patience import end_tasks
+from pegel.runtime.timeouts import end_tasks
 
 # For programs that have sent their request to be in the queue, and for connections to be used once.
 SETTLE = 1.0

@@ -14,7 +14,7 @@ from typing import Any
 
 from dev.simulation.cluster.kernel import Scheduler, SimLoop
 from dev.support.memory_disk import MemoryDisk, MemoryNode
-from pegel.runtime.disk import Outcome
+from pegel.runtime.disk import DiskResult
 from pegel_broker.node.node import BOOT_ID_PATH
 
 SECTOR = 512
@@ -160,7 +160,7 @@ class SimDiskQueue:
 
     def __init__(self, scheduler: Scheduler, loop: SimLoop, disk: SimDisk) -> None:
         self._scheduler, self._loop, self._disk = scheduler, loop, disk
-        self._jobs: deque[tuple[Callable[[], Any], Callable[[Outcome[Any]], None]]] = deque()
+        self._jobs: deque[tuple[Callable[[], Any], Callable[[DiskResult[Any]], None]]] = deque()
         self._busy = False
         self._closed = False
 
@@ -169,7 +169,7 @@ class SimDiskQueue:
         self.run(call, lambda outcome: outcome.settle(future))
         return future
 
-    def run(self, call: Callable[[], Any], done: Callable[[Outcome[Any]], None]) -> None:
+    def run(self, call: Callable[[], Any], done: Callable[[DiskResult[Any]], None]) -> None:
         if self._closed:
             raise RuntimeError("this disk queue is closed")
         self._jobs.append((call, done))
@@ -181,7 +181,7 @@ class SimDiskQueue:
         self._closed = True
         while self._jobs:
             call, done = self._jobs.popleft()
-            self._loop.call_soon(done, Outcome(call, Exception))
+            self._loop.call_soon(done, DiskResult(call, Exception))
 
     def _start(self, _: None = None) -> None:
         if self._loop.dead or not self._jobs:
@@ -191,7 +191,7 @@ class SimDiskQueue:
         disk = self._disk
         disk.work = 0.000_02
         try:
-            outcome = Outcome(call, Exception)
+            outcome = DiskResult(call, Exception)
         except KilledError:
             return
         took = disk.work
@@ -199,7 +199,7 @@ class SimDiskQueue:
             took += disk.slow * disk.random.random()
         self._scheduler.after(took, self._done, (done, outcome))
 
-    def _done(self, what: tuple[Callable[[Outcome[Any]], None], Outcome[Any]]) -> None:
+    def _done(self, what: tuple[Callable[[DiskResult[Any]], None], DiskResult[Any]]) -> None:
         if self._loop.dead:
             return
         done, outcome = what

@@ -15,7 +15,7 @@ import pytest
 
 from pegel.admin.events import ClusterEvent
 from pegel.errors import PegelError
-from pegel.metrics.visitors import Shown, TurnedAwayError
+from pegel.metrics.authenticator import AccessDeniedError, RequestCredentials
 from pegel.runtime.disk import RealDisk
 from pegel.runtime.network import RealNetwork
 from pegel.security.credentials import Scram256
@@ -131,19 +131,19 @@ def test_a_page_whose_password_file_is_missing_rejects_everybody_with_the_reason
     config = NodeConfig(
         1, "", {1: ("127.0.0.1", 1)}, settings={"sasl.enabled.mechanisms": "SCRAM-SHA-256"}
     )
-    shown = Shown(b"Basic " + base64.b64encode(b"admin:secret"), None, "127.0.0.1:1")
+    shown = RequestCredentials(b"Basic " + base64.b64encode(b"admin:secret"), None, "127.0.0.1:1")
     with pytest.raises(PegelError, match=r"admin\.password is to have the password of admin: No"):
         owner.credentials(config)
 
     async def main() -> None:
-        visitors = owner.visitors(real_world())
-        with pytest.raises(TurnedAwayError, match="is to have the password") as refused:
-            await visitors.admit(shown)
+        authenticator = owner.authenticator(real_world())
+        with pytest.raises(AccessDeniedError, match="is to have the password") as refused:
+            await authenticator.admit(shown)
         assert refused.value.status == 503
         file.write_text("secret\n")
-        assert await visitors.admit(shown) == "admin"
-        with pytest.raises(TurnedAwayError) as asked:
-            await visitors.admit(Shown(b"", None, "127.0.0.1:1"))
+        assert await authenticator.admit(shown) == "admin"
+        with pytest.raises(AccessDeniedError) as asked:
+            await authenticator.admit(RequestCredentials(b"", None, "127.0.0.1:1"))
         assert str(asked.value) == (
             "authentication is required: reload the page, and your browser asks for the name admin "
             f"and the password in {file} (with curl: -u admin:PASSWORD)"

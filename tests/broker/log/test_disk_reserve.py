@@ -6,7 +6,7 @@ import random
 
 import pytest
 
-from pegel.runtime.held_room import reserve_of
+from pegel.runtime.reserved_space import reserve_of
 from pegel_broker.log.directory.disk_reserve import DiskReserve
 
 TOTAL = 10_000

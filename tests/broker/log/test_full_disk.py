@@ -23,8 +23,8 @@ from dev.support.logs import (
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.record_batch.encode import encode_batch
 from pegel.runtime.disk import SyncError
-from pegel.runtime.held_room import HELD_ROOM_FILE
-from pegel.runtime.shortage import PASSING
+from pegel.runtime.disk_retry import TEMPORARY
+from pegel.runtime.reserved_space import RESERVED_SPACE_FILE
 from pegel_broker.log import LogError, LogManager, PartitionLog
 from pegel_broker.log.compaction.cleaner import Cleaner
 from pegel_broker.log.errors import NoRoomError
@@ -58,7 +58,7 @@ async def fill(harness: Harness, log: PartitionLog, room: int) -> None:
 
 def use_up(harness: Harness) -> None:
     """Other programs fill the disk, including the reserved space."""
-    harness.disk.remove(f"{PATH}/{HELD_ROOM_FILE}")
+    harness.disk.remove(f"{PATH}/{RESERVED_SPACE_FILE}")
     harness.disk.capacity = 0
 
 
@@ -229,7 +229,7 @@ def test_followers_and_groups_can_write_when_clients_no_longer_can() -> None:
     run(main)
 
 
-@pytest.mark.parametrize("lack", sorted(PASSING - {errno.ENOSPC}))
+@pytest.mark.parametrize("lack", sorted(TEMPORARY - {errno.ENOSPC}))
 def test_temporary_errors_do_not_take_a_directory_offline(lack: int) -> None:
     """Segments, indexes, checkpoints, new and deleted logs: each call fails for a while."""
 

@@ -107,13 +107,13 @@ async def _by_size(replicas: Replicas) -> None:
 
 async def _by_a_hand_over(replicas: Replicas) -> None:
     manager = replicas.members[1].manager
-    await manager.acknowledge(manager.hand_over([(TOPIC_ID, 0, 0)]), patience=60.0)
+    await manager.acknowledge(manager.hand_over([(TOPIC_ID, 0, 0)]), timeout=60.0)
 
 
 async def _by_the_end_of_the_broker(replicas: Replicas) -> None:
     manager = replicas.members[1].manager
     manager.retire()
-    await manager.acknowledge_all(patience=60.0)
+    await manager.acknowledge_all(timeout=60.0)
 
 
 @pytest.mark.parametrize(
@@ -146,7 +146,7 @@ def test_below_min_isr_no_records_are_held() -> None:
             replicas.configure(min_insync_replicas=3)
             replicas.commit([replace(replicas.partition, isr=(1,), partition_epoch=1)])
             replicas.tell()
-            await replicas.members[1].manager.acknowledge_all(patience=60.0)
+            await replicas.members[1].manager.acknowledge_all(timeout=60.0)
             await until(lambda: replicas.members[2].log.log_end_offset == 2)
 
     run(main)

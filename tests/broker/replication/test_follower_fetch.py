@@ -14,7 +14,7 @@ import pytest
 
 from dev.support.replicas import TOPIC, TOPIC_ID, Replicas, turns
 from pegel.protocol.errors import ErrorCode
-from pegel.runtime.beat import BEAT
+from pegel.runtime.ticks import TICK
 from pegel_broker.replication.leader import follower_fetch
 from pegel_broker.replication.leader.fetch_session import FetchSession
 from pegel_broker.replication.leader.follower_fetch import MAX_PER_FOLLOWER, Answered
@@ -451,7 +451,7 @@ def test_a_fetch_waits_long_only_after_a_response_without_changes(
             seconds, held = wait()
             assert (seconds <= short, held) == (True, 0)
             seconds, held = wait()
-            assert (seconds > 60 - BEAT - short, held) == (True, 0)
+            assert (seconds > 60 - TICK - short, held) == (True, 0)
             assert wait(item(7))[0] > short  # the partitions it names are not news yet
             assert wait()[0] <= short
 

@@ -43,7 +43,7 @@ def test_a_leader_acknowledges_its_records_before_it_resigns() -> None:
             while one.log.log_end_offset == 0:
                 await asyncio.sleep(0)
             assert one.manager.hand_over(asked) == asked
-            await one.manager.acknowledge(asked, patience=60.0)
+            await one.manager.acknowledge(asked, timeout=60.0)
             assert (await writing).error is ErrorCode.NONE
 
     run(main)
@@ -59,7 +59,7 @@ def test_a_stopping_leader_acknowledges_its_records_before_others_lead() -> None
             while one.log.log_end_offset == 0:
                 await asyncio.sleep(0)
             one.manager.retire()
-            await one.manager.acknowledge_all(patience=60.0)
+            await one.manager.acknowledge_all(timeout=60.0)
             replicas.elect(2)
             replicas.tell()
             assert (await writing).error is ErrorCode.NONE
@@ -76,7 +76,7 @@ def test_a_resigning_leader_does_not_wait_for_long() -> None:
             writing = asyncio.ensure_future(replicas.produce(1, b"a", acks=-1))
             while one.log.log_end_offset == 0:
                 await asyncio.sleep(0)
-            await one.manager.acknowledge(asked, patience=0.001)
+            await one.manager.acknowledge(asked, timeout=0.001)
             assert not writing.done()
             writing.cancel()
 

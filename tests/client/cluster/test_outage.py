@@ -55,7 +55,7 @@ def test_a_failing_callback_is_logged(caplog: pytest.LogCaptureFixture) -> None:
 def test_a_consumer_logs_that_its_brokers_are_gone(
     monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
-    monkeypatch.setattr(outage, "_PATIENCE", 0.0)
+    monkeypatch.setattr(outage, "_REPORT_AFTER", 0.0)
     caplog.set_level(logging.WARNING)
 
     async def main() -> None:
@@ -81,7 +81,7 @@ def test_a_consumer_logs_that_its_brokers_are_gone(
 
 
 def test_an_admin_request_that_comes_first_reports_it_too(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(outage, "_PATIENCE", 0.0)
+    monkeypatch.setattr(outage, "_REPORT_AFTER", 0.0)
 
     async def main() -> None:
         told: asyncio.Queue[PegelError | None] = asyncio.Queue()

@@ -13,15 +13,15 @@ from itertools import pairwise
 import pytest
 import uvloop
 
-from pegel.protocol import framing, turn
+from pegel.protocol import framing, time_slice
 from pegel.protocol.framing import FrameProtocol
 
 
 @pytest.fixture(autouse=True)
 def _no_rest(monkeypatch: pytest.MonkeyPatch) -> None:
     """Frames are delivered at once, however slow the machine is."""
-    monkeypatch.setattr(turn, "HAND_OUT_SECONDS", 1e9)
-    monkeypatch.setattr(turn, "QUIET_SECONDS", 1e9)
+    monkeypatch.setattr(time_slice, "HAND_OUT_SECONDS", 1e9)
+    monkeypatch.setattr(time_slice, "QUIET_SECONDS", 1e9)
 
 
 class Transport(asyncio.Transport):
@@ -194,7 +194,7 @@ def test_other_work_runs_between_many_small_frames(
 ) -> None:
     """A broker that handles a thousand requests in one iteration misses its heartbeats and its
     lease."""
-    monkeypatch.setattr(turn, "HAND_OUT_SECONDS", 0.0)  # every frame takes longer than that
+    monkeypatch.setattr(time_slice, "HAND_OUT_SECONDS", 0.0)  # every frame takes longer than that
 
     async def main() -> None:
         bodies = [b"%d" % n for n in range(10)]
@@ -221,7 +221,7 @@ def test_busy_connections_share_the_time_and_a_quiet_one_does_not_wait(
 ) -> None:
     """Hundreds of them, with a moment for each, delay a broker's heartbeats as much as a single
     one."""
-    monkeypatch.setattr(turn, "HAND_OUT_SECONDS", 0.0)
+    monkeypatch.setattr(time_slice, "HAND_OUT_SECONDS", 0.0)
 
     async def main() -> None:
         busy = [Collector() for _ in range(20)]
@@ -255,7 +255,7 @@ def test_many_quiet_connections_share_the_time_and_nodes_do_not_wait(
     monkeypatch: pytest.MonkeyPatch, size: int
 ) -> None:
     """A thousand clients with one request each would delay a broker's heartbeats."""
-    monkeypatch.setattr(turn, "QUIET_SECONDS", 0.0)
+    monkeypatch.setattr(time_slice, "QUIET_SECONDS", 0.0)
 
     async def main() -> None:
         clients = [Collector() for _ in range(100)]
@@ -284,7 +284,7 @@ def test_many_quiet_connections_share_the_time_and_nodes_do_not_wait(
 def test_a_complete_request_that_waits_does_not_time_out(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    monkeypatch.setattr(turn, "QUIET_SECONDS", -1.0)
+    monkeypatch.setattr(time_slice, "QUIET_SECONDS", -1.0)
 
     async def main() -> None:
         client = Collector()
@@ -300,8 +300,8 @@ def test_a_complete_request_that_waits_does_not_time_out(
 def test_slow_requests_of_one_connection_leave_time_for_quiet_ones(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    monkeypatch.setattr(turn, "HAND_OUT_SECONDS", 1.0)
-    monkeypatch.setattr(turn, "QUIET_SECONDS", 1.0)
+    monkeypatch.setattr(time_slice, "HAND_OUT_SECONDS", 1.0)
+    monkeypatch.setattr(time_slice, "QUIET_SECONDS", 1.0)
 
     class Loop:
         now = 0.0
@@ -314,7 +314,7 @@ def test_slow_requests_of_one_connection_leave_time_for_quiet_ones(
             self.next = call
 
     loop, served = Loop(), list[int]()
-    shared = turn.Turn(loop)  # type: ignore[arg-type]
+    shared = time_slice.TimeSlice(loop)  # type: ignore[arg-type]
 
     def take_long() -> None:
         loop.now += 5.0
@@ -332,7 +332,7 @@ def test_slow_requests_of_one_connection_leave_time_for_quiet_ones(
 def test_a_pause_while_others_are_served_is_respected(
     monkeypatch: pytest.MonkeyPatch, *, resumed_first: bool
 ) -> None:
-    monkeypatch.setattr(turn, "HAND_OUT_SECONDS", 0.0)
+    monkeypatch.setattr(time_slice, "HAND_OUT_SECONDS", 0.0)
 
     async def main() -> None:
         protocol = Collector()

@@ -7,7 +7,7 @@ import threading
 
 import pytest
 
-from pegel.runtime.disk import Outcome, ThreadDiskQueue
+from pegel.runtime.disk import DiskResult, ThreadDiskQueue
 
 
 def test_calls_run_in_order_on_one_thread_and_complete_in_the_event_loop() -> None:
@@ -21,7 +21,7 @@ def test_calls_run_in_order_on_one_thread_and_complete_in_the_event_loop() -> No
             made.append((number, threading.get_ident()))
             return number
 
-        def done(outcome: Outcome[int]) -> None:
+        def done(outcome: DiskResult[int]) -> None:
             answered.append((outcome.result(), threading.get_ident()))
 
         for number in range(50):
@@ -62,7 +62,7 @@ def test_a_failing_callback_does_not_prevent_the_next() -> None:
         loop.set_exception_handler(lambda _, context: reported.append(context["exception"]))
         held = threading.Event()
 
-        def fail(_: Outcome[bool]) -> None:
+        def fail(_: DiskResult[bool]) -> None:
             raise ValueError("in the call back")
 
         queue.run(lambda: held.wait(10), fail)

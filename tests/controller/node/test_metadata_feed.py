@@ -65,6 +65,6 @@ def test_a_cancelled_wait_leaves_nothing_behind() -> None:
         await asyncio.sleep(0)
         waiting.cancel()
         await asyncio.gather(waiting, return_exceptions=True)
-        assert not feed._bell._waiters
+        assert not feed._wakeup._waiters
 
     asyncio.run(main())

@@ -11,8 +11,8 @@ from dev.support.disk_queue import LoopDiskQueues
 from dev.support.memory_disk import MemoryDisk
 from pegel.runtime import World
 from pegel.runtime.clock import RealClock
-from pegel.runtime.held_room import HELD_ROOM_FILE
 from pegel.runtime.network import RealNetwork
+from pegel.runtime.reserved_space import RESERVED_SPACE_FILE
 from pegel_controller.raft.options import RaftOptions
 from pegel_controller.raft.runner import RaftRunner
 from tests.controller.raft.test_runner import Machine
@@ -63,7 +63,7 @@ def test_without_any_space_the_log_waits_and_can_restart() -> None:
         runner.on_fatal = lambda error: pytest.fail(f"{error}")
         await runner.start()
         await machine.until(lambda: runner.is_leader)
-        disk.remove(f"/raft/{HELD_ROOM_FILE}")
+        disk.remove(f"/raft/{RESERVED_SPACE_FILE}")
         r = random.Random(1)
         for number in range(60):
             disk.capacity = r.randrange(60)

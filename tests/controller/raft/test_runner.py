@@ -16,7 +16,7 @@ import pytest
 from dev.support.disk_queue import LoopDiskQueue, LoopDiskQueues
 from dev.support.world import real_world
 from pegel.runtime.disk import RealDisk
-from pegel.runtime.held_room import HELD_ROOM_FILE
+from pegel.runtime.reserved_space import RESERVED_SPACE_FILE
 from pegel_controller.raft import outbox
 from pegel_controller.raft.errors import NotLeaderError, RaftClosedError
 from pegel_controller.raft.messages import AppendRequest, decode
@@ -254,7 +254,7 @@ def test_a_voter_uses_little_disk_space_however_much_is_written(
     def held(node_id: int) -> int:
         total = 0
         for file in (tmp_path / str(node_id)).iterdir():
-            if file.name == HELD_ROOM_FILE:
+            if file.name == RESERVED_SPACE_FILE:
                 continue
             with contextlib.suppress(FileNotFoundError):  # a segment that is deleted meanwhile
                 total += file.stat().st_size

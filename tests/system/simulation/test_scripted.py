@@ -12,7 +12,7 @@ from dev.simulation.cluster.checks import Checker, Observer
 from dev.simulation.cluster.cluster import Cluster, Shape
 from dev.simulation.cluster.health import unhealthy
 from dev.simulation.cluster.machine import DATA, NodeMachine
-from pegel.runtime.held_room import HELD_ROOM_FILE
+from pegel.runtime.reserved_space import RESERVED_SPACE_FILE
 from pegel_broker.replication.partition.partition import Leader
 
 
@@ -109,7 +109,7 @@ def test_a_leader_that_is_stopped_hands_over_first(caplog: pytest.LogCaptureFixt
 
 def _fill(machine: NodeMachine) -> None:
     """Other programs use up everything, including the space that the node has reserved."""
-    for path in [path for path in machine.disk.files if path.endswith(HELD_ROOM_FILE)]:
+    for path in [path for path in machine.disk.files if path.endswith(RESERVED_SPACE_FILE)]:
         machine.disk.remove(path)
     machine.disk.fill(0)
 

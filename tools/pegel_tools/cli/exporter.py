@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     import ssl
     from collections.abc import Callable
 
-    from pegel.metrics.visitors import Visitors
+    from pegel.metrics.authenticator import HttpAuthenticator
 
 from pegel.runtime.parsing.addresses import address_here, write_address
 from pegel_tools.cli.login import login_credentials
@@ -37,12 +37,12 @@ _FILE = click.Path(exists=True, dir_okay=False)
 
 def _guard(
     users: str | None, certificate: str | None, authority: str | None
-) -> tuple[Visitors | None, Callable[[], ssl.SSLContext] | None]:
+) -> tuple[HttpAuthenticator | None, Callable[[], ssl.SSLContext] | None]:
     """Authentication and TLS of the page; None if it is open to everybody and unencrypted."""
     import secrets
 
-    from pegel.metrics.listed import ListedUsers
-    from pegel.metrics.visitors import Visitors
+    from pegel.metrics.authenticator import HttpAuthenticator
+    from pegel.metrics.users_file import ListedUsers
     from pegel.runtime.clock import RealClock
     from pegel.runtime.disk import RealDisk
     from pegel.security.tls import page_contexts
@@ -56,14 +56,14 @@ def _guard(
         raise click.UsageError(str(error)) from None
     if listed is None and authority is None:
         return None, contexts
-    visitors = Visitors(
+    authenticator = HttpAuthenticator(
         now,
         secrets.token_bytes(),
         passwords=None if listed is None else listed.password_test,
         tokens=None if listed is None else listed.of_token,
         certificates=None if authority is None else lambda der: read_der(der).subject,
     )
-    return visitors, contexts
+    return authenticator, contexts
 
 
 @click.command(short_help="Serve topics and consumer lag for Prometheus.")
@@ -149,7 +149,7 @@ def exporter(
     credentials, tls = login_credentials(), chosen_tls()
     if web_ca and not web_certificate:
         raise click.UsageError("--web-ca needs an encrypted page: give --web-certificate as well")
-    visitors, contexts = _guard(web_users, web_certificate, web_ca)
+    authenticator, contexts = _guard(web_users, web_certificate, web_ca)
 
     async def work() -> None:
         from pegel.runtime.clock import RealClock
@@ -172,7 +172,7 @@ def exporter(
         )
         watch = ClusterWatch(cluster, topics=topics, groups=groups, timeout=timeout)
         pages = network if contexts is None else EncryptedNetwork(network, to_accept=contexts)
-        served = Exporter(watch, clock, pages, ThreadDiskQueue, interval, visitors)
+        served = Exporter(watch, clock, pages, ThreadDiskQueue, interval, authenticator)
         try:
             try:
                 host, port = await served.start(*listen)

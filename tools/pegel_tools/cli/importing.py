@@ -52,7 +52,7 @@ class Import:
     Attributes:
         written: all lines up to this one are acknowledged.
         sent: no line after this one has been sent.
-        patience: seconds to wait for unacknowledged lines when the command ends.
+        close_timeout: seconds to wait for unacknowledged lines when the command ends.
     """
 
     def __init__(
@@ -68,7 +68,7 @@ class Import:
         # Lines after ``written`` and up to this one may have been written; 0: there are none.
         self._in_doubt = 0
         self.written = self.sent = self._before
-        self.patience = 10.0
+        self.close_timeout = 10.0
         self.acknowledged = 0
         self.size = 0
 
@@ -271,8 +271,8 @@ class Import:
 async def carry_out(job: Import, lines: InputLines, timeout: float) -> None:
     """Write everything, unless the oldest unacknowledged lines stay so for ``timeout`` seconds.
 
-    When cancelled, it stops reading and waits up to ``job.patience`` seconds for what was already
-    read.
+    When cancelled, it stops reading and waits up to ``job.close_timeout`` seconds for what was
+    already read.
 
     Raises:
         DeliveryTimeoutError: nothing is being acknowledged; it says why.
@@ -283,7 +283,7 @@ async def carry_out(job: Import, lines: InputLines, timeout: float) -> None:
         await _watch(job, writing, timeout)
     except asyncio.CancelledError:
         lines.stop()
-        await asyncio.wait({writing}, timeout=job.patience)
+        await asyncio.wait({writing}, timeout=job.close_timeout)
         raise
     finally:
         writing.cancel()
@@ -317,7 +317,7 @@ async def _watch(job: Import, writing: asyncio.Future[None], timeout: float) -> 
             continue
         waited, why = waited + min(looked - before, _LOOK_MAX), job.obstacle()
         if waited >= timeout:
-            job.patience = 0.0
+            job.close_timeout = 0.0
             raise DeliveryTimeoutError(f"no acknowledgement within {span(timeout)}: {why}")
         if waited >= _TELL_AFTER and why != told:
             job.hide_progress()

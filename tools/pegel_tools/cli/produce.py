@@ -168,7 +168,7 @@ def produce(
                 ended = "interrupted"
             job.hide_progress()
             with suppress(PegelError):  # reported with the state of the lines
-                await producer.close(timeout=job.patience)
+                await producer.close(timeout=job.close_timeout)
             await job.settle()
         if ended:
             fail("; ".join(filter(None, [ended, job.told()])))

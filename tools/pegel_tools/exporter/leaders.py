@@ -75,7 +75,7 @@ class LeaderQuestions:
                     dict.fromkeys(portion, time),
                     epochs,
                     timeout=self._timeout,
-                    patience=self._timeout,
+                    total_timeout=self._timeout,
                 )
                 for broker, wanted in by_broker.items()
                 for portion in in_portions(wanted, _OFFSETS_AT_ONCE)

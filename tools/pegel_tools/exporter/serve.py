@@ -8,9 +8,9 @@ from collections.abc import Callable, Iterator
 
 from pegel.errors import PegelError
 from pegel.metrics import Reading
+from pegel.metrics.authenticator import HttpAuthenticator
 from pegel.metrics.exposition import Writer, wants_openmetrics
 from pegel.metrics.http import HttpRequest, HttpServer, Page, text_page
-from pegel.metrics.visitors import Visitors
 from pegel.runtime import Clock, DiskQueue, Network
 from pegel.runtime.clock import give_way
 from pegel_tools.exporter import declared as d
@@ -30,9 +30,9 @@ class Exporter:
         network: Network,
         new_queue: Callable[[str], DiskQueue],
         interval: float,
-        visitors: Visitors | None = None,
+        authenticator: HttpAuthenticator | None = None,
     ) -> None:
-        """``network`` is for serving pages; with ``visitors``, these require authentication."""
+        """``network`` serves the pages; with ``authenticator``, they require authentication."""
         self._watch = watch
         self._clock = clock
         self._interval = interval
@@ -46,7 +46,7 @@ class Exporter:
             new_queue,
             {"/healthz": self._health, "/": self._index},
             {"/metrics": self._metrics},
-            visitors=visitors,
+            authenticator=authenticator,
             open_paths=("/healthz",),
         )
 

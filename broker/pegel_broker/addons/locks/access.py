@@ -10,7 +10,7 @@ from typing import Protocol, TypeVar
 
 from pegel.protocol.errors import ErrorCode
 from pegel.runtime.clock import Clock
-from pegel.runtime.patience import Bell, within
+from pegel.runtime.timeouts import BroadcastEvent, within
 from pegel_broker.addons.locks.combined import Combined
 from pegel_broker.addons.locks.pacing import Slices, Spaced
 from pegel_broker.addons.locks.seats import Seats
@@ -81,7 +81,7 @@ class StateAccess:
         self._controllers = controllers
         self._clock = clock
         self._image = MetadataImage()
-        self._applied = Bell()
+        self._applied = BroadcastEvent()
         self._read_at = float("-inf")
         self._confirmed_revision = 0  # of the newest change that went through this broker
         self._demanded = DemandedLocks()
@@ -97,7 +97,7 @@ class StateAccess:
         self._image = image
         if self.watches.waiting:
             self.on_read()
-        self._applied.ring()
+        self._applied.notify_all()
         self.watches.on_state(image.state)
 
     def on_read(self) -> None:

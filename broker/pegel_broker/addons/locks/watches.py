@@ -7,7 +7,7 @@ from bisect import bisect_left, bisect_right
 from collections.abc import Sequence
 from operator import itemgetter
 
-from pegel.runtime.patience import PromptWaiter
+from pegel.runtime.timeouts import PromptWaiter
 from pegel_controller.metadata.shared_state import NO_STATE, SharedState
 from pegel_controller.metadata.state_transaction import keys_in
 

@@ -16,14 +16,14 @@ from collections.abc import Callable
 from typing import Generic, Protocol, TypeVar
 
 from pegel.runtime import Clock
-from pegel.runtime.beat import BEAT, next_beat
+from pegel.runtime.ticks import TICK, next_tick
 from pegel_broker.coordinator.runtime import replaying
 from pegel_broker.coordinator.runtime.effects import StateMachine
 
 _log = logging.getLogger("pegel.broker")
 
 # Seconds between two rounds in which all standbys catch up.
-INTERVAL = 2 * BEAT
+INTERVAL = 2 * TICK
 # Seconds until a standby tries again if its log could not be replayed.
 RETRY = 60.0
 # A new coordinator replays this many records without a noticeable wait.
@@ -199,7 +199,7 @@ class Standbys(Generic[S]):
     async def _run(self) -> None:
         while True:
             now = self._clock.monotonic()
-            await asyncio.sleep(next_beat(now, INTERVAL) - now)
+            await asyncio.sleep(next_tick(now, INTERVAL) - now)
             # A broker that has just started gets its own partitions back once they are loaded.
             for partition in sorted(self._standbys, key=self._priority):
                 await self._catch_up(partition)

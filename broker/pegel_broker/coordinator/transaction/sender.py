@@ -14,7 +14,7 @@ from typing import NamedTuple
 
 from pegel.errors import PegelError
 from pegel.protocol.messages.write_txn_markers import WriteTxnMarkersResponse
-from pegel.runtime.patience import end_tasks
+from pegel.runtime.timeouts import end_tasks
 from pegel.types import TopicPartition
 from pegel_broker.coordinator.inter_broker_client import InterBrokerClient
 from pegel_broker.coordinator.runtime.runtime import CoordinatorRuntime

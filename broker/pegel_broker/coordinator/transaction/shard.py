@@ -45,7 +45,7 @@ from pegel_broker.coordinator.transaction.table import TransactionTable
 
 # How long a request waits for the one in progress, in seconds. Responses on a connection are sent
 # in order, so requests behind it wait too.
-PATIENCE = 1.0
+WAIT_TIMEOUT = 1.0
 # Waiting requests per transactional id; further ones have to be retried.
 MAX_WAITING = 16
 # Seconds until a rejected write that must be made is repeated.
@@ -66,7 +66,7 @@ class Markers(Protocol):
 class _TimerKind(IntEnum):
     TIMEOUT = 0  # of the open transaction
     COMPLETE = 1  # has to be written again
-    PATIENCE = 2  # of waiting requests
+    WAIT_TIMEOUT = 2  # of waiting requests
     EXPIRY = 3  # a check of all ids begins
     EXPIRY_STEP = 4
 
@@ -234,7 +234,7 @@ class TransactionShard:
                 self._schedule_expiry(now)
             elif kind is _TimerKind.EXPIRY_STEP:
                 self._expire(now, effects)
-            elif kind is _TimerKind.PATIENCE:
+            elif kind is _TimerKind.WAIT_TIMEOUT:
                 self._stuck.add(transactional_id)
                 self._refuse_waiting(transactional_id, ErrorCode.CONCURRENT_TRANSACTIONS, effects)
             elif kind is _TimerKind.COMPLETE:
@@ -511,13 +511,13 @@ class TransactionShard:
             return effects
         if not waiting:
             self._waiting[transactional_id] = waiting
-            timer = _TimerKey(_TimerKind.PATIENCE, transactional_id)
-            self._timers.set(timer, now.seconds + PATIENCE)
+            timer = _TimerKey(_TimerKind.WAIT_TIMEOUT, transactional_id)
+            self._timers.set(timer, now.seconds + WAIT_TIMEOUT)
         waiting.append(asked)
         return effects
 
     def _refuse_waiting(self, transactional_id: str, error: ErrorCode, effects: Effects) -> None:
-        self._timers.cancel(_TimerKey(_TimerKind.PATIENCE, transactional_id))
+        self._timers.cancel(_TimerKey(_TimerKind.WAIT_TIMEOUT, transactional_id))
         for asked in self._waiting.pop(transactional_id, ()):
             effects.reply(asked.handle, asked.refuse(error))
 
@@ -535,7 +535,7 @@ class TransactionShard:
                 self._let_in(now, transactional_id, waiting, effects)
             if not waiting:
                 self._waiting.pop(transactional_id, None)
-                self._timers.cancel(_TimerKey(_TimerKind.PATIENCE, transactional_id))
+                self._timers.cancel(_TimerKey(_TimerKind.WAIT_TIMEOUT, transactional_id))
 
     def _let_in(
         self, now: Moment, transactional_id: str, waiting: list[_Waiting], effects: Effects

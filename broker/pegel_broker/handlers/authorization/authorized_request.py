@@ -12,9 +12,9 @@ from typing import Any
 from uuid import UUID
 
 from pegel.protocol.api_keys import APIS, ApiKey
+from pegel.protocol.error_responses import can_fail, refusal
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages import RESPONSES
-from pegel.protocol.refusal import can_fail, refusal
 from pegel.protocol.schema import Message, StructType
 from pegel.security.acl.rules import (
     CLUSTER_NAME,

@@ -20,7 +20,7 @@ from typing import TypeVar
 
 from pegel.runtime import World
 from pegel.runtime.disk import DiskQueue
-from pegel.runtime.shortage import passes
+from pegel.runtime.disk_retry import is_temporary
 from pegel_broker.log.compaction import decisions
 from pegel_broker.log.compaction.compaction_pass import CompactionPass, GivenUpError, Step
 from pegel_broker.log.errors import CorruptLogError
@@ -227,7 +227,7 @@ class Cleaner:
             # After a truncation or retention, the files are not what the pass expected.
             if not work.is_current():
                 return True
-            if passes(error):
+            if is_temporary(error):
                 _log.warning("cannot compact %s-%d now: %s", log.topic, log.partition, error)
                 return False
             if isinstance(error, CorruptLogError):

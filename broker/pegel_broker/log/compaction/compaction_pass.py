@@ -10,7 +10,7 @@ from typing import Protocol, TypeVar
 
 from pegel.protocol.record_batch.batch import iter_batches, read_header
 from pegel.protocol.record_batch.compression import CorruptBatchError
-from pegel.runtime.shortage import passes
+from pegel.runtime.disk_retry import is_temporary
 from pegel_broker.log.compaction import decisions
 from pegel_broker.log.errors import CorruptLogError
 from pegel_broker.log.partition_log import PartitionLog
@@ -141,7 +141,7 @@ class CompactionPass:
             await self._step(writer.discard)
             raise
         except BaseException as error:
-            if passes(error):
+            if is_temporary(error):
                 await self._step(writer.discard)  # it may be what fills the disk
             else:
                 writer.close()

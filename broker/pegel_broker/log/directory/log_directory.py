@@ -16,10 +16,10 @@ from typing import Protocol, TypeVar
 
 from pegel.protocol.errors import ErrorCode
 from pegel.runtime import World
-from pegel.runtime.disk import Disk, File, Outcome
-from pegel.runtime.held_room import AUTOMATIC, HeldRoom
+from pegel.runtime.disk import Disk, DiskResult, File
+from pegel.runtime.disk_retry import RetryingDiskQueue, is_temporary, lacks_room
 from pegel.runtime.log_events import Event
-from pegel.runtime.shortage import PatientQueue, lacks_room, passes
+from pegel.runtime.reserved_space import AUTOMATIC, ReservedSpace
 from pegel_broker.log.directory.disk_reserve import DiskReserve
 from pegel_broker.log.errors import CorruptLogError, LogError, NoRoomError
 from pegel_broker.log.open_files import UNLIMITED_FILES, OpenFiles
@@ -186,7 +186,7 @@ class LogDirectory:
     ``offline`` is the reason once a write, sync or other file operation has failed. From then on
     nothing is written or acknowledged, and every log in the directory is offline. Operations that
     fail because the disk is full or the process has too many open files are retried; see
-    ``PatientQueue``.
+    ``RetryingDiskQueue``.
 
     Args:
         reserve: disk space in bytes that clients' records may not use; see ``DiskReserve``.
@@ -208,9 +208,9 @@ class LogDirectory:
         self.stats = LogStats()
         self.unwritten_bytes = 0
         self.room = DiskReserve(reserve)
-        self.held_room = HeldRoom(world.disk, path)
+        self.reserved_space = ReservedSpace(world.disk, path)
         self.writes, self.reads, self.background = (
-            PatientQueue(world.new_disk_queue(name), partial(self._on_shortage, name))
+            RetryingDiskQueue(world.new_disk_queue(name), partial(self._on_shortage, name))
             for name in ("log-write", "log-read", "log-background")
         )
         self._files = files
@@ -347,7 +347,7 @@ class LogDirectory:
         write = partial(write_all, self._writers, self.clock.monotonic, batches)
         self.writes.insist(write, self._on_written)
 
-    def _on_written(self, outcome: Outcome[tuple[float, list[float]]]) -> None:
+    def _on_written(self, outcome: DiskResult[tuple[float, list[float]]]) -> None:
         batches, self._writing = self._writing, None
         if outcome.error is not None:
             self._fail_for(outcome.error)
@@ -409,7 +409,7 @@ class LogDirectory:
     def look(self) -> None:
         """Check the free disk space. Clients are rejected or accepted accordingly."""
         self._looked_at = self.clock.monotonic()
-        disk, path, held = self.disk, self.path, self.held_room
+        disk, path, held = self.disk, self.path, self.reserved_space
         wanted = self.room.exhausted and not self._short
 
         def look() -> tuple[int, int, bool]:
@@ -418,7 +418,7 @@ class LogDirectory:
 
         self.background.run(look, self._on_look, at_once=True)
 
-    def _on_look(self, outcome: Outcome[tuple[int, int, bool]]) -> None:
+    def _on_look(self, outcome: DiskResult[tuple[int, int, bool]]) -> None:
         if self.offline is not None or self._closed:
             return
         if outcome.error is None:
@@ -473,7 +473,7 @@ class LogDirectory:
         if lacks_room(error):
             if not self.room.exhausted:
                 self.room.exhausted = True
-                self.background.run(self.held_room.give_back, lambda _: None, at_once=True)
+                self.background.run(self.reserved_space.give_back, lambda _: None, at_once=True)
                 self.on_exhausted()
             self._watch_room()
         else:
@@ -482,13 +482,13 @@ class LogDirectory:
 
     # --- other file work ---
 
-    def read(self, call: Callable[[], T], done: Callable[[Outcome[T]], None]) -> None:
+    def read(self, call: Callable[[], T], done: Callable[[DiskResult[T]], None]) -> None:
         """Run ``call`` in the read queue."""
         if not self._reading:
             self._reading_since = self.clock.monotonic()
         self._reading += 1
 
-        def answered(outcome: Outcome[T]) -> None:
+        def answered(outcome: DiskResult[T]) -> None:
             self._reading -= 1
             self._reading_since = self.clock.monotonic()
             done(outcome)
@@ -516,7 +516,7 @@ class LogDirectory:
         if self.offline is not None or self._closed:
             return
 
-        def on_done(outcome: Outcome[T]) -> None:
+        def on_done(outcome: DiskResult[T]) -> None:
             error = outcome.error
             if error is None:
                 if done is not None and self.offline is None:
@@ -530,7 +530,7 @@ class LogDirectory:
         queue.insist(call, on_done, makes_room=makes_room)
 
     def _fail_for(self, error: BaseException) -> None:
-        self.lacks = passes(error)
+        self.lacks = is_temporary(error)
         self.fail(_describe(error))
 
     def fail(self, reason: str) -> None:
@@ -593,7 +593,7 @@ class LogDirectory:
         if self.room.refuses_clients:
             given: asyncio.Future[bool] = self._loop.create_future()
             self.background.run(
-                self.held_room.give_back, lambda outcome: outcome.settle(given), at_once=True
+                self.reserved_space.give_back, lambda outcome: outcome.settle(given), at_once=True
             )
             await asyncio.wait([given])
         for queue in (self.writes, self.background, self.reads):

@@ -6,7 +6,7 @@ import asyncio
 import logging
 from collections.abc import Sequence
 
-from pegel.runtime.shortage import passes
+from pegel.runtime.disk_retry import is_temporary
 from pegel_broker.log.checkpoint_files import (
     CLEAN_SHUTDOWN_FILE,
     HIGH_WATERMARK_FILE,
@@ -65,7 +65,7 @@ async def close_directory(
 
     def on_done(future: asyncio.Future[None]) -> None:
         error = None if future.cancelled() else future.exception()
-        if passes(error):
+        if is_temporary(error):
             _log.warning("%s: not shut down cleanly: %s", directory.path, error)
         elif error is not None:
             directory.fail(f"{type(error).__name__}: {error}")

@@ -9,7 +9,7 @@ from functools import partial
 
 from pegel.protocol.errors import ErrorCode
 from pegel.runtime import World
-from pegel.runtime.held_room import AUTOMATIC
+from pegel.runtime.reserved_space import AUTOMATIC
 from pegel_broker.log.checkpoint_files import (
     HIGH_WATERMARK_FILE,
     PARTITION_METADATA_FILE,
@@ -106,8 +106,8 @@ class LogManager:
                 progress=self._progress[directory.path],
             )
             call = partial(
-                open_directory.open_with_held_room,
-                directory.held_room,
+                open_directory.open_with_reserved_space,
+                directory.reserved_space,
                 directory.disk,
                 directory.path,
                 options,

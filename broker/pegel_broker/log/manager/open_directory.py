@@ -9,8 +9,8 @@ from dataclasses import dataclass, field
 from typing import NamedTuple
 
 from pegel.runtime.disk import Disk, Lock, LockedError
-from pegel.runtime.held_room import HeldRoom
-from pegel.runtime.shortage import lacks_room
+from pegel.runtime.disk_retry import lacks_room
+from pegel.runtime.reserved_space import ReservedSpace
 from pegel_broker.log.checkpoint_files import (
     CLEAN_SHUTDOWN_FILE,
     CLEANER_FILE,
@@ -121,8 +121,8 @@ def open_directory(disk: Disk, path: str, options: OpenOptions) -> OpenedDirecto
         raise LogDirectoryError(path, f"{type(error).__name__}: {error}{advice}") from error
 
 
-def open_with_held_room(
-    held: HeldRoom, disk: Disk, path: str, options: OpenOptions
+def open_with_reserved_space(
+    held: ReservedSpace, disk: Disk, path: str, options: OpenOptions
 ) -> OpenedDirectory:
     """Like ``open_directory``, but on a full disk it uses the space that is held back for this."""
     try:

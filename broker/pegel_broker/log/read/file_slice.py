@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable
 
 from pegel.protocol.schema import Buffer
-from pegel.runtime.disk import Outcome
-from pegel.runtime.shortage import passes
+from pegel.runtime.disk import DiskResult
+from pegel.runtime.disk_retry import is_temporary
 from pegel_broker.log.directory.log_directory import LogDirectory
 from pegel_broker.log.segments.segment import Segment
 
@@ -77,11 +77,11 @@ class FileSlice:
         An error takes the directory offline, unless it is temporary.
         """
 
-        def on_read(outcome: Outcome[bytes]) -> None:
+        def on_read(outcome: DiskResult[bytes]) -> None:
             try:
                 if outcome.error is not None:
                     problem = f"{type(outcome.error).__name__}: {outcome.error}"
-                    if passes(outcome.error):
+                    if is_temporary(outcome.error):
                         self._directory.on_shortage(outcome.error)
                     else:
                         self._directory.fail(problem)

@@ -7,8 +7,8 @@ from collections.abc import Callable
 from typing import TypeVar
 
 from pegel.protocol.errors import ErrorCode
-from pegel.runtime.disk import Outcome
-from pegel.runtime.shortage import passes
+from pegel.runtime.disk import DiskResult
+from pegel.runtime.disk_retry import is_temporary
 from pegel_broker.log.directory.log_directory import LogDirectory
 from pegel_broker.log.errors import CorruptLogError, LogError
 from pegel_broker.log.state import LogState
@@ -38,7 +38,7 @@ class ReadQueue:
         done: asyncio.Future[R] = asyncio.get_running_loop().create_future()
         state, cuts = self._state, self._state.cuts
 
-        def on_done(outcome: Outcome[T]) -> None:
+        def on_done(outcome: DiskResult[T]) -> None:
             is_cut = state.is_cut_since(cuts)
             error: LogError | None = None
             if outcome.error is None:
@@ -73,7 +73,7 @@ class ReadQueue:
             return self.damaged(error)
         if isinstance(error, LogError):
             return error
-        if passes(error):  # for example, too many open files: the client retries
+        if is_temporary(error):  # for example, too many open files: the client retries
             self.directory.on_shortage(error)
         else:
             self.directory.fail(f"{type(error).__name__}: {error}")

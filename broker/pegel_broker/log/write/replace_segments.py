@@ -6,8 +6,8 @@ import asyncio
 from collections.abc import Sequence
 from functools import partial
 
-from pegel.runtime.disk import Outcome
-from pegel.runtime.shortage import passes
+from pegel.runtime.disk import DiskResult
+from pegel.runtime.disk_retry import is_temporary
 from pegel_broker.log.directory.log_directory import LogDirectory
 from pegel_broker.log.producers.aborted_transactions import replaced_between
 from pegel_broker.log.segments.recent_batches import RecentBatches
@@ -45,8 +45,8 @@ def replace_segments(
     done.add_done_callback(replaced)
     swap = partial(compacted.swap, stale, lambda: state.deleted)
 
-    def swapped(outcome: Outcome[None]) -> None:
-        if outcome.error is not None and not passes(outcome.error):
+    def swapped(outcome: DiskResult[None]) -> None:
+        if outcome.error is not None and not is_temporary(outcome.error):
             directory.fail(f"{type(outcome.error).__name__}: {outcome.error}")
         outcome.settle(done)
 

@@ -35,8 +35,8 @@ def _access_of_strangers(config: NodeConfig) -> Access:
 
 def may_show_groups(config: NodeConfig) -> bool:
     """Whether visitors may see the consumer groups and their lag."""
-    knows_visitors = bool(config.value_at_start("http.authentication"))
-    access = access_of(config) if knows_visitors else _access_of_strangers(config)
+    authenticates = bool(config.value_at_start("http.authentication"))
+    access = access_of(config) if authenticates else _access_of_strangers(config)
     return access >= Access.READ
 
 

@@ -7,10 +7,10 @@ from collections.abc import Callable, Mapping
 from importlib import import_module
 from typing import TYPE_CHECKING
 
+from pegel.metrics.authenticator import HttpAuthenticator
 from pegel.metrics.http import HttpRequest, HttpServer, Page, Route
 from pegel.metrics.listener import ListenerCounters
 from pegel.metrics.site import Site
-from pegel.metrics.visitors import Visitors
 from pegel.runtime import World
 from pegel.runtime.clock import Clock, give_way
 from pegel_broker.monitoring.http import views
@@ -68,17 +68,25 @@ def new_server(
     world: World,
     counters: ListenerCounters,
     look: Callable[[], Parts],
-    visitors: Visitors | None = None,
+    authenticator: HttpAuthenticator | None = None,
     site: Site | None = None,
     api: Site | None = None,
 ) -> HttpServer:
-    """With ``visitors``, all except probes must authenticate.
+    """With ``authenticator``, all except probes must authenticate.
 
     ``site`` is the live page, ``api`` the interface for programs.
     """
     quick, slow = routes(look)
     return HttpServer(
-        world.network, world.new_disk_queue, quick, slow, counters, visitors, OPEN_PATHS, site, api
+        world.network,
+        world.new_disk_queue,
+        quick,
+        slow,
+        counters,
+        authenticator,
+        OPEN_PATHS,
+        site,
+        api,
     )
 
 

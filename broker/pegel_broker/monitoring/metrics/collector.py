@@ -242,7 +242,11 @@ def _listeners(node: Parts) -> Iterator[Reading]:
     ended = {name: counters.closed for name, counters in counted.items()}
     yield by_label(d.connections, [(n, c.accepted - ended[n]) for n, c in counted.items()])
     yield from read(d.listener_counters, _labelled(counted))
-    seen = (0, 0) if node.visitors is None else (node.visitors.successful, node.visitors.failed)
+    seen = (
+        (0, 0)
+        if node.authenticator is None
+        else (node.authenticator.successful, node.authenticator.failed)
+    )
     yield by_label(d.visits, list(zip(("successful", "failed"), seen, strict=True)))
 
 

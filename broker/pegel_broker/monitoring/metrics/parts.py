@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
+from pegel.metrics.authenticator import HttpAuthenticator
 from pegel.metrics.listener import ListenerCounters
-from pegel.metrics.visitors import Visitors
 from pegel.runtime.clock import Clock
 from pegel.security.x509 import Certificate
 from pegel_broker.addons.queues.leader.groups import ShareGroups
@@ -43,7 +43,7 @@ class Parts:
     session: BrokerSession | None
     group_lag: GroupLag | None
     certificate: Certificate | None  # the node's certificate
-    visitors: Visitors | None  # if its pages require authentication
+    authenticator: HttpAuthenticator | None  # if its pages require authentication
 
     @property
     def is_out_of_touch(self) -> bool:

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 from pegel.metrics import Histogram
 from pegel.metrics.histogram import SHORT_SECONDS
 from pegel.runtime import World
-from pegel.runtime.beat import BEAT, next_beat
+from pegel.runtime.ticks import TICK, next_tick
 
 if TYPE_CHECKING:
     from pegel.runtime import DiskQueue
@@ -20,11 +20,11 @@ if TYPE_CHECKING:
 # Detects everything that blocks the loop for longer, and some shorter stalls. A multiple of Raft's
 # heartbeat interval and a divisor of the broker's, so that an idle node wakes up once for all
 # three.
-SAMPLE_INTERVAL = BEAT
+SAMPLE_INTERVAL = TICK
 DISK_INTERVAL = 5.0
 # Maximum number of samples to add after a stall that prevented them: five minutes' worth, the
 # longest range used by the alerting rules.
-MAX_MISSED = round(300 / BEAT)
+MAX_MISSED = round(300 / TICK)
 
 
 class Vitals:
@@ -75,7 +75,7 @@ class Vitals:
 
     def _arm(self) -> None:
         now = self._now()
-        self._due = next_beat(now, SAMPLE_INTERVAL)
+        self._due = next_tick(now, SAMPLE_INTERVAL)
         self._timer = asyncio.get_running_loop().call_later(self._due - now, self._sample)
 
     def _sample(self) -> None:

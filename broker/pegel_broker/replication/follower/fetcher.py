@@ -26,7 +26,7 @@ from pegel.protocol.messages.fetch import (
 from pegel.protocol.schema import Message
 from pegel.runtime import World
 from pegel.runtime.log_events import Event
-from pegel.runtime.patience import end_tasks
+from pegel.runtime.timeouts import end_tasks
 from pegel_broker.log.errors import LogError, NoRoomError
 from pegel_broker.log.stats import ReplicationStats
 from pegel_broker.replication.follower.fetcher_session import FetchedPartition, FetcherSession, Key

@@ -23,7 +23,7 @@ from pegel_broker.replication.partition.throttle import Clients, RateLimit, Reas
 # Leader id, and whether the fetcher is throttled.
 _Key = tuple[int, bool]
 # In addition to the time that a leader may delay an empty response, in seconds.
-PATIENCE = 0.5
+SILENCE_MARGIN = 0.5
 
 
 class ReplicaFetchers:
@@ -59,11 +59,11 @@ class ReplicaFetchers:
 
     def unanswered(self, now: float) -> set[int]:
         """Leaders that do not respond. (One that has no new records responds in time.)"""
-        patience = self._options.fetch_wait_max_ms / 1000 + PATIENCE
+        silence_max = self._options.fetch_wait_max_ms / 1000 + SILENCE_MARGIN
         return {
             leader
             for (leader, throttled), fetcher in self._fetchers.items()
-            if not throttled and len(fetcher) and fetcher.silent_seconds(now) > patience
+            if not throttled and len(fetcher) and fetcher.silent_seconds(now) > silence_max
         }
 
     def follow(self, replica: LocalReplica) -> None:

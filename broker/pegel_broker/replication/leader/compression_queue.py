@@ -15,7 +15,7 @@ from typing import NamedTuple
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.record_batch.batch import HEADER_SIZE, read_header
 from pegel.runtime import World
-from pegel.runtime.disk import DiskQueue, Outcome
+from pegel.runtime.disk import DiskQueue, DiskResult
 from pegel_broker.log.errors import LogError
 from pegel_broker.log.results import AppendResult
 from pegel_broker.log.validation import CheckedBatch, check_client_batch
@@ -113,7 +113,7 @@ class CompressionQueue:
             self._append(replica, waiting.records)
         del self.lines[replica]
 
-    def _on_checked(self, replica: LocalReplica, outcome: Outcome[CheckedBatch]) -> None:
+    def _on_checked(self, replica: LocalReplica, outcome: DiskResult[CheckedBatch]) -> None:
         error = outcome.error
         if self._closed:
             return

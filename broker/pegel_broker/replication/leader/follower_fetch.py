@@ -25,8 +25,8 @@ from itertools import islice
 from typing import Any, Generic, TypeVar
 
 from pegel.protocol.errors import ErrorCode
-from pegel.runtime.beat import last_beat
 from pegel.runtime.log_events import Event
+from pegel.runtime.ticks import last_tick
 from pegel_broker.log.stats import ReplicationStats
 from pegel_broker.replication.leader.fetch_session import FetchSession, SessionRequest
 from pegel_broker.replication.leader.reading import Reader, Source, collect
@@ -303,7 +303,7 @@ class FollowerFetch(FetchWaiter):
         longest = plan.max_wait_ms / 1000
         if not self._quiet:
             longest = min(longest, NEWS_WAIT_SECONDS)
-        deadline = last_beat(now, longest)
+        deadline = last_tick(now, longest)
         wait = self._wait = _Wait(self, plan, deadline, respond, response)
         self._purgatory.add(wait)
         if self._woken:  # caused by this fetch itself

@@ -11,9 +11,9 @@ from typing import TypeVar
 
 from pegel.protocol.errors import ErrorCode
 from pegel.runtime import Clock
-from pegel.runtime.beat import BEAT, next_beat
 from pegel.runtime.log_events import Event
-from pegel.runtime.patience import end_tasks
+from pegel.runtime.ticks import TICK, next_tick
+from pegel.runtime.timeouts import end_tasks
 from pegel_broker.replication.partition.follower_links import REJOIN_PAUSE_MIN, FollowerLinks
 from pegel_broker.replication.partition.metadata_cache import MetadataCache
 from pegel_broker.replication.partition.partition import Leader
@@ -176,7 +176,7 @@ class AlterPartitionManager:
 
     def _look_soon(self) -> None:
         now = self._clock.monotonic()
-        self._look_at = next_beat(now, BEAT)
+        self._look_at = next_tick(now, TICK)
         loop = asyncio.get_running_loop()
         self._look_timer = loop.call_later(self._look_at - now, self._look)
 
@@ -195,7 +195,7 @@ class AlterPartitionManager:
     def _look_at_links(self) -> list[int]:
         """Returns the silent followers."""
         now = self._clock.monotonic()
-        if self._look_timer is not None and now > self._look_at + BEAT:
+        if self._look_timer is not None and now > self._look_at + TICK:
             self._links.on_standstill(now)
         heard_at = self._heard_at()
         self._links.look(now, heard_at)

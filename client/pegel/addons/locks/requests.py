@@ -34,10 +34,10 @@ _LARGE_READS = "state ranges"
 REPEATABLE = 14.0
 # How long one broker may take before the next one is asked. One that is cut off from the
 # controllers responds later than this, with an error.
-PATIENCE = 3.0
+ATTEMPT_TIMEOUT = 3.0
 # The same for the node of the active controller: if it hangs, the others replace it in about this
 # time. And for how long changes go to other brokers after it has failed, or has had too many.
-PATIENCE_WITH_CONTROLLER = 1.0
+CONTROLLER_TIMEOUT = 1.0
 CONTROLLER_AVOIDED = 5.0
 # If that node dies, nothing can change until another controller is elected, and that would take
 # longer if all programs connected to the other nodes at once.
@@ -130,14 +130,14 @@ class StateRequests:
                         request,
                         response_type,
                         purpose=_PURPOSE,
-                        timeout=min(max(_SHORTEST, wait), PATIENCE_WITH_CONTROLLER),
+                        timeout=min(max(_SHORTEST, wait), CONTROLLER_TIMEOUT),
                     )
                 else:
                     response = await cluster.ask_any(
                         request,
                         response_type,
                         purpose=purpose,
-                        patience=PATIENCE,
+                        attempt_timeout=ATTEMPT_TIMEOUT,
                         last=avoided,
                         timeout=max(_SHORTEST, ends - clock.monotonic()),
                     )

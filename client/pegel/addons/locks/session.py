@@ -9,7 +9,7 @@ import platform
 from collections.abc import Callable
 from contextlib import suppress
 
-from pegel.addons.locks.requests import PATIENCE, StateRequests, learn_brokers
+from pegel.addons.locks.requests import ATTEMPT_TIMEOUT, StateRequests, learn_brokers
 from pegel.addons.locks.session_clock import SessionClock
 from pegel.cluster.cluster import Cluster
 from pegel.cluster.keep_alive import Hearts
@@ -24,7 +24,7 @@ _log = logging.getLogger("pegel.state")
 _PURPOSE = "state session"
 # Shares of the time to live: how long a renewal may take in all, and at most at one broker.
 _ATTEMPT = 1 / 4
-_PATIENCE = 1 / 10
+_ATTEMPT_SHARE = 1 / 10
 # Between two attempts that failed at once.
 _PAUSE = 0.1
 # How long closing a client waits for the controllers. After that, its sessions expire.
@@ -129,7 +129,7 @@ class Session:
                     StateSessionResponse,
                     purpose=_PURPOSE,
                     timeout=clock.ttl * _ATTEMPT,
-                    patience=min(clock.ttl * _PATIENCE, PATIENCE),
+                    attempt_timeout=min(clock.ttl * _ATTEMPT_SHARE, ATTEMPT_TIMEOUT),
                 )
                 problem = response.error_message or to_error_code(response.error_code).message
             except PegelError as error:

@@ -26,8 +26,8 @@ from pegel.protocol.messages.state_transaction import (
 from pegel.protocol.messages.watch_state import StateRange, WatchStateResponse
 from pegel.runtime.arguments import check_number
 from pegel.runtime.caller import calling_task, calling_thread
-from pegel.runtime.patience import end_tasks
 from pegel.runtime.plurals import span
+from pegel.runtime.timeouts import end_tasks
 
 _log = logging.getLogger("pegel.state")
 

@@ -17,7 +17,7 @@ from pegel.addons.queues.job import Job, Outcome
 from pegel.addons.queues.member import Place
 from pegel.addons.queues.share_session import Said, ShareSession
 from pegel.errors import PegelError
-from pegel.runtime.patience import Bell
+from pegel.runtime.timeouts import BroadcastEvent
 
 _log = logging.getLogger("pegel.consumer")
 
@@ -68,7 +68,7 @@ class Keeper:
         # How many changes the broker has to know before the next job begins, and how many it does.
         self._urgent = self._told = 0
         self._has_news = asyncio.Event()
-        self._on_told = Bell()
+        self._on_told = BroadcastEvent()
         self._is_stopped = False
 
     def add(self, job: Job, *, is_waiting: bool) -> Held:
@@ -150,7 +150,7 @@ class Keeper:
         except PegelError as error:
             _log.info("cannot renew locks at %s: %s", self.session.node, error)
         self._told = urgent
-        self._on_told.ring()
+        self._on_told.notify_all()
 
     def _take_renewals(self, *, everything: bool) -> list[tuple[Place, int, bool]]:
         chosen, self._changed = self._changed, {}
@@ -162,4 +162,4 @@ class Keeper:
         """Let ``run`` end after the request that is on its way."""
         self._is_stopped = True
         self._has_news.set()
-        self._on_told.ring()
+        self._on_told.notify_all()

@@ -17,7 +17,7 @@ from pegel.protocol.messages.share_group_heartbeat import (
     ShareGroupHeartbeatRequest,
     ShareGroupHeartbeatResponse,
 )
-from pegel.runtime.patience import end_tasks
+from pegel.runtime.timeouts import end_tasks
 
 _log = logging.getLogger("pegel.consumer")
 

@@ -18,7 +18,7 @@ from pegel.addons.queues.keeper import Held
 from pegel.addons.queues.loop import AsyncJobIterator, Loop, Progress
 from pegel.addons.queues.supply import Supply
 from pegel.errors import ClosedError, ConcurrentReadError, PegelError
-from pegel.runtime.patience import retrieve
+from pegel.runtime.timeouts import retrieve
 
 _log = logging.getLogger("pegel.consumer")
 

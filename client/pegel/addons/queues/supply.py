@@ -21,8 +21,8 @@ from pegel.addons.queues.offsets import share_positions
 from pegel.addons.queues.share_session import ShareSession
 from pegel.cluster.cluster import Cluster
 from pegel.errors import ClosedError, PegelError
-from pegel.runtime.patience import end_tasks
 from pegel.runtime.plurals import counted
+from pegel.runtime.timeouts import end_tasks
 from pegel.types import TopicPartition
 
 _log = logging.getLogger("pegel.consumer")

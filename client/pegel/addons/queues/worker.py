@@ -27,9 +27,9 @@ from pegel.addons.queues.keeper import Held
 from pegel.addons.queues.supply import Supply
 from pegel.addons.queues.work_options import WorkOptions
 from pegel.errors import ClosedError, PegelError, TopicNotFoundError
-from pegel.runtime.patience import Bell, end_tasks
 from pegel.runtime.plurals import counted, span
 from pegel.runtime.sigterm import SIGTERM
+from pegel.runtime.timeouts import BroadcastEvent, end_tasks
 from pegel.runtime.untrusted_text import visible
 
 _log = logging.getLogger("pegel.worker")
@@ -86,7 +86,7 @@ class Worker:
         self._running: set[_Work] = set()
         # Attempts, and dead letters that are being written.
         self._tasks: dict[asyncio.Task[None], None] = {}
-        self._changed = Bell()
+        self._changed = BroadcastEvent()
         self._is_stopping = False
         self._is_aborted = False  # the jobs in progress are given back
         self._error: BaseException | None = None  # why it stops, if nobody has asked it to
@@ -217,7 +217,7 @@ class Worker:
         del self._tasks[task]
         if not task.cancelled() and (error := task.exception()) is not None:
             self._fail(error)
-        self._changed.ring()
+        self._changed.notify_all()
 
     # -- a job
 
@@ -229,7 +229,7 @@ class Worker:
             failure = await self._handler.attempt(held.job, work.failures)
         finally:
             self._running.remove(work)
-            self._changed.ring()
+            self._changed.notify_all()
         if self._is_aborted:  # the function may have caught its cancellation, and returned
             return
         if failure is None:

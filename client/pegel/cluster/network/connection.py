@@ -28,18 +28,18 @@ from pegel.protocol.codec import decode_response, encode_request, read_correlati
 from pegel.protocol.errors import ErrorCode, ProtocolError
 from pegel.protocol.fast import ProduceTemplate
 from pegel.protocol.framing import DEFAULT_MAX_FRAME_BYTES, FrameProtocol
-from pegel.protocol.meaning import CannotSayError
 from pegel.protocol.messages import RESPONSES
 from pegel.protocol.messages.api_versions import ApiVersionsRequest, ApiVersionsResponse
 from pegel.protocol.messages.produce import ProduceResponse
+from pegel.protocol.non_ignorable import UnsupportedFieldError
 from pegel.protocol.schema import Buffer, Message
 from pegel.runtime import Clock, Network
 from pegel.runtime.encryption import speaks_tls
 from pegel.runtime.handshakes import PASSING, Cause, HandshakeError
 from pegel.runtime.network import BlockingSocket, can_tell_losses, discard_unsent, is_unheard
 from pegel.runtime.parsing.addresses import write_address
-from pegel.runtime.patience import refuse, within
 from pegel.runtime.plurals import span
+from pegel.runtime.timeouts import refuse, within
 from pegel.runtime.version import NUMBER
 from pegel.security.credentials import Credentials
 from pegel.security.tls import ADVICE
@@ -355,7 +355,7 @@ class Connection:
         self._correlation_id = correlation_id = (self._correlation_id + 1) & 0x7FFFFFFF
         try:
             buffers = encode_request(message, version, correlation_id, self.client_id)
-        except CannotSayError as error:
+        except UnsupportedFieldError as error:
             raise self._too_old(api_key, error) from None
         self.expect(on_answer, RESPONSES[api_key], version, correlation_id)
         self._wire.write(buffers)
@@ -420,11 +420,11 @@ class Connection:
         self._correlation_id = (self._correlation_id + 1) & 0x7FFFFFFF
         try:
             buffers = encode_request(message, version, self._correlation_id, self.client_id)
-        except CannotSayError as error:
+        except UnsupportedFieldError as error:
             raise self._too_old(message.api_key, error) from None
         self._wire.write(buffers)
 
-    def _too_old(self, api_key: int, error: CannotSayError) -> UnsupportedVersionError:
+    def _too_old(self, api_key: int, error: UnsupportedFieldError) -> UnsupportedVersionError:
         return UnsupportedVersionError(
             f"{self.address} is too old for this, and was not asked: {APIS[api_key].name} {error}"
         )

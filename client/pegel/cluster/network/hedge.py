@@ -15,7 +15,7 @@ from pegel.errors import (
     UnsupportedVersionError,
     is_shut_out,
 )
-from pegel.runtime.patience import retrieve
+from pegel.runtime.timeouts import retrieve
 
 T = TypeVar("T")
 

@@ -20,8 +20,8 @@ from pegel.protocol.schema import Message
 from pegel.runtime import Clock, Network
 from pegel.runtime.network import BlockingSocket
 from pegel.runtime.parsing.addresses import write_address
-from pegel.runtime.patience import retrieve
 from pegel.runtime.plurals import span
+from pegel.runtime.timeouts import retrieve
 from pegel.security.credentials import PasswordCredentials
 
 M = TypeVar("M", bound=Message)

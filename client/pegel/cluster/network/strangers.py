@@ -19,7 +19,7 @@ _QUESTION = b"\0\0\0\x06\x95\0\x01\xa0\0\x90"
 _REFUSAL = b"\x95\x02\x01"
 _SIZE_BYTES = 4
 # Seconds: a controller responds at once, others may be waiting for more data.
-_PATIENCE = 1.0
+_TIMEOUT = 1.0
 
 
 class _Listening(asyncio.Protocol):
@@ -49,7 +49,7 @@ async def is_controller(network: Network, host: str, port: int) -> bool:
     assert isinstance(protocol, _Listening)
     try:
         transport.write(_QUESTION)
-        async with asyncio.timeout(_PATIENCE):
+        async with asyncio.timeout(_TIMEOUT):
             return await protocol.told
     except TimeoutError:
         return False

@@ -7,9 +7,9 @@ from difflib import get_close_matches
 from typing import Any
 
 from pegel.protocol.api_keys import APIS, ApiKey
+from pegel.protocol.error_responses import can_fail, refusal
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.metadata import MetadataResponsePartition
-from pegel.protocol.refusal import can_fail, refusal
 from pegel.protocol.schema import Message, Struct
 from pegel.runtime.arguments import check_text
 

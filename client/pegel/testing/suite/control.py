@@ -6,8 +6,8 @@ from collections.abc import Callable
 from typing import Any
 
 from pegel.protocol.api_keys import APIS, ApiKey
+from pegel.protocol.error_responses import refusal
 from pegel.protocol.messages import RESPONSES
-from pegel.protocol.refusal import refusal
 from pegel.protocol.schema import Message
 from pegel.testing.suite.answers import error_named
 from pegel.testing.suite.checked import checked

@@ -20,7 +20,7 @@ from pegel.runtime.plurals import no_partition
 from pegel.types import TopicPartition
 
 # Seconds to wait for a broker that does not respond, and until a majority has responded.
-_PATIENCE, _MAJORITY_PATIENCE = 2.0, 20.0
+_TIMEOUT, _MAJORITY_TIMEOUT = 2.0, 20.0
 
 
 async def newest_epochs(
@@ -42,17 +42,17 @@ async def newest_epochs(
     )
 
     async def question(broker: Endpoint) -> tuple[MetadataResponse, int]:
-        async with asyncio.timeout(_PATIENCE):
+        async with asyncio.timeout(_TIMEOUT):
             if pool.is_failing(broker):  # the connection pool would wait before trying again
                 _, writer = await asyncio.open_connection(broker.host, broker.port)
                 writer.close()
-            connection, left = await pool.reach(broker, timeout=_PATIENCE)
+            connection, left = await pool.reach(broker, timeout=_TIMEOUT)
             version = connection.version_for(ApiKey.METADATA)
             return await ask(connection, request, MetadataResponse, timeout=left), version
 
     metadata.want(topics)
     brokers: dict[int, Endpoint] = {}
-    ends = time.monotonic() + _MAJORITY_PATIENCE
+    ends = time.monotonic() + _MAJORITY_TIMEOUT
     while True:
         endpoints = metadata.endpoints()
         answers = await asyncio.gather(*map(question, endpoints), return_exceptions=True)

@@ -42,7 +42,7 @@ from pegel.protocol.messages.share_fetch import ShareFetchResponse
 from pegel.protocol.messages.share_group_heartbeat import ShareGroupHeartbeatRequest
 from pegel.protocol.schema import Message
 from pegel.runtime.free_ports import HOST, Ports
-from pegel.runtime.patience import end_tasks
+from pegel.runtime.timeouts import end_tasks
 from pegel.testing.suite.answers import is_question, refusal, spoil
 from pegel.testing.suite.control import Request
 from pegel.testing.suite.events import Exchange

@@ -13,7 +13,7 @@ from pegel.client import AsyncClient
 from pegel.config import parse_bootstrap
 from pegel.errors import PegelError
 from pegel.runtime.parsing.addresses import write_address
-from pegel.runtime.patience import end_tasks
+from pegel.runtime.timeouts import end_tasks
 from pegel.testing.suite.events import Exchange
 from pegel.testing.suite.home import Membership, Wanted, join
 from pegel.testing.suite.names import Names

@@ -39,10 +39,10 @@ def _accounting(slow_after: float = 1.0, replica: object = None) -> Accounting:
     return Accounting(cast(Broker, broker))
 
 
-def _slot(stats: ApiStats, *times: float, patience: float = 0.0) -> Slot:
+def _slot(stats: ApiStats, *times: float, allowed_wait: float = 0.0) -> Slot:
     arrived, started, returned, ready = times
     slot = Slot(1, 9, stats, arrived, started)
-    slot.returned, slot.ready, slot.patience = returned, ready, patience
+    slot.returned, slot.ready, slot.allowed_wait = returned, ready, allowed_wait
     return slot
 
 
@@ -69,16 +69,16 @@ def test_fetches_of_followers_are_counted_separately() -> None:
         (FetchRequest(max_wait_ms=500, replica_id=2), "FetchFollower"),
         (FetchRequest(max_wait_ms=500, replica_state=ReplicaState(replica_id=2)), "FetchFollower"),
     ):
-        stats, patience = counted.of(ApiKey.FETCH, message)
-        assert (stats.name, patience) == (expected, 0.5)
+        stats, allowed_wait = counted.of(ApiKey.FETCH, message)
+        assert (stats.name, allowed_wait) == (expected, 0.5)
     assert counted.of(ApiKey.PRODUCE, ProduceRequest())[0].name == "Produce"
     assert counted.of(ApiKey.METADATA, MetadataRequest())[1] == 0.0
 
 
 def test_a_worker_that_waits_for_jobs_is_not_slow() -> None:
     counted = _accounting()
-    stats, patience = counted.of(ApiKey.SHARE_FETCH, ShareFetchRequest(max_wait_ms=30_000))
-    counted.finished(_slot(stats, 0.0, 0.0, 0.0, 30.0, patience=patience), 30.5)
+    stats, allowed_wait = counted.of(ApiKey.SHARE_FETCH, ShareFetchRequest(max_wait_ms=30_000))
+    counted.finished(_slot(stats, 0.0, 0.0, 0.0, 30.0, allowed_wait=allowed_wait), 30.5)
     assert stats.slow == 0
 
 
@@ -87,9 +87,9 @@ def test_a_fetch_that_waits_up_to_its_maximum_is_not_slow(
 ) -> None:
     counted = _accounting(slow_after=1.0)
     stats = counted.by_api[ApiKey.FETCH]
-    counted.finished(_slot(stats, 0.0, 0.0, 0.0, 30.0, patience=30.0), 30.5)
+    counted.finished(_slot(stats, 0.0, 0.0, 0.0, 30.0, allowed_wait=30.0), 30.5)
     assert stats.slow == 0
-    counted.finished(_slot(stats, 0.0, 0.0, 0.0, 32.0, patience=30.0), 32.0)
+    counted.finished(_slot(stats, 0.0, 0.0, 0.0, 32.0, allowed_wait=30.0), 32.0)
     assert stats.slow == 1
     assert "phase=remote" in caplog.text
 

@@ -312,7 +312,7 @@ def test_what_goes_to_the_next_broker_does_not_arrive_at_the_last_one_later(
             withdrawn: list[Connection] = []
             monkeypatch.setattr(Connection, "withdraw", lambda it: withdrawn.append(it))  # noqa: PLW0108
             await cluster.ask_any(
-                OffsetCommitRequest(), OffsetCommitResponse, timeout=_PATIENCE, patience=0.2
+                OffsetCommitRequest(), OffsetCommitResponse, timeout=_PATIENCE, attempt_timeout=0.2
             )
             assert withdrawn
             await cluster.close()

@@ -23,7 +23,7 @@ from pegel_tools.addons.backups.stores import Store
 from pegel_tools.addons.backups.writing import FILE_BYTES, DataWriter
 
 # How long to wait for open transactions: as long as they last by default.
-TRANSACTION_PATIENCE = 60.0
+TRANSACTION_WAIT = 60.0
 
 
 @dataclass(slots=True)
@@ -51,7 +51,7 @@ async def create(
     with_topics: bool = True,
     limit: float | None = None,
     on_progress: Callable[[Progress], None] = lambda _: None,
-    patience: float = TRANSACTION_PATIENCE,
+    transaction_wait: float = TRANSACTION_WAIT,
     file_bytes: int = FILE_BYTES,
 ) -> Created:
     """Copy what is new since the last backup in ``store``, up to the log ends of this moment.
@@ -63,7 +63,7 @@ async def create(
         with_topics: otherwise only users, ACLs, quotas, settings of groups and shared state, in a
             store that has no topics.
         limit: bytes per second.
-        patience: seconds to wait for the end of open transactions.
+        transaction_wait: seconds to wait for the end of open transactions.
 
     Raises:
         BackupError: the backup is damaged, belongs to another cluster, or has topics.
@@ -86,7 +86,7 @@ async def create(
     if with_topics:
         groups = await snapshot.offsets_of_groups(client, timeout)
         topics = _without_unfinished(await snapshot.topics_of(client, timeout), last)
-    extents, held_back = await snapshot.extents_of(client, topics, timeout, patience)
+    extents, held_back = await snapshot.extents_of(client, topics, timeout, transaction_wait)
     topics = [topic for topic in topics if (topic.description.name, 0) in extents]
     taken_ms = max(cluster.clock.wall_ms(), began_ms, 0 if last is None else last.taken_ms + 1)
     quotas = await snapshot.quotas_of(client, timeout)

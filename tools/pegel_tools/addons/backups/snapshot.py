@@ -135,16 +135,16 @@ def _is_share(group: GroupListing) -> bool:
 
 
 async def extents_of(
-    client: AsyncClient, topics: Iterable[TopicNow], timeout: float, patience: float
+    client: AsyncClient, topics: Iterable[TopicNow], timeout: float, transaction_wait: float
 ) -> tuple[dict[TopicPartition, Extent], list[TopicPartition]]:
     """Where each partition begins, and where it ends for readers of committed records.
 
     Whatever is acknowledged before the call is included: if a transaction is open, waits up to
-    ``patience`` seconds for its end. Also returns the partitions where that was too short. Topics
-    that are deleted meanwhile are left out.
+    ``transaction_wait`` seconds for its end. Also returns the partitions where that was too short.
+    Topics that are deleted meanwhile are left out.
     """
     cluster = client._cluster
-    deadline = cluster.clock.monotonic() + patience
+    deadline = cluster.clock.monotonic() + transaction_wait
     left = {topic.description.name: topic.description for topic in topics}
     ids = {name: str(topic.topic_id) for name, topic in left.items()}
     while True:

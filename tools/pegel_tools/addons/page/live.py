@@ -22,7 +22,7 @@ from pegel.errors import PegelError, UnsupportedFeatureError
 from pegel.metrics.http_types import Page
 from pegel.metrics.site import Reader
 from pegel.runtime import Clock
-from pegel.runtime.patience import end_tasks
+from pegel.runtime.timeouts import end_tasks
 from pegel_tools.addons.page.checks import Checks
 from pegel_tools.addons.page.look import Look
 from pegel_tools.addons.page.news import News, tell

@@ -25,7 +25,7 @@ from pegel_tools.addons.page.contents import parts_of
 from pegel_tools.addons.page.wanted import Sifted, Wanted
 
 # Seconds of one request, and for a partition that does not respond.
-SECONDS, _PATIENCE = 1.5, 10.0
+SECONDS, _TIMEOUT = 1.5, 10.0
 # Records to read at once from all partitions together: few at first, as they may be large, then as
 # many as can be read in a quarter of the time.
 _FIRST, _MOST, _GROWTH = 200, 4_000_000, 8
@@ -108,14 +108,14 @@ class _Look:
     async def at(self, topic: str, window: Mapping[int, tuple[int, int]]) -> None:
         """Raises PegelError."""
         spans = {TopicPartition(topic, p): span for p, span in window.items() if span[0] < span[1]}
-        known = await self._cluster.metadata.topic(topic, timeout=_PATIENCE, needs="read")
+        known = await self._cluster.metadata.topic(topic, timeout=_TIMEOUT, needs="read")
         gone = await read_partitions(
             self._cluster,
             spans,
             {topic: str(known.topic_id)},
             self._sift,
             self._take,
-            timeout=_PATIENCE,
+            timeout=_TIMEOUT,
             committed=False,
         )
         if gone:

@@ -7,7 +7,7 @@ from collections.abc import Callable, Mapping
 
 from pegel.metrics.http_types import HttpRequest, Page, json_page
 from pegel.metrics.site import Asked, Stream
-from pegel.runtime.patience import end_tasks
+from pegel.runtime.timeouts import end_tasks
 from pegel_broker.addons.locks.etcd.errors import Code, EtcdError
 from pegel_broker.config.principal import ANONYMOUS, named
 from pegel_broker.network.listener import ClientListener

@@ -8,12 +8,12 @@ from itertools import islice
 
 from pegel.protocol.compiler import struct_codec
 from pegel.protocol.errors import ErrorCode
-from pegel.protocol.kept import EncodedList
 from pegel.protocol.messages.state_transaction import (
     StateEntryData,
     StateResult,
     StateTransactionResponse,
 )
+from pegel.protocol.pre_encoded import EncodedList
 from pegel_broker.addons.locks.access import StateAccess
 from pegel_broker.addons.locks.handlers.state_messages import (
     LIMITS,

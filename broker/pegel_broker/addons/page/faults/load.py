@@ -18,7 +18,7 @@ from pegel.config import Acks
 from pegel.errors import PegelError
 from pegel.producer.producer import Producer
 from pegel.runtime import Clock
-from pegel.runtime.patience import end_tasks
+from pegel.runtime.timeouts import end_tasks
 from pegel.types import TopicPartition
 
 TOPIC = "try-it"

@@ -12,8 +12,8 @@ from hashlib import sha256
 from pathlib import Path
 
 from pegel.errors import PegelError
-from pegel.metrics.listed import SecretTest
-from pegel.metrics.visitors import NotKnownYetError, Visitors
+from pegel.metrics.authenticator import HttpAuthenticator, NotKnownYetError
+from pegel.metrics.users_file import SecretTest
 from pegel.runtime import World
 from pegel.security.credentials import Credentials
 from pegel_broker.addons.page.viewers import password_way
@@ -55,7 +55,7 @@ class Owner:
         except (OSError, ValueError):
             return ""
 
-    def visitors(self, world: World) -> Visitors:
+    def authenticator(self, world: World) -> HttpAuthenticator:
         """Accepts only this user."""
 
         async def test(user: str, password: str) -> SecretTest:
@@ -66,7 +66,7 @@ class Owner:
             said = f"{user}\0{password}"
             return SecretTest(sha256(said.encode()).digest(), sha256(right.encode()).digest())
 
-        return Visitors(
+        return HttpAuthenticator(
             world.clock.monotonic,
             world.random.randbytes(32),
             passwords=test,

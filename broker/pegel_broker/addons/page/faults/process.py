@@ -200,7 +200,7 @@ async def _serve(
         {"/": lambda _request: about},
         {},
         counters,
-        None if owner is None else owner.visitors(world),
+        None if owner is None else owner.authenticator(world),
         site=site,
     )
     await server.start("", 0)

@@ -25,7 +25,7 @@ from pegel.protocol.messages.read_share_group_state import (
     ReadStateData,
 )
 from pegel.protocol.schema import Message
-from pegel.runtime.patience import end_tasks
+from pegel.runtime.timeouts import end_tasks
 from pegel_broker.addons.queues.leader.partition import Changes
 from pegel_broker.addons.queues.state.records import SharePartitionKey
 from pegel_broker.addons.queues.state.runs import StateBatch

@@ -26,7 +26,7 @@ _LOGGED_NAME_LENGTH = 64
 _WAYS = ("", "basic", "bearer", "certificate")
 
 
-class Shown(NamedTuple):
+class RequestCredentials(NamedTuple):
     """A request's credentials: its Authorization header, or ``b""``, and its certificate.
 
     The certificate is in DER and has been verified by TLS. ``scrapes``: the request is for metrics,
@@ -53,7 +53,7 @@ class PasswordTest(Protocol):
         """May take milliseconds; can run on any thread."""
 
 
-class TurnedAwayError(Exception):
+class AccessDeniedError(Exception):
     """The text is for the visitor, who gets it after ``delay`` seconds."""
 
     def __init__(self, status: int, text: str, delay: float = 0.0) -> None:
@@ -70,7 +70,7 @@ Passwords = Callable[[str, str], Awaitable[PasswordTest]]
 Tokens = Callable[[bytes], Awaitable[str | None]]
 
 
-class Visitors:
+class HttpAuthenticator:
     """Authenticates visitors; each way is enabled by its argument.
 
     Attributes:
@@ -112,59 +112,59 @@ class Visitors:
         ways = {"Basic": self._passwords, "Bearer": self._tokens}
         return [f'{name} realm="pegel", charset="UTF-8"' for name, way in ways.items() if way]
 
-    async def admit(self, shown: Shown) -> str:
+    async def admit(self, credentials: RequestCredentials) -> str:
         """The authenticated user.
 
         Raises:
-            TurnedAwayError: the visitor is not authenticated or not authorized.
+            AccessDeniedError: the visitor is not authenticated or not authorized.
         """
-        scheme, _, value = shown.authorization.strip().partition(b" ")
+        scheme, _, value = credentials.authorization.strip().partition(b" ")
         way = scheme.decode("latin-1").lower()
-        if not way and (self._certificates is None or shown.certificate is None):
-            raise TurnedAwayError(401, f"authentication is required: {self._advice(shown)}")
+        if not way and (self._certificates is None or credentials.certificate is None):
+            raise AccessDeniedError(401, f"authentication is required: {self._advice(credentials)}")
         try:
             if not way:
                 assert self._certificates is not None
-                assert shown.certificate is not None
-                user: str | None = self._by_certificate(shown.certificate, shown)
+                assert credentials.certificate is not None
+                user: str | None = self._by_certificate(credentials.certificate, credentials)
             elif way == "basic" and self._passwords is not None:
-                user = await self._by_password(value.strip(), shown)
+                user = await self._by_password(value.strip(), credentials)
             elif way == "bearer" and self._tokens is not None:
                 user = await self._tokens(value.strip())
                 if user is None:
-                    raise self._refused(way, shown, "", "unknown token")
+                    raise self._refused(way, credentials, "", "unknown token")
             else:
-                raise self._refused(way, shown, "", "no such way here")
+                raise self._refused(way, credentials, "", "no such way here")
             assert user is not None
-            if not shown.calls and not self._is_allowed(user, shown):
-                raise self._refused(way, shown, user, "no right to describe the cluster", 403)
+            if not credentials.calls and not self._is_allowed(user, credentials):
+                raise self._refused(way, credentials, user, "no right to describe the cluster", 403)
         except NotKnownYetError as error:
-            raise TurnedAwayError(503, f"nobody can authenticate yet: {error}") from None
+            raise AccessDeniedError(503, f"nobody can authenticate yet: {error}") from None
         self.successful += 1
         return user
 
-    def _is_allowed(self, user: str, shown: Shown) -> bool:
+    def _is_allowed(self, user: str, credentials: RequestCredentials) -> bool:
         try:
-            return self._may_look(user, shown.peer.rpartition(":")[0])
+            return self._may_look(user, credentials.peer.rpartition(":")[0])
         except NotKnownYetError:
-            if shown.browses:
+            if credentials.browses:
                 raise
             return True  # metrics are needed most while the cluster does not come up
 
-    def _by_certificate(self, certificate: bytes, shown: Shown) -> str:
+    def _by_certificate(self, certificate: bytes, credentials: RequestCredentials) -> str:
         assert self._certificates is not None
         try:
             return self._certificates(certificate)
         except ValueError as error:
-            raise self._refused("certificate", shown, "", str(error)) from None
+            raise self._refused("certificate", credentials, "", str(error)) from None
 
-    async def _by_password(self, value: bytes, shown: Shown) -> str:
+    async def _by_password(self, value: bytes, credentials: RequestCredentials) -> str:
         try:
             user, colon, password = base64.b64decode(value, validate=True).decode().partition(":")
         except ValueError:
             colon = ""
         if not colon or not user or not password:
-            raise self._refused("basic", shown, "", "no user and password")
+            raise self._refused("basic", credentials, "", "no user and password")
         assert self._passwords is not None
         test = await self._passwords(user, password)
         parts = (user.encode(), password.encode(), test.held_against)
@@ -173,16 +173,16 @@ class Visitors:
         if self._remembered.get(known, now) > now:
             return user
         if not await self._hashing.run(test.run):
-            raise self._refused("basic", shown, user, "unknown user or wrong password")
+            raise self._refused("basic", credentials, user, "unknown user or wrong password")
         self._remembered.pop(known, None)
         self._remembered[known] = self._now() + REMEMBER_SECONDS
         if len(self._remembered) > MAX_REMEMBERED:
             del self._remembered[next(iter(self._remembered))]
         return user
 
-    def _advice(self, shown: Shown) -> str:
+    def _advice(self, credentials: RequestCredentials) -> str:
         """How to authenticate, in Prometheus' terms if the request is for metrics."""
-        if shown.scrapes:
+        if credentials.scrapes:
             ways = {
                 "a user and a password (basic_auth of Prometheus)": self._passwords,
                 "a bearer token (authorization)": self._tokens,
@@ -197,8 +197,8 @@ class Visitors:
         return ", or ".join(text for text, way in ways.items() if way is not None)
 
     def _refused(
-        self, way: str, shown: Shown, user: str, reason: str, status: int = 401
-    ) -> TurnedAwayError:
+        self, way: str, credentials: RequestCredentials, user: str, reason: str, status: int = 401
+    ) -> AccessDeniedError:
         """Count a failure, and log some of them."""
         self.failed += 1
         others = self._log_limit.due((way if way in _WAYS else "", status))
@@ -206,7 +206,7 @@ class Visitors:
             _log.warning(
                 Event(
                     "visitor_refused",
-                    peer=shown.peer,
+                    peer=credentials.peer,
                     user=repr(user[:_LOGGED_NAME_LENGTH]),
                     way=repr(way[:_LOGGED_NAME_LENGTH]),
                     reason=reason,
@@ -214,9 +214,9 @@ class Visitors:
                 )
             )
         if status == 403:
-            return TurnedAwayError(
+            return AccessDeniedError(
                 status,
                 f"{user} has {reason}: `pegel rights allow {user} describe --cluster` gives it",
                 self._delay,
             )
-        return TurnedAwayError(status, f"{reason}: {self._advice(shown)}", self._delay)
+        return AccessDeniedError(status, f"{reason}: {self._advice(credentials)}", self._delay)

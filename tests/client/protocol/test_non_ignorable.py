@@ -8,15 +8,15 @@ import pytest
 
 from pegel.protocol.api_keys import APIS
 from pegel.protocol.codec import encode_request
-from pegel.protocol.meaning import MEANT, CannotSayError
 from pegel.protocol.messages import REQUESTS, RESPONSES
 from pegel.protocol.messages.alter_partition_reassignments import AlterPartitionReassignmentsRequest
+from pegel.protocol.non_ignorable import NON_IGNORABLE, UnsupportedFieldError
 from pegel.protocol.schema import Field, StructType
 
 
 def test_the_table_contains_fields_that_some_version_lacks() -> None:
     requests = {REQUESTS[key].__name__: REQUESTS[key] for key in APIS}
-    for name, meant in MEANT.items():
+    for name, meant in NON_IGNORABLE.items():
         fields = {field.name: field for field in requests[name].fields}
         for field in meant:
             assert fields[field].versions[0] > requests[name].versions[0]
@@ -27,7 +27,7 @@ def test_only_fields_with_other_values_than_the_default_are_rejected() -> None:
     assert encode_request(request, 0, 1, None)
     request.allow_replication_factor_change = False
     assert encode_request(request, 1, 1, None)
-    with pytest.raises(CannotSayError, match="version 0 cannot say allow_replication"):
+    with pytest.raises(UnsupportedFieldError, match="version 0 cannot say allow_replication"):
         encode_request(request, 0, 1, None)
 
 

@@ -89,7 +89,7 @@ class PromptWaiter(asyncio.Future[T]):
             wakeup[1].run(wakeup[0], self)
 
 
-class Bell:
+class BroadcastEvent:
     """Wakes all tasks that are waiting; later ones wait for the next time."""
 
     __slots__ = ("_waiters",)
@@ -97,7 +97,7 @@ class Bell:
     def __init__(self) -> None:
         self._waiters: list[asyncio.Future[None]] = []
 
-    def ring(self) -> None:
+    def notify_all(self) -> None:
         waiters, self._waiters = self._waiters, []
         for waiter in waiters:
             if not waiter.done():

@@ -16,7 +16,7 @@ T = TypeVar("T", bound=_Answer)
 S = TypeVar("S")
 
 
-class Kept(Generic[T]):
+class CachedStructs(Generic[T]):
     """Structs of a response that no longer change.
 
     ``make`` creates them when they are accessed. What is cached is their encoded form, for each

@@ -8,7 +8,7 @@ import gc
 import pytest
 import uvloop
 
-from pegel.runtime.patience import Bell, PromptWaiter, end_tasks, unless, within
+from pegel.runtime.timeouts import BroadcastEvent, PromptWaiter, end_tasks, unless, within
 
 
 def test_a_result_in_time_is_returned_and_leaves_no_timer() -> None:
@@ -34,18 +34,18 @@ def test_a_timeout_cancels_the_future() -> None:
 
 def test_a_notification_wakes_everybody_who_waits_and_nobody_later() -> None:
     async def main() -> None:
-        bell = Bell()
-        waiting = [asyncio.ensure_future(bell.wait()) for _ in range(3)]
+        event = BroadcastEvent()
+        waiting = [asyncio.ensure_future(event.wait()) for _ in range(3)]
         await asyncio.sleep(0)
-        bell.ring()
+        event.notify_all()
         await asyncio.gather(*waiting)
         with pytest.raises(TimeoutError):
-            await bell.wait(0.0)
-        late = asyncio.ensure_future(bell.wait())
+            await event.wait(0.0)
+        late = asyncio.ensure_future(event.wait())
         await asyncio.sleep(0)
         late.cancel()
         await asyncio.gather(late, return_exceptions=True)
-        assert not bell._waiters
+        assert not event._waiters
 
     asyncio.run(main())
 

@@ -10,17 +10,17 @@ from pathlib import Path
 import pytest
 
 from pegel.metrics import http
-from pegel.metrics.http import HttpRequest, HttpServer, text_page
-from pegel.metrics.listed import REFRESH_INTERVAL, ListedUsers
-from pegel.metrics.visitors import (
+from pegel.metrics.authenticator import (
     MAX_REMEMBERED,
     REMEMBER_SECONDS,
+    AccessDeniedError,
+    HttpAuthenticator,
     NotKnownYetError,
     PasswordTest,
-    Shown,
-    TurnedAwayError,
-    Visitors,
+    RequestCredentials,
 )
+from pegel.metrics.http import HttpRequest, HttpServer, text_page
+from pegel.metrics.users_file import REFRESH_INTERVAL, ListedUsers
 from pegel.runtime.disk import ThreadDiskQueue
 from pegel.runtime.network import RealNetwork
 from pegel.security.password_hashing import HashingPlaces
@@ -57,18 +57,18 @@ class People:
         return Test()
 
 
-def visitors(people: People, now: Now | None = None, delay: float = 0.0) -> Visitors:
-    return Visitors(now or Now(), b"k", passwords=people, failure_delay=delay)
+def authenticator(people: People, now: Now | None = None, delay: float = 0.0) -> HttpAuthenticator:
+    return HttpAuthenticator(now or Now(), b"k", passwords=people, failure_delay=delay)
 
 
-def shown(header: bytes, certificate: bytes | None = None) -> Shown:
-    return Shown(header, certificate, "10.0.0.9:5")
+def shown(header: bytes, certificate: bytes | None = None) -> RequestCredentials:
+    return RequestCredentials(header, certificate, "10.0.0.9:5")
 
 
 def test_a_verified_password_is_remembered_until_it_is_changed() -> None:
     async def work() -> None:
         people, now = People(alice="größe:1"), Now()
-        door = visitors(people, now)
+        door = authenticator(people, now)
         for _ in range(5):
             assert await door.admit(shown(basic("alice", "größe:1"))) == "alice"
         assert people.hashed == 1
@@ -76,7 +76,7 @@ def test_a_verified_password_is_remembered_until_it_is_changed() -> None:
         await door.admit(shown(basic("alice", "größe:1")))
         assert people.hashed == 2
         people.passwords["alice"] = "new"
-        with pytest.raises(TurnedAwayError):
+        with pytest.raises(AccessDeniedError):
             await door.admit(shown(basic("alice", "größe:1")))
         assert (door.successful, door.failed) == (6, 1)
 
@@ -87,7 +87,7 @@ def test_the_number_of_remembered_passwords_is_limited() -> None:
     async def work() -> None:
         names = [f"u{i}" for i in range(MAX_REMEMBERED + 1)]
         people = People(**dict.fromkeys(names, "p"))
-        door = visitors(people)
+        door = authenticator(people)
         for name in [*names, names[-1], names[0]]:
             await door.admit(shown(basic(name, "p")))
         assert people.hashed == len(names) + 1, "the first one was forgotten"
@@ -116,8 +116,8 @@ def test_the_number_of_remembered_passwords_is_limited() -> None:
 )
 def test_rejected_visitors(header: bytes, why: str) -> None:
     async def work() -> None:
-        with pytest.raises(TurnedAwayError, match=why) as raised:
-            await visitors(People(alice="p")).admit(shown(header))
+        with pytest.raises(AccessDeniedError, match=why) as raised:
+            await authenticator(People(alice="p")).admit(shown(header))
         assert raised.value.status == 401
 
     run(work())
@@ -125,10 +125,10 @@ def test_rejected_visitors(header: bytes, why: str) -> None:
 
 def test_error_messages_name_the_missing_setting_of_prometheus() -> None:
     async def work() -> None:
-        door = Visitors(Now(), b"k", passwords=People(), certificates=bytes.decode)
+        door = HttpAuthenticator(Now(), b"k", passwords=People(), certificates=bytes.decode)
         for header, why in ((b"", "authentication is required"), (b"Bearer p", "no such way here")):
-            with pytest.raises(TurnedAwayError) as raised:
-                await door.admit(Shown(header, None, "10.0.0.9:5", scrapes=True))
+            with pytest.raises(AccessDeniedError) as raised:
+                await door.admit(RequestCredentials(header, None, "10.0.0.9:5", scrapes=True))
             assert str(raised.value) == (
                 f"{why}: a user and a password (basic_auth of Prometheus), or a certificate "
                 "(tls_config)"
@@ -140,12 +140,12 @@ def test_error_messages_name_the_missing_setting_of_prometheus() -> None:
 def test_many_failures_are_logged_as_one_line_and_counted(caplog: pytest.LogCaptureFixture) -> None:
     async def work() -> None:
         now = Now()
-        door = visitors(People(), now)
+        door = authenticator(People(), now)
         for _ in range(1000):
-            with pytest.raises(TurnedAwayError):
+            with pytest.raises(AccessDeniedError):
                 await door.admit(shown(b"Bearer hidden"))
         now.at += 10
-        with pytest.raises(TurnedAwayError):
+        with pytest.raises(AccessDeniedError):
             await door.admit(shown(b"Bearer hidden"))
         assert door.failed == 1001
 
@@ -159,10 +159,12 @@ def test_many_failures_are_logged_as_one_line_and_counted(caplog: pytest.LogCapt
 
 def test_a_certificate_identifies_visitors_without_other_credentials() -> None:
     async def work() -> None:
-        door = Visitors(Now(), b"k", passwords=People(alice="p"), certificates=bytes.decode)
+        door = HttpAuthenticator(
+            Now(), b"k", passwords=People(alice="p"), certificates=bytes.decode
+        )
         assert await door.admit(shown(b"", b"prometheus")) == "prometheus"
         assert await door.admit(shown(basic("alice", "p"), b"prometheus")) == "alice"
-        with pytest.raises(TurnedAwayError, match="or have your browser show a certificate"):
+        with pytest.raises(AccessDeniedError, match="or have your browser show a certificate"):
             await door.admit(shown(b""))
 
     run(work())
@@ -173,8 +175,8 @@ def test_before_users_are_known_visitors_are_told_to_retry() -> None:
         raise NotKnownYetError("it is starting")
 
     async def work() -> None:
-        with pytest.raises(TurnedAwayError, match="yet: it is starting") as raised:
-            await Visitors(Now(), b"k", passwords=nobody).admit(shown(basic("alice", "p")))
+        with pytest.raises(AccessDeniedError, match="yet: it is starting") as raised:
+            await HttpAuthenticator(Now(), b"k", passwords=nobody).admit(shown(basic("alice", "p")))
         assert raised.value.status == 503
 
     run(work())
@@ -219,13 +221,13 @@ def test_a_file_of_visitors_is_reloaded_when_it_changes(tmp_path: Path) -> None:
 class Asked:
     """A server with a page that shows the visitor's name, and a public probe."""
 
-    def __init__(self, door: Visitors) -> None:
+    def __init__(self, door: HttpAuthenticator) -> None:
         self.server = HttpServer(
             RealNetwork(),
             ThreadDiskQueue,
             {"/probe": self.page, "/who": self.page},
             {"/slow": self.page},
-            visitors=door,
+            authenticator=door,
             open_paths=("/probe",),
         )
 
@@ -247,7 +249,7 @@ def get(path: bytes, header: bytes = b"") -> bytes:
 
 def test_pages_know_their_visitor_and_probes_are_public() -> None:
     async def work() -> None:
-        async with Asked(visitors(People(alice="p", bob="q"))) as served:
+        async with Asked(authenticator(People(alice="p", bob="q"))) as served:
             assert (await served.ask(get(b"/probe"))).endswith(b"<None>")
             for path in (b"/who", b"/slow"):
                 assert (await served.ask(get(path, basic("alice", "p")))).endswith(b"<alice>")
@@ -267,7 +269,7 @@ def test_rejected_visitors_keep_nobody_out(monkeypatch: pytest.MonkeyPatch) -> N
     monkeypatch.setattr(http, "MAX_CONNECTIONS", 3)
 
     async def work() -> None:
-        async with Asked(visitors(People(alice="p"), delay=60.0)) as served:
+        async with Asked(authenticator(People(alice="p"), delay=60.0)) as served:
             waiting = [await served.connect() for _ in range(3)]
             for _, writer in waiting:
                 writer.write(get(b"/who", basic("alice", "wrong")))
@@ -288,10 +290,12 @@ def test_until_rights_are_known_a_token_opens_only_the_own_pages_of_a_server() -
         raise NotKnownYetError("it is starting")
 
     async def status(token: bytes, *, browses: bool) -> int:
-        visitors = Visitors(lambda: 0.0, b"key", tokens=tokens, may_look=may_look)
+        authenticator = HttpAuthenticator(lambda: 0.0, b"key", tokens=tokens, may_look=may_look)
         try:
-            await visitors.admit(Shown(b"Bearer " + token, None, "host:1", browses=browses))
-        except TurnedAwayError as error:
+            await authenticator.admit(
+                RequestCredentials(b"Bearer " + token, None, "host:1", browses=browses)
+            )
+        except AccessDeniedError as error:
             return error.status
         return 200
 

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable
 from contextlib import suppress
 
-from pegel.metrics.listed import ListedUsers
-from pegel.metrics.visitors import NotKnownYetError, Visitors
+from pegel.metrics.authenticator import HttpAuthenticator, NotKnownYetError
+from pegel.metrics.users_file import ListedUsers
 from pegel.runtime import World
 from pegel.security.acl.rules import CLUSTER_NAME, Operation, Resource
 from pegel_broker.config.node_config import NodeConfig, NodeConfigError
@@ -33,9 +33,9 @@ def listed_tokens(config: NodeConfig, world: World) -> ListedUsers | None:
         raise NodeConfigError(f"{TOKENS_KEY}: {error}") from None
 
 
-def new_visitors(
+def new_authenticator(
     config: NodeConfig, world: World, look: Callable[[], Parts], issuer: Issuer | None
-) -> Visitors | None:
+) -> HttpAuthenticator | None:
     """None if no authentication is configured. ``look`` returns the node's current components.
 
     Raises:
@@ -74,7 +74,7 @@ def new_visitors(
     def called(certificate: bytes) -> str:
         return call(str(config.value_at_start(RULES)), certificate).removeprefix("User:")
 
-    return Visitors(
+    return HttpAuthenticator(
         now,
         world.random.randbytes(_KEY_BYTES),
         passwords=check if "basic" in ways else None,

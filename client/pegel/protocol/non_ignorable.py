@@ -14,7 +14,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 
 # By struct, according to Apache Kafka 4.3.
-MEANT: Mapping[str, frozenset[str]] = {
+NON_IGNORABLE: Mapping[str, frozenset[str]] = {
     name: frozenset(fields.split())
     for name, fields in {
         "AddRaftVoterRequest": "ack_when_committed",
@@ -44,10 +44,12 @@ MEANT: Mapping[str, frozenset[str]] = {
 }
 
 
-class CannotSayError(ValueError):
+class UnsupportedFieldError(ValueError):
     """This version of a request cannot express what it should."""
 
 
 def refuse(field: str, value: object, version: int, since: int) -> None:
-    """Always raises CannotSayError."""
-    raise CannotSayError(f"version {version} cannot say {field}={value!r}, version {since} can")
+    """Always raises UnsupportedFieldError."""
+    raise UnsupportedFieldError(
+        f"version {version} cannot say {field}={value!r}, version {since} can"
+    )

@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 # Seconds. The default heartbeat interval of a broker, and of other tasks of an idle node.
-BEAT = 0.400
+TICK = 0.400
 # Seconds. uvloop rounds timers to the nearest millisecond. A timer set for the exact deadline may
 # fire before it, find nothing due, and be set again and again until it is.
 EARLY_MAX = 0.0005
 
 
-def next_beat(now: float, interval: float) -> float:
+def next_tick(now: float, interval: float) -> float:
     """The next multiple of ``interval`` after ``now``, in seconds of the same clock.
 
     If a node's timers fire at the same instants, it wakes up once for all of them. Waking up is
@@ -19,7 +19,7 @@ def next_beat(now: float, interval: float) -> float:
     return ((now + EARLY_MAX) // interval + 1) * interval
 
 
-def last_beat(now: float, longest: float, interval: float = BEAT) -> float:
+def last_tick(now: float, longest: float, interval: float = TICK) -> float:
     """The best end for a wait of at most ``longest`` seconds: its last beat, if it contains one."""
     latest = now + longest
     beat = latest // interval * interval

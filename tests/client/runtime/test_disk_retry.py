@@ -12,14 +12,9 @@ import pytest
 
 from dev.support.disk_queue import LoopDiskQueue
 from dev.support.memory_disk import MemoryDisk
-from pegel.runtime.disk import Outcome, RealDisk, SyncError
-from pegel.runtime.held_room import HELD_ROOM_FILE, HeldRoom
-from pegel.runtime.shortage import (
-    PASSING,
-    PatientQueue,
-    lacks_room,
-    passes,
-)
+from pegel.runtime.disk import DiskResult, RealDisk, SyncError
+from pegel.runtime.disk_retry import TEMPORARY, RetryingDiskQueue, is_temporary, lacks_room
+from pegel.runtime.reserved_space import RESERVED_SPACE_FILE, ReservedSpace
 
 
 def run(main: Callable[[], Awaitable[None]]) -> None:
@@ -38,7 +33,7 @@ class Calls:
         self.made: list[str] = []
         self.errors: dict[str, BaseException] = {}
         self.shortages: list[OSError | None] = []
-        self.queue = PatientQueue(LoopDiskQueue(), self.shortages.append)
+        self.queue = RetryingDiskQueue(LoopDiskQueue(), self.shortages.append)
 
     def needy(self, name: str) -> Callable[[], None]:
         def call() -> None:
@@ -51,8 +46,8 @@ class Calls:
     def modest(self, name: str) -> Callable[[], None]:
         return lambda: self.made.append(name)
 
-    def note(self, name: str) -> Callable[[Outcome[None]], None]:
-        def done(outcome: Outcome[None]) -> None:
+    def note(self, name: str) -> Callable[[DiskResult[None]], None]:
+        def done(outcome: DiskResult[None]) -> None:
             self.made.append(f"{name} done")
             if outcome.error is not None:
                 self.errors[name] = outcome.error
@@ -60,7 +55,7 @@ class Calls:
         return done
 
 
-@pytest.mark.parametrize("lack", sorted(PASSING))
+@pytest.mark.parametrize("lack", sorted(TEMPORARY))
 def test_a_call_that_lacks_space_is_retried_and_those_behind_it_wait(lack: int) -> None:
     async def main() -> None:
         calls = Calls()
@@ -121,8 +116,8 @@ def test_urgent_calls_learn_what_is_missing() -> None:
 
 def test_a_failed_sync_is_permanent() -> None:
     """The data may be gone from the page cache, and the next sync says nothing about it."""
-    assert passes(OSError(errno.ENOSPC, "No space left on device"))
-    assert not passes(SyncError(errno.ENOSPC, "No space left on device"))
+    assert is_temporary(OSError(errno.ENOSPC, "No space left on device"))
+    assert not is_temporary(SyncError(errno.ENOSPC, "No space left on device"))
 
 
 def test_an_append_that_does_not_fit_leaves_the_file_unchanged(
@@ -188,18 +183,18 @@ def test_reserved_space_can_be_released_and_reserved_again(tmp_path: Path, *, re
     disk = RealDisk() if real else MemoryDisk()
     folder = str(tmp_path)
     disk.make_directories(folder)
-    held = HeldRoom(disk, folder)
+    held = ReservedSpace(disk, folder)
     assert held.hold()
     assert held.hold()
-    assert disk.list_directory(folder) == [HELD_ROOM_FILE]
+    assert disk.list_directory(folder) == [RESERVED_SPACE_FILE]
     if real:
-        assert os.stat(f"{folder}/{HELD_ROOM_FILE}").st_blocks > 0
+        assert os.stat(f"{folder}/{RESERVED_SPACE_FILE}").st_blocks > 0
     assert held.give_back()
     assert not held.give_back()
     assert disk.list_directory(folder) == []
-    again = HeldRoom(disk, folder)
+    again = ReservedSpace(disk, folder)
     assert again.hold()
-    assert HeldRoom(disk, folder).hold(), "one that an earlier life left is taken over"
+    assert ReservedSpace(disk, folder).hold(), "one that an earlier life left is taken over"
 
 
 def test_no_space_is_reserved_on_a_full_disk() -> None:
@@ -207,7 +202,7 @@ def test_no_space_is_reserved_on_a_full_disk() -> None:
     disk.make_directories("/data")
     disk.write_file("/data/big", bytes(1000))
     disk.capacity = 5
-    held = HeldRoom(disk, "/data")
+    held = ReservedSpace(disk, "/data")
     assert not held.hold()
     disk.remove("/data/big")
     assert held.hold()

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from pegel.runtime.disk import Disk
-from pegel.runtime.shortage import passes
+from pegel.runtime.disk_retry import is_temporary
 
-HELD_ROOM_FILE = "held-room"
+RESERVED_SPACE_FILE = "held-room"
 _BYTES_MAX = 4 << 20
 _SHARE = 100  # at most this fraction of the file system
 
@@ -22,8 +22,8 @@ def reserve_of(total: int, setting: int = AUTOMATIC) -> int:
     return setting if setting >= 0 else min(total // _AUTOMATIC_SHARE, _AUTOMATIC_MAX)
 
 
-class HeldRoom:
-    """``HELD_ROOM_FILE`` in ``directory``; all methods block.
+class ReservedSpace:
+    """``RESERVED_SPACE_FILE`` in ``directory``; all methods block.
 
     Free space alone is not a reserve: other processes may use it, and quotas do not show in it.
     """
@@ -31,7 +31,7 @@ class HeldRoom:
     def __init__(self, disk: Disk, directory: str) -> None:
         self._disk = disk
         self._directory = directory
-        self._path = f"{directory}/{HELD_ROOM_FILE}"
+        self._path = f"{directory}/{RESERVED_SPACE_FILE}"
         self._held = False
 
     def hold(self) -> bool:
@@ -45,7 +45,7 @@ class HeldRoom:
                 total, _free = self._disk.usage(self._directory)
                 self._disk.allocate(self._path, min(_BYTES_MAX, total // _SHARE))
             except OSError as error:
-                return not passes(error)
+                return not is_temporary(error)
             self._held = True
         return self._held
 

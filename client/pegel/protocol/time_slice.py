@@ -17,7 +17,7 @@ HAND_OUT_SECONDS = 0.005
 QUIET_SECONDS = 0.05
 
 
-class Turn:
+class TimeSlice:
     """The current iteration of one loop. It starts when a connection first asks for time in it.
 
     All connections share one start time: uvloop's clock has a resolution of a millisecond, so
@@ -59,13 +59,14 @@ class Turn:
             waiting.popleft()()
 
 
-# By the loop's id. Each ``Turn`` keeps its loop alive, and the connections keep the ``Turn``.
-_turns: WeakValueDictionary[int, Turn] = WeakValueDictionary()
+# By the loop's id. Each ``TimeSlice`` keeps its loop alive, and the connections keep the
+# ``TimeSlice``.
+_turns: WeakValueDictionary[int, TimeSlice] = WeakValueDictionary()
 
 
-def turn_of(loop: asyncio.AbstractEventLoop) -> Turn:
+def time_slice_of(loop: asyncio.AbstractEventLoop) -> TimeSlice:
     """The same object for all connections of a loop."""
     turn = _turns.get(id(loop))
     if turn is None:
-        turn = _turns[id(loop)] = Turn(loop)
+        turn = _turns[id(loop)] = TimeSlice(loop)
     return turn

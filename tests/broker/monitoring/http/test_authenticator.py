@@ -51,7 +51,7 @@ def test_users_of_the_cluster_can_log_in_and_probes_need_not() -> None:
             assert await status(node, path, basic("alice:wrong")) == 401
             assert await status(node, path, basic("__broker:x")) == 401
             assert await status(node, path, basic("alice:secret")) == 200
-        visits = node.node.visitors
+        visits = node.node.authenticator
         assert visits is not None
         assert (visits.successful, visits.failed) == (3, 6)
         gone = tuple(CredentialChange("alice", mechanism) for mechanism in (1, 2))

@@ -14,8 +14,8 @@ from typing import Any, TypeVar
 
 from pegel.runtime.disk import (
     DiskQueue,
+    DiskResult,
     LockedError,
-    Outcome,
     SyncError,
 )
 
@@ -23,16 +23,16 @@ T = TypeVar("T")
 
 # Disk full, quota exceeded, or file size limit of the process.
 NO_ROOM = frozenset({errno.ENOSPC, errno.EDQUOT, errno.EFBIG})
-PASSING = NO_ROOM | {errno.EMFILE, errno.ENFILE, errno.ENOMEM, errno.EINTR, errno.EAGAIN}
+TEMPORARY = NO_ROOM | {errno.EMFILE, errno.ENFILE, errno.ENOMEM, errno.EINTR, errno.EAGAIN}
 # Seconds between retries.
 RETRY_MIN, RETRY_MAX = 0.050, 1.0
 
 
-def passes(error: BaseException | None) -> bool:
+def is_temporary(error: BaseException | None) -> bool:
     """Whether the failed operation may succeed later, without any repair."""
     return (
         isinstance(error, OSError)
-        and error.errno in PASSING
+        and error.errno in TEMPORARY
         and not isinstance(error, SyncError | LockedError)
     )
 
@@ -56,7 +56,7 @@ class _Job:
     def __init__(
         self,
         call: Callable[[], Any],
-        done: Callable[[Outcome[Any]], None],
+        done: Callable[[DiskResult[Any]], None],
         insists: bool,
         overtakes: bool,
     ) -> None:
@@ -67,7 +67,7 @@ class _Job:
         self.waits = False
 
 
-class PatientQueue:
+class RetryingDiskQueue:
     """A ``DiskQueue`` that can retry calls after temporary shortages.
 
     Later calls wait for the one being retried, as the files of a log depend on the order; only
@@ -105,7 +105,7 @@ class PatientQueue:
     def run(
         self,
         call: Callable[[], T],
-        done: Callable[[Outcome[T]], None],
+        done: Callable[[DiskResult[T]], None],
         *,
         at_once: bool = False,
     ) -> None:
@@ -119,7 +119,7 @@ class PatientQueue:
     def insist(
         self,
         call: Callable[[], T],
-        done: Callable[[Outcome[T]], None],
+        done: Callable[[DiskResult[T]], None],
         *,
         makes_room: bool = False,
     ) -> None:
@@ -161,9 +161,9 @@ class PatientQueue:
         self._queue.close()
 
     def _may_wait(self, error: OSError) -> bool:
-        return passes(error) and not self._hurried
+        return is_temporary(error) and not self._hurried
 
-    def _answer(self, job: _Job, outcome: Outcome[Any]) -> None:
+    def _answer(self, job: _Job, outcome: DiskResult[Any]) -> None:
         self._under_way -= 1
         if not job.waits:
             job.done(outcome)
@@ -185,12 +185,12 @@ class PatientQueue:
             self._queue.run(self._try_again, self._tried_again)
             self._under_way += 1
 
-    def _try_again(self) -> tuple[list[tuple[_Job, Outcome[Any]]], OSError | None]:
+    def _try_again(self) -> tuple[list[tuple[_Job, DiskResult[Any]]], OSError | None]:
         """On the queue's thread. Run waiting calls, up to the first that must wait longer."""
-        tried: list[tuple[_Job, Outcome[Any]]] = []
+        tried: list[tuple[_Job, DiskResult[Any]]] = []
         while self._waiting:
             job = self._waiting[0]
-            outcome = Outcome(job.call, Exception)
+            outcome = DiskResult(job.call, Exception)
             error = outcome.error
             if isinstance(error, OSError) and job.insists and self._may_wait(error):
                 return tried, error
@@ -199,7 +199,7 @@ class PatientQueue:
         return tried, None
 
     def _tried_again(
-        self, outcome: Outcome[tuple[list[tuple[_Job, Outcome[Any]]], OSError | None]]
+        self, outcome: DiskResult[tuple[list[tuple[_Job, DiskResult[Any]]], OSError | None]]
     ) -> None:
         self._under_way -= 1
         tried, error = outcome.result()
