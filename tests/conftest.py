@@ -12,6 +12,7 @@ import pytest
 from hypothesis import HealthCheck, settings
 
 import pegel.client
+from dev.install_programs import INSTALLERS, install
 from dev.support import warm_start
 
 # The same examples each time, without failures because the machine is busy.
@@ -42,6 +43,14 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption(
         "--update-golden", action="store_true", help="write the golden transcripts anew"
     )
+
+
+@pytest.hookimpl(tryfirst=True)
+def pytest_runtest_setup(item: pytest.Item) -> None:
+    """A test with a real program runs only where it is asked for, so it fails without it."""
+    for marker in INSTALLERS:
+        if item.get_closest_marker(marker) and (missing := install(marker)):
+            pytest.fail(missing, pytrace=False)
 
 
 @pytest.fixture(autouse=True)

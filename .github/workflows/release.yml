@@ -12,6 +12,7 @@ jobs:
     timeout-minutes: 120
     steps:
       - uses: actions/checkout@v6
+        with: {fetch-depth: 0} # tests of upgrades run earlier releases from the history
       - uses: actions/setup-python@v6
         with: {python-version: "3.13"}
       - name: Compare the tag with the version

@@ -47,11 +47,11 @@ _QUIET = """<Configuration status="ERROR"><Appenders><Console name="out"/></Appe
 
 def missing_tools(version: str = VERSION) -> list[str]:
     """The tools that must be installed first; empty if everything is available."""
-    needed = ["java"] if (_cache(version) / ".complete").exists() else ["java", "mvn"]
+    needed = ["java"] if (jar_folder(version) / ".complete").exists() else ["java", "mvn"]
     return [tool for tool in needed if shutil.which(tool) is None]
 
 
-def _cache(version: str = VERSION) -> Path:
+def jar_folder(version: str = VERSION) -> Path:
     base = os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache"
     return Path(base) / "pegel-bench" / f"kafka-{version}"
 
@@ -65,7 +65,7 @@ def classpath(version: str = VERSION, artifacts: Mapping[str, str] = _ARTIFACTS)
     Raises:
         ClusterError: Maven failed.
     """
-    folder = _cache(version)
+    folder = jar_folder(version)
     if not (folder / ".complete").exists():
         folder.mkdir(parents=True, exist_ok=True)
         dependencies = "".join(

@@ -2,7 +2,7 @@
 
 Runs the image's own start scripts and `KafkaDockerWrapper`, up to where it would format storage:
 
-    PEGEL_KAFKA_CLASSPATH=maven python -m dev.generate.kafka_image_settings KAFKA
+    python -m dev.generate.kafka_image_settings KAFKA
 
 KAFKA is a checkout of https://github.com/apache/kafka. Needs Java, and root on Linux.
 """
@@ -15,7 +15,7 @@ import sys
 import tempfile
 from pathlib import Path
 
-from dev.support.kafka_jars import CLASSPATH, MISSING
+from dev.support.kafka_jars import CLASSPATH, fetch
 from pegel_broker.config import properties_file
 from tests.deploy.compose_file import FOLDER, SETTINGS, Service, services
 from tests.deploy.containers import Containers
@@ -57,6 +57,5 @@ def main(kafka: Path) -> None:
 
 
 if __name__ == "__main__":
-    if not CLASSPATH:
-        sys.exit(MISSING)
+    fetch()
     main(Path(sys.argv[1]))

@@ -8,11 +8,10 @@ from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from typing import TYPE_CHECKING
 
-import pytest
-
 if TYPE_CHECKING:
     from playwright.async_api import Page
 
+MISSING = "there is no Chromium: install it, or name one in PEGEL_TEST_BROWSER"
 # It must not contact anything except the page under test.
 FLAGS = [
     "--disable-gpu",
@@ -26,15 +25,19 @@ FLAGS = [
 PATIENCE_MS = 120_000
 
 
-def find_browser() -> str:
-    """The path of Chromium; skips the test if it is not installed."""
-    pytest.importorskip("playwright", reason="Playwright is not installed")
+def installed_browser() -> str | None:
+    """The path of Chromium, if there is one."""
     named = os.environ.get("PEGEL_TEST_BROWSER", "")
-    for name in [named] if named else ["chromium", "chromium-browser", "google-chrome"]:
-        found = shutil.which(name)
-        if found:
-            return found
-    pytest.skip("no Chromium: install it, or name one in PEGEL_TEST_BROWSER")
+    names = [named] if named else ["chromium", "chromium-browser", "google-chrome"]
+    return next(filter(None, map(shutil.which, names)), None)
+
+
+def find_browser() -> str:
+    """The path of Chromium; ends the program if there is none."""
+    found = installed_browser()
+    if found is None:
+        raise SystemExit(MISSING)
+    return found
 
 
 @asynccontextmanager

@@ -1,17 +1,23 @@
-"""Locates Apache Kafka's jars, for tests that compare Pegel with its Java tools.
+"""Locates Apache Kafka's jars, for tests with the marker ``java``.
 
-``PEGEL_KAFKA_CLASSPATH`` is a Java class path, or ``maven`` to download them once.
+``PEGEL_KAFKA_CLASSPATH`` may name a Java class path. Otherwise, Maven downloads the jars once.
 """
 
 from __future__ import annotations
 
 import os
 
-from pegel_bench.kafka import classpath
+from pegel_bench import kafka
 
-VARIABLE = "PEGEL_KAFKA_CLASSPATH"
+_named = os.environ.get("PEGEL_KAFKA_CLASSPATH", "").removeprefix("maven")
+CLASSPATH = _named or f"{kafka.jar_folder()}/*"
 
 
-_named = os.environ.get(VARIABLE, "")
-CLASSPATH = classpath() if _named == "maven" else _named
-MISSING = f"{VARIABLE} names no Kafka jars (a class path, or maven)"
+def fetch() -> None:
+    """Download the jars of ``CLASSPATH``, unless they are there.
+
+    Raises:
+        ClusterError: Maven failed.
+    """
+    if not _named:
+        kafka.classpath()

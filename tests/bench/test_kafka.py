@@ -3,22 +3,14 @@
 from __future__ import annotations
 
 import json
-import os
 import subprocess
 import sys
 
 import pytest
 
-from pegel_bench.kafka import VERSION, missing_tools
+from pegel_bench.kafka import VERSION
 
-pytestmark = [
-    pytest.mark.java,
-    pytest.mark.process,
-    pytest.mark.skipif(
-        bool(missing_tools()) or "PEGEL_KAFKA_CLASSPATH" not in os.environ,
-        reason="starts Apache Kafka: needs java, mvn and PEGEL_KAFKA_CLASSPATH=maven",
-    ),
-]
+pytestmark = [pytest.mark.java, pytest.mark.process]
 
 
 def test_one_command_measures_both_alternately() -> None:

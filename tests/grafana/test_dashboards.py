@@ -172,6 +172,7 @@ def test_by_default_all_nodes_are_shown_even_without_a_cluster_label() -> None:
     assert not [panel.title for _, panel in _panels() for q in panel.queries if "up{" in q.expr]
 
 
+@pytest.mark.prometheus
 def test_an_under_replicated_partition_is_shown_even_if_all_of_its_topic_are(
     tmp_path: Path,
 ) -> None:
@@ -220,14 +221,11 @@ _KINDS = {
 
 
 def _schema(directory: Path) -> Path:
-    """``@grafana/schema`` and ``typescript``; skips the test if they may not be downloaded."""
+    """``@grafana/schema`` and ``typescript``, downloaded with npm."""
     named = os.environ.get("PEGEL_GRAFANA_SCHEMA")
     if named:
         return Path(named)
-    if not os.environ.get("PEGEL_FETCH_MONITORING_TOOLS"):
-        pytest.skip("make check-monitoring fetches @grafana/schema (needs npm)")
-    if shutil.which("npm") is None:
-        pytest.skip("npm is not installed")
+    assert shutil.which("npm"), "install npm, or name the packages in PEGEL_GRAFANA_SCHEMA"
     (directory / "package.json").write_text("{}")
     command = ["npm", "install", "--ignore-scripts", "--no-audit", "--no-fund"]
     subprocess.run(
@@ -275,6 +273,7 @@ def _typescript(number: int, dashboard: dict[str, Any]) -> str:
     return "\n".join(lines) + "\n"
 
 
+@pytest.mark.monitoring
 def test_grafanas_own_types_accept_every_dashboard(tmp_path: Path) -> None:
     home = _schema(tmp_path)
     folder = home / "check"

@@ -155,6 +155,7 @@ def test_the_values_match_the_cluster(cluster: LocalCluster, began: float) -> No
     assert found["pegel_exporter_refresh_errors_total",] == 0
 
 
+@pytest.mark.prometheus
 def test_promtool_finds_no_problem(cluster: LocalCluster) -> None:
     port = free_port()
     with serving(*_exporter(cluster.bootstrap, port), port=port) as url:
@@ -215,15 +216,11 @@ def test_an_unavailable_cluster_is_an_error_and_shows_no_old_values() -> None:
 
 
 def _public(directory: Path) -> str:
-    """The public exporter. Skips the test if it is missing and was not requested, or if go is
-    missing; fails if it was requested and go cannot build it."""
+    """The public exporter; go builds it if it is not installed."""
     found = os.environ.get("PEGEL_KAFKA_EXPORTER") or shutil.which("kafka_exporter")
     if found:
         return found
-    if not os.environ.get("PEGEL_FETCH_MONITORING_TOOLS"):
-        pytest.skip("kafka_exporter is not installed: make check-monitoring builds it (needs go)")
-    if shutil.which("go") is None:
-        pytest.skip("go is not installed")
+    assert shutil.which("go"), "install go, or name kafka_exporter in PEGEL_KAFKA_EXPORTER"
     built = subprocess.run(
         ["go", "install", PUBLIC],
         env={**os.environ, "GOBIN": str(directory)},
@@ -233,7 +230,7 @@ def _public(directory: Path) -> str:
     )
     if built.returncode:
         why = built.stderr.strip().splitlines()[-1].strip()
-        pytest.fail(  # a requested comparison must not silently be skipped
+        pytest.fail(
             f"go install {PUBLIC}: {why}; run go build in a checkout of its repository and name "
             "the program in PEGEL_KAFKA_EXPORTER"
         )
@@ -255,6 +252,7 @@ def _version(program: str) -> str:
     return ""
 
 
+@pytest.mark.monitoring
 def test_kafka_exporter_has_the_same_values(
     cluster: LocalCluster, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:

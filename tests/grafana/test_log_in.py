@@ -10,6 +10,8 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
+import pytest
+
 from dev.support.certificates import ALICE, AUTHORITY, NODE
 from dev.support.identity import AUDIENCE, identity_server, key_set
 from dev.support.node import NodeUnderTest, free_port, run
@@ -25,6 +27,7 @@ def _targets(port: int) -> dict[str, str]:
     return {}
 
 
+@pytest.mark.prometheus
 def test_prometheus_authenticates_with_a_password_a_token_and_a_certificate(tmp_path: Path) -> None:
     program = tool("prometheus")
 

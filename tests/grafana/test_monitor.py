@@ -93,6 +93,7 @@ def test_a_job_missing_in_the_file_is_rejected() -> None:
         configuration.running(configuration.committed(), {"pegels": NODES}, None)
 
 
+@pytest.mark.prometheus
 @pytest.mark.parametrize("alertmanager", [ALERTMANAGER, None])
 def test_promtool_accepts_the_configuration(tmp_path: Path, alertmanager: str | None) -> None:
     path = tmp_path / "prometheus.yml"
@@ -132,7 +133,6 @@ class Running:
 @contextmanager
 def monitor(directory: Path) -> Iterator[Running]:
     """Runs ``make monitor`` on free ports, as from a terminal: in its own process group."""
-    tool("prometheus"), tool("alertmanager")
     temporary = directory / "tmp"
     temporary.mkdir()
     ports = " ".join(
@@ -268,7 +268,6 @@ class TestRuns:
 
     def test_ctrl_c_while_it_starts_ends_it(self, tmp_path: Path) -> None:
         """As soon as the first of its processes exists."""
-        tool("prometheus")
         with subprocess.Popen(
             [
                 sys.executable,
@@ -294,7 +293,6 @@ class TestRuns:
         assert not list(tmp_path.glob("pegel-monitor-*"))
 
     def test_a_program_that_cannot_start_is_named_and_ends_the_rest(self, tmp_path: Path) -> None:
-        tool("prometheus")
         done = subprocess.run(
             # An invalid port.
             [

@@ -103,6 +103,7 @@ def test_both_formats_contain_the_same_metrics(cluster: LocalCluster) -> None:
     assert text == openmetrics
 
 
+@pytest.mark.prometheus
 def test_promtool_finds_no_problem(cluster: LocalCluster) -> None:
     page = get(cluster, 1, "/metrics")
     # ``process_`` and ``python_`` come from the client library.

@@ -18,9 +18,8 @@ from grafana.panels import Panel
 from pegel.testing import LocalCluster
 from tests.grafana.load import Load
 from tests.grafana.stack import RULES, Stack
-from tests.grafana.tools import tool
 
-pytestmark = pytest.mark.process
+pytestmark = [pytest.mark.process, pytest.mark.prometheus]
 
 _VARIABLES = {
     "$cluster": ".+",
@@ -57,7 +56,6 @@ JOBS = {"pegel", "pegel-exporter", "pegel-clients", "pegel-bench"}
 
 @pytest.fixture(scope="module")
 def stack(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Stack]:
-    tool("prometheus")  # without it, the tests are skipped before anything is started
     directory: Path = tmp_path_factory.mktemp("prometheus")
     settings = {"group.initial.rebalance.delay.ms": "100", "offsets.topic.num.partitions": "4"}
     with LocalCluster(brokers=3, settings=settings) as cluster:

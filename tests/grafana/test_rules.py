@@ -7,6 +7,7 @@ import subprocess
 from typing import Any
 
 import click
+import pytest
 import yaml
 
 from pegel_tools.cli.main import pegel
@@ -29,11 +30,13 @@ def _promtool(*arguments: str) -> str:
     return done.stdout
 
 
+@pytest.mark.prometheus
 def test_promtool_accepts_rules_and_configuration() -> None:
     _promtool("check", "rules", *(str(path) for path in sorted(RULES.glob("*.yml"))))
     _promtool("check", "config", str(PROMETHEUS / "prometheus.yml"))
 
 
+@pytest.mark.prometheus
 def test_every_alert_fires_and_clears_in_promtools_tests() -> None:
     path = PROMETHEUS / "tests" / "alerts.yml"
     tested = [test["name"] for test in yaml.safe_load(path.read_text())["tests"]]

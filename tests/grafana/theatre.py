@@ -1,7 +1,7 @@
 """A running cluster under load with a real Prometheus, in which tests cause problems.
 
 Times in the rules are divided by ``SPEED``. All scenarios together take minutes, so they run only
-if ``PEGEL_MONITORING_SCENARIOS`` is set: ``make check-monitoring``.
+in ``make check-monitoring``.
 """
 
 from __future__ import annotations
@@ -22,13 +22,7 @@ from pegel.testing import LocalCluster
 from tests.grafana.load import Load
 from tests.grafana.stack import Stack
 
-MARKS = [
-    pytest.mark.process,
-    pytest.mark.skipif(
-        not os.environ.get("PEGEL_MONITORING_SCENARIOS"),
-        reason="takes minutes: make check-monitoring runs it",
-    ),
-]
+MARKS = [pytest.mark.process, pytest.mark.prometheus, pytest.mark.monitoring]
 
 SPEED = 40
 SETTINGS = {

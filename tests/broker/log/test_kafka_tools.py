@@ -4,13 +4,12 @@ from __future__ import annotations
 
 import asyncio
 import random
-import shutil
 import subprocess
 from pathlib import Path
 
 import pytest
 
-from dev.support.kafka_jars import CLASSPATH, MISSING
+from dev.support.kafka_jars import CLASSPATH
 from dev.support.logs import NOW, TOPIC_ID, admit, batch, config
 from pegel.protocol.record_batch import encode_batch
 from pegel.protocol.record_batch.control import EndMarker
@@ -19,13 +18,7 @@ from pegel.runtime.clock import RealClock
 from pegel.runtime.disk import RealDisk, ThreadDiskQueue
 from pegel_broker.log import LogManager
 
-pytestmark = [
-    pytest.mark.java,
-    pytest.mark.skipif(
-        not CLASSPATH or shutil.which("java") is None,
-        reason=f"there is no java here, or {MISSING}",
-    ),
-]
+pytestmark = [pytest.mark.java]
 
 
 async def _write(path: Path) -> None:

@@ -1,7 +1,7 @@
-"""The clusters for the tests of our client: always Pegel, and Apache Kafka if given.
+"""The clusters for the tests of our client: Pegel, and Apache Kafka in ``make test-real``.
 
 ``PEGEL_TEST_BOOTSTRAP=host:port,…`` names a running cluster of Apache Kafka, or of any other system
-with its protocol; without it, those tests are skipped with a message.
+with its protocol. Without it, one broker of Apache Kafka is started.
 """
 
 from __future__ import annotations
@@ -15,11 +15,13 @@ from typing import Any
 
 import pytest
 
+from dev.compatibility.releases import RELEASES, Served, running
 from dev.support.processes import PATIENT, WAIT
 from pegel.testing import LocalCluster
 from tests.client.suite.flavours import FLAVOURS, connect
 
 VARIABLE = "PEGEL_TEST_BOOTSTRAP"
+SYSTEMS = ["pegel", pytest.param("kafka", marks=pytest.mark.java)]
 
 
 def until(condition: Callable[[], object]) -> None:
@@ -42,13 +44,17 @@ class System:
         return min(3, len(self.bootstrap.split(",")))
 
 
-@pytest.fixture(scope="session", params=["pegel", "kafka"])
+@pytest.fixture(scope="session")
+def apache_kafka() -> Iterator[Served]:
+    with running(RELEASES[0]) as served:
+        yield served
+
+
+@pytest.fixture(scope="session", params=SYSTEMS)
 def system(request: pytest.FixtureRequest) -> Iterator[System]:
     if request.param == "kafka":
-        other = os.environ.get(VARIABLE)
-        if not other:
-            pytest.skip(f"{VARIABLE} names no cluster of Apache Kafka")
-        yield System("kafka", other)
+        named = os.environ.get(VARIABLE)
+        yield System("kafka", named or request.getfixturevalue("apache_kafka").bootstrap)
         return
     settings = {"group.initial.rebalance.delay.ms": "0", "offsets.topic.num.partitions": "4"}
     settings |= PATIENT

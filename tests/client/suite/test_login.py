@@ -1,7 +1,7 @@
 """Authentication with Pegel and Apache Kafka: the same users, the same results.
 
 ``PEGEL_TEST_LOGIN=user:password@host:port,…`` names a cluster of Apache Kafka that accepts this
-user with PLAIN, and others with SCRAM.
+user with PLAIN, and others with SCRAM. Without it, one broker of Apache Kafka is started.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ import pegel
 from dev.support.processes import PATIENT, WAIT
 from pegel.security.credentials import Credentials
 from pegel.testing import LocalCluster
-from tests.client.suite.conftest import until
+from tests.client.suite.conftest import SYSTEMS, until
 from tests.client.suite.flavours import FLAVOURS, OPTIONS, connect
 
 pytestmark = pytest.mark.process
@@ -33,12 +33,10 @@ class Guarded:
     admin: Credentials
 
 
-@pytest.fixture(scope="module", params=["pegel", "kafka"])
+@pytest.fixture(scope="module", params=SYSTEMS)
 def guarded(request: pytest.FixtureRequest) -> Iterator[Guarded]:
     if request.param == "kafka":
-        given = os.environ.get(VARIABLE, "")
-        if not given:
-            pytest.skip(f"{VARIABLE} names no cluster of Apache Kafka")
+        given = os.environ.get(VARIABLE) or request.getfixturevalue("apache_kafka").login
         login, _, bootstrap = given.rpartition("@")
         yield Guarded(bootstrap, pegel.Plain(*login.split(":", 1)))
         return

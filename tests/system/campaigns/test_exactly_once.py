@@ -2,19 +2,14 @@
 
 from __future__ import annotations
 
-import shutil
-
 import pytest
 
 from dev.campaigns.exactly_once.applications import APPLICATIONS
 from dev.campaigns.exactly_once.run import prepared
-from dev.support.kafka_jars import CLASSPATH, MISSING
 
 SECONDS = 20.0
 _NEEDS_JAVA = [
     pytest.mark.java,
-    pytest.mark.skipif(shutil.which("javac") is None, reason="there is no javac here"),
-    pytest.mark.skipif(not CLASSPATH, reason=MISSING),
 ]
 
 pytestmark = [pytest.mark.interop, pytest.mark.process, pytest.mark.long]

@@ -11,7 +11,7 @@ from confluent_kafka import Consumer, Producer
 
 import pegel
 from dev.support.certificates import ALICE, AUTHORITY, NODE, prepare
-from dev.support.kafka_jars import CLASSPATH, MISSING
+from dev.support.kafka_jars import CLASSPATH
 from pegel.testing import LocalCluster
 
 pytestmark = [pytest.mark.interop, pytest.mark.process]
@@ -62,7 +62,6 @@ def test_confluent(cluster: LocalCluster) -> None:
 
 
 @pytest.mark.java
-@pytest.mark.skipif(not CLASSPATH, reason=MISSING)
 def test_kafkas_console_producer(cluster: LocalCluster, tmp_path: Path) -> None:
     file = tmp_path / "client.properties"
     file.write_text(

@@ -14,7 +14,7 @@ import pytest
 from confluent_kafka import AcknowledgeType, ShareConsumer
 
 import pegel
-from dev.support.kafka_jars import CLASSPATH, MISSING
+from dev.support.kafka_jars import CLASSPATH
 from dev.support.processes import WAIT, until
 from pegel.testing import LocalCluster
 from pegel_bench.kafka import KafkaCluster
@@ -23,7 +23,6 @@ from tests.system.interop.test_java_tools import JAVA
 pytestmark = [pytest.mark.interop, pytest.mark.process, pytest.mark.long]
 needs_java = [
     pytest.mark.java,
-    pytest.mark.skipif(JAVA is None or not CLASSPATH, reason=f"no java, or {MISSING}"),
 ]
 
 SETTINGS = {

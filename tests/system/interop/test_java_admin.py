@@ -1,7 +1,6 @@
 """Apache Kafka's tools for operators: each has an answer, in the words that it has for Kafka.
 
-They need ``java``, and ``PEGEL_KAFKA_CLASSPATH`` (see ``dev/support/kafka_jars.py``). The same
-requests without a JVM are in ``tests/broker/handlers/test_admin_answers.py``.
+The same requests without a JVM are in ``tests/broker/handlers/test_admin_answers.py``.
 """
 
 from __future__ import annotations
@@ -15,7 +14,7 @@ from pathlib import Path
 import pytest
 
 import pegel
-from dev.support.kafka_jars import CLASSPATH, MISSING
+from dev.support.kafka_jars import CLASSPATH
 from pegel.testing import LocalCluster
 
 JAVA = shutil.which("java")
@@ -24,13 +23,7 @@ TOOLS = "org.apache.kafka.tools"
 CONFIGS = "kafka.admin.ConfigCommand"
 REASSIGN = f"{TOOLS}.reassign.ReassignPartitionsCommand"
 
-pytestmark = [
-    pytest.mark.interop,
-    pytest.mark.java,
-    pytest.mark.process,
-    pytest.mark.skipif(JAVA is None, reason="there is no java here"),
-    pytest.mark.skipif(not CLASSPATH, reason=MISSING),
-]
+pytestmark = [pytest.mark.interop, pytest.mark.java, pytest.mark.process]
 
 
 @pytest.fixture(scope="module")

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import shutil
 import subprocess
 from collections.abc import Callable, Iterator
 from pathlib import Path
@@ -10,7 +9,6 @@ from pathlib import Path
 import pytest
 
 import pegel
-from dev.support.kafka_jars import CLASSPATH, MISSING
 from pegel.security.acl.rules import (
     Operation,
     Pattern,
@@ -21,13 +19,7 @@ from pegel.security.acl.rules import (
 from pegel.testing import LocalCluster
 from tests.system.interop.test_java_admin import TIMEOUT_S, TOOLS, command
 
-pytestmark = [
-    pytest.mark.interop,
-    pytest.mark.java,
-    pytest.mark.process,
-    pytest.mark.skipif(shutil.which("java") is None, reason="there is no java here"),
-    pytest.mark.skipif(not CLASSPATH, reason=MISSING),
-]
+pytestmark = [pytest.mark.interop, pytest.mark.java, pytest.mark.process]
 O, R = Operation, Resource  # noqa: E741
 Acls = Callable[[str], str]
 

@@ -8,20 +8,14 @@ from collections.abc import Iterator
 
 import pytest
 
-from dev.support.kafka_jars import CLASSPATH, MISSING
+from dev.support.kafka_jars import CLASSPATH
 from pegel.testing import LocalCluster
 from tests.system.interop.drivers.confluent import Confluent
 
 JAVA = shutil.which("java")
 TIMEOUT_S = 60.0
 
-pytestmark = [
-    pytest.mark.interop,
-    pytest.mark.java,
-    pytest.mark.process,
-    pytest.mark.skipif(JAVA is None, reason="there is no java here"),
-    pytest.mark.skipif(not CLASSPATH, reason=MISSING),
-]
+pytestmark = [pytest.mark.interop, pytest.mark.java, pytest.mark.process]
 
 
 @pytest.fixture(scope="module")

@@ -1,7 +1,4 @@
-"""Apache Kafka's own Java tools, against a cluster and against the files that it wrote.
-
-They need ``java``, and ``PEGEL_KAFKA_CLASSPATH`` (see ``dev/support/kafka_jars.py``).
-"""
+"""Apache Kafka's own Java tools, against a cluster and against the files that it wrote."""
 
 from __future__ import annotations
 
@@ -16,7 +13,7 @@ from pathlib import Path
 
 import pytest
 
-from dev.support.kafka_jars import CLASSPATH, MISSING
+from dev.support.kafka_jars import CLASSPATH
 from pegel import Client
 from pegel.admin.types import ConfigResourceType
 from pegel.testing import LocalCluster
@@ -27,13 +24,7 @@ from tests.system.interop.drivers.kafka_python import KafkaPython
 JAVA = shutil.which("java")
 TIMEOUT_S = 45.0
 
-pytestmark = [
-    pytest.mark.interop,
-    pytest.mark.java,
-    pytest.mark.process,
-    pytest.mark.skipif(JAVA is None, reason="there is no java here"),
-    pytest.mark.skipif(not CLASSPATH, reason=MISSING),
-]
+pytestmark = [pytest.mark.interop, pytest.mark.java, pytest.mark.process]
 
 
 @pytest.fixture(scope="module")

@@ -21,7 +21,7 @@ from kafka.net.sasl.oauth import AbstractTokenProvider
 import pegel
 from dev.support.certificates import ALICE, AUTHORITY, prepare
 from dev.support.identity import AUDIENCE, IdentityServer, identity_server
-from dev.support.kafka_jars import CLASSPATH, MISSING
+from dev.support.kafka_jars import CLASSPATH
 from pegel.testing import LocalCluster
 
 pytestmark = [pytest.mark.interop, pytest.mark.process]
@@ -212,10 +212,7 @@ def run(*command: str | Path, within: Path | None = None) -> None:
         aiokafka,
         pytest.param(
             java,
-            marks=[
-                pytest.mark.java,
-                pytest.mark.skipif(not (CLASSPATH and shutil.which("javac")), reason=MISSING),
-            ],
+            marks=[pytest.mark.java],
         ),
         pytest.param(
             franz_go,

@@ -7,7 +7,6 @@ and none is read again that was committed before.
 from __future__ import annotations
 
 import json
-import shutil
 import signal
 import subprocess
 import sys
@@ -19,7 +18,7 @@ from dataclasses import dataclass, field
 
 import pytest
 
-from dev.support.kafka_jars import CLASSPATH, MISSING
+from dev.support.kafka_jars import CLASSPATH
 from pegel import Client
 from pegel.sync.consumer import Consumer
 from pegel.testing import LocalCluster
@@ -251,15 +250,11 @@ def test_python_clients_in_one_group(party: Party) -> None:
 
 
 @pytest.mark.java
-@pytest.mark.skipif(shutil.which("java") is None, reason="there is no java here")
-@pytest.mark.skipif(not CLASSPATH, reason=MISSING)
 def test_kafkas_java_consumer_in_one_group_with_them(party: Party) -> None:
     _play(party, ["java", "confluent", "java"])
 
 
 @pytest.mark.java
-@pytest.mark.skipif(shutil.which("java") is None, reason="there is no java here")
-@pytest.mark.skipif(not CLASSPATH, reason=MISSING)
 @pytest.mark.parametrize("protocol", ["classic", "consumer"])
 def test_kafkas_java_consumer_while_the_coordinator_is_killed(
     cluster: LocalCluster, party: Party, protocol: str

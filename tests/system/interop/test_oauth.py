@@ -21,7 +21,7 @@ from kafka.net.sasl.oauth import AbstractTokenProvider
 
 import pegel
 from dev.support.identity import AUDIENCE, IdentityServer, identity_server
-from dev.support.kafka_jars import CLASSPATH, MISSING
+from dev.support.kafka_jars import CLASSPATH
 from pegel.testing import LocalCluster
 
 pytestmark = [pytest.mark.interop, pytest.mark.process]
@@ -174,7 +174,6 @@ def test_aiokafka(cluster: LocalCluster, identity: IdentityServer, topic: str) -
 
 
 @pytest.mark.java
-@pytest.mark.skipif(not (JAVA and CLASSPATH), reason=MISSING)
 def test_java_with_its_login_callback_handler(
     cluster: LocalCluster, identity: IdentityServer, topic: str, tmp_path: Path
 ) -> None:

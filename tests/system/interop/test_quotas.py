@@ -11,7 +11,7 @@ import pytest
 from confluent_kafka import Producer
 
 import pegel
-from dev.support.kafka_jars import CLASSPATH, MISSING
+from dev.support.kafka_jars import CLASSPATH
 from pegel.testing import LocalCluster
 
 pytestmark = [pytest.mark.interop, pytest.mark.process]
@@ -71,8 +71,6 @@ def test_a_producer_stays_within_its_rate(
 
 
 @pytest.mark.java
-@pytest.mark.skipif(JAVA is None, reason="there is no java here")
-@pytest.mark.skipif(not CLASSPATH, reason=MISSING)
 @pytest.mark.parametrize(
     ("whose", "limits"),
     [

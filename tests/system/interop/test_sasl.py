@@ -25,7 +25,7 @@ from kafka import KafkaConsumer, KafkaProducer
 from kafka.errors import KafkaError
 
 import pegel
-from dev.support.kafka_jars import CLASSPATH, MISSING
+from dev.support.kafka_jars import CLASSPATH
 from dev.support.processes import PATIENT
 from pegel.testing import LocalCluster
 from tests.system.interop.members import leave
@@ -203,7 +203,6 @@ def test_librdkafkas_admin_manages_users(cluster: LocalCluster, topic: str) -> N
 
 
 @pytest.mark.java
-@pytest.mark.skipif(not CLASSPATH or JAVA is None, reason=MISSING)
 def test_kafkas_own_tools_authenticate_and_manage_users(
     cluster: LocalCluster, topic: str, tmp_path: Path
 ) -> None:

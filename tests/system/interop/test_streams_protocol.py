@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import shutil
 import subprocess
 from pathlib import Path
 
@@ -10,17 +9,9 @@ import pytest
 
 import pegel
 from dev.campaigns.exactly_once.applications import APPLICATIONS
-from dev.support.kafka_jars import CLASSPATH, MISSING
 from pegel.testing import LocalCluster
 
-pytestmark = [
-    pytest.mark.interop,
-    pytest.mark.process,
-    pytest.mark.long,
-    pytest.mark.java,
-    pytest.mark.skipif(shutil.which("javac") is None, reason="there is no javac here"),
-    pytest.mark.skipif(not CLASSPATH, reason=MISSING),
-]
+pytestmark = [pytest.mark.interop, pytest.mark.process, pytest.mark.long, pytest.mark.java]
 
 
 def test_the_error_tells_the_application_what_to_use(tmp_path: Path) -> None:

@@ -15,7 +15,7 @@ from kafka import KafkaConsumer, KafkaProducer
 
 import pegel
 from dev.support.certificates import ALICE, AUTHORITY, prepare
-from dev.support.kafka_jars import CLASSPATH, MISSING
+from dev.support.kafka_jars import CLASSPATH
 from dev.support.processes import PATIENT
 from pegel.testing import LocalCluster
 from tests.system.interop.members import leave
@@ -127,7 +127,6 @@ def test_records_are_written_and_read(
 
 
 @pytest.mark.java
-@pytest.mark.skipif(not CLASSPATH, reason=MISSING)
 def test_kafkas_console_tools_accept_a_properties_file(
     cluster: LocalCluster, tmp_path: Path
 ) -> None:

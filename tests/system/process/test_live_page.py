@@ -8,18 +8,17 @@ from collections.abc import Iterator
 import pytest
 from playwright.async_api import Page, Route
 
-from dev.support.browser import find_browser, open_page
+from dev.support.browser import open_page
 from pegel import Client
 from pegel.testing import LocalCluster
 
-pytestmark = [pytest.mark.process, pytest.mark.long]
+pytestmark = [pytest.mark.process, pytest.mark.browser]
 
 MARKUP = "<img src=x onerror=document.title='broken'><b>bold</b>"
 
 
 @pytest.fixture(scope="module")
 def cluster() -> Iterator[LocalCluster]:
-    find_browser()
     # Nobody is fenced because the machine is busy, but for those who are cut off or paused; and who
     # leads does so until the test breaks it.
     settings = {
@@ -205,7 +204,6 @@ def test_losing_one_of_two_voters_is_not_shown_as_a_failure_of_writes() -> None:
             await page.get_by_text("The controllers have lost their majority").wait_for()
             assert await page.get_by_text("writes continue without an election").count() == 0
 
-    find_browser()
     with LocalCluster(brokers=2, observers=2) as cluster:
         asyncio.run(main(cluster))
 

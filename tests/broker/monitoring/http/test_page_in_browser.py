@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from dev.support.browser import find_browser, open_page
+from dev.support.browser import open_page
 from dev.support.node import NodeUnderTest, produce, records, run
 from pegel.admin.types import LogDir
 from pegel_tools.health.verdict import Facts, judge, verdict_document
@@ -17,10 +17,10 @@ from tests.tools.health.test_losses import cluster, topic
 if TYPE_CHECKING:
     from playwright.async_api import Route
 
+pytestmark = pytest.mark.browser
+
 
 def test_the_water_rises_in_a_browser() -> None:
-    find_browser()
-
     async def main(node: NodeUnderTest) -> None:
         assert node.node.addresses.http is not None
         host, port = node.node.addresses.http
@@ -39,10 +39,7 @@ def test_the_water_rises_in_a_browser() -> None:
     run(main, pages=True)
 
 
-@pytest.mark.long
 def test_records_are_saved_as_they_are_shown() -> None:
-    find_browser()
-
     async def main(node: NodeUnderTest) -> None:
         assert node.node.addresses.http is not None
         host, port = node.node.addresses.http
@@ -62,10 +59,8 @@ def test_records_are_saved_as_they_are_shown() -> None:
     run(main, pages=True)
 
 
-@pytest.mark.long
 def test_four_causes_and_their_next_steps_fit_on_the_first_screen_of_a_phone() -> None:
     """``test_verdict.py`` of the simulation looks for the cause in that many lines."""
-    find_browser()
     width, height = 390, 664  # what the bars of a phone's browser leave
     topics = [topic(1, (1,), name=f"{n}" * 249) for n in range(3)]
     disk = LogDir(1, "/var/lib/pegel/data/log", "", 1 << 40, 0, ())
