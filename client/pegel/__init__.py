@@ -13,6 +13,7 @@ from pegel import _former_names
 if TYPE_CHECKING:
     from pegel.addons.queues.job import Job
     from pegel.addons.queues.queue import Queue as AsyncQueue
+    from pegel.addons.queues.sync import Queue
     from pegel.addons.schemas.serializers import SchemaRegistry
     from pegel.addons.tracing.opentelemetry import OpenTelemetry
     from pegel.admin.types import ConfigResourceType
@@ -75,7 +76,6 @@ if TYPE_CHECKING:
     from pegel.sync.consumer import Consumer
     from pegel.sync.portal import Pending
     from pegel.sync.producer import Producer
-    from pegel.sync.queue import Queue
     from pegel.types import (
         CommittedOffset,
         ConsumerBatch,
@@ -153,7 +153,7 @@ _HOMES = {
     "pegel.sync.consumer": ("Consumer",),
     "pegel.sync.portal": ("Pending",),
     "pegel.sync.producer": ("Producer",),
-    "pegel.sync.queue": ("Queue",),
+    "pegel.addons.queues.sync": ("Queue",),
     "pegel.security.tls": ("Tls",),
     "pegel.types": (
         "CommittedOffset",

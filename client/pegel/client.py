@@ -26,11 +26,11 @@ from pegel.addons.queues.dead_letters import DeadLetters
 from pegel.addons.queues.handler import Handler
 from pegel.addons.queues.job import Job
 from pegel.addons.queues.queue import Queue
+from pegel.addons.queues.start import begin_with_oldest, warn_of_skipped_jobs
 from pegel.addons.queues.supply import Supply
 from pegel.addons.queues.work_options import WorkOptions
 from pegel.addons.queues.worker import StopEvent, Worker
 from pegel.admin.admin import Admin
-from pegel.admin.queue_start import begin_with_oldest, warn_of_skipped_jobs
 from pegel.cluster.client_info import ClientInfo
 from pegel.cluster.cluster import Cluster
 from pegel.cluster.keep_alive import Heart, Hearts, HeartThread

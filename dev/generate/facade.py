@@ -1,4 +1,4 @@
-"""Writes ``client/pegel/sync`` from the asynchronous classes: ``make facade``.
+"""Writes the synchronous classes from the asynchronous ones: ``make facade``.
 
 Each public method becomes one with the same name, parameters, types and docstring, which runs
 the asynchronous one in the client's own thread. What differs by nature stands in ``BODIES``.
@@ -15,7 +15,6 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
 CLIENT = ROOT / "client" / "pegel"
-TARGET = CLIENT / "sync"
 
 
 @dataclass(frozen=True)
@@ -32,14 +31,14 @@ class Facade:
 
 FACADES = (
     Facade(
-        "admin.py", "Admin", "admin.admin.Admin",
+        "sync/admin.py", "Admin", "admin.admin.Admin",
         ("admin/admin.py", "admin/features.py", "admin/groups.py", "admin/quorum.py",
          "admin/quotas.py", "admin/reassignments.py", "admin/records.py", "admin/rights.py",
          "admin/transactions.py", "admin/users.py"),
         "Admin calls of one client",
     ),
     Facade(
-        "producer.py", "Producer", "producer.producer.Producer", ("producer/producer.py",),
+        "sync/producer.py", "Producer", "producer.producer.Producer", ("producer/producer.py",),
         "Writes records",
         "from pegel.sync.consumer import Consumer\n"
         "from pegel.sync.handover import handover\n"
@@ -47,59 +46,62 @@ FACADES = (
         "from pegel.sync.transaction import Transaction\n",
     ),
     Facade(
-        "transaction.py", "Transaction", "producer.transaction.Transaction",
+        "sync/transaction.py", "Transaction", "producer.transaction.Transaction",
         ("producer/transaction.py",), "The block that is one transaction",
     ),
     Facade(
-        "consumer.py", "Consumer", "consumer.consumer.Consumer", ("consumer/consumer.py",),
+        "sync/consumer.py", "Consumer", "consumer.consumer.Consumer", ("consumer/consumer.py",),
         "Reads records",
         "import threading\nfrom collections.abc import Iterator\n"
         "from pegel.consumer.cursor import Reader\n",
     ),
     Facade(
-        "queue.py", "Queue", "consumer.queue.queue.Queue", ("addons/queues/queue.py",),
+        "addons/queues/sync.py", "Queue", "addons.queues.queue.Queue", ("addons/queues/queue.py",),
         "Jobs for one worker",
         "from collections.abc import Iterator\nfrom pegel.addons.queues.loop import JobIterator\n",
     ),
     Facade(
-        "loss.py", "Loss", "cluster.state.ownership.Loss", ("addons/locks/ownership.py",),
+        "addons/locks/sync/loss.py", "Loss", "addons.locks.ownership.Loss",
+        ("addons/locks/ownership.py",),
         "The news that a lock may be lost,",
     ),
     Facade(
-        "ownership.py", "Ownership", "cluster.state.ownership.Ownership",
+        "addons/locks/sync/ownership.py", "Ownership", "addons.locks.ownership.Ownership",
         ("addons/locks/ownership.py",),
         "What the owner of a lock has,",
-        "from pegel.sync.loss import Loss\n",
+        "from pegel.addons.locks.sync.loss import Loss\n",
     ),
     Facade(
-        "lock.py", "Lock", "cluster.state.lock.Lock",
+        "addons/locks/sync/lock.py", "Lock", "addons.locks.lock.Lock",
         ("addons/locks/exclusive.py", "addons/locks/lock.py"),
         "A lock that at most one program or thread has at a time,",
-        "from pegel.sync.ownership import Ownership\n",
+        "from pegel.addons.locks.sync.ownership import Ownership\n",
     ),
     Facade(
-        "election.py", "Election", "cluster.state.election.Election",
+        "addons/locks/sync/election.py", "Election", "addons.locks.election.Election",
         ("addons/locks/exclusive.py", "addons/locks/election.py"),
         "An office that one of several candidates has at a time,",
         "from collections.abc import Iterator\nfrom pegel.addons.locks.election import Leader\n"
-        "from pegel.sync.ownership import Ownership\n",
+        "from pegel.addons.locks.sync.ownership import Ownership\n",
     ),
     Facade(
-        "state.py", "State", "cluster.state.state.State", ("addons/locks/state.py",),
+        "addons/locks/sync/state.py", "State", "addons.locks.state.State",
+        ("addons/locks/state.py",),
         "Small values that all programs of a cluster see,",
-        "from collections.abc import Iterator\nfrom pegel.sync.ownership import Ownership\n",
+        "from collections.abc import Iterator\n"
+        "from pegel.addons.locks.sync.ownership import Ownership\n",
     ),
     Facade(
-        "client.py", "Client", "client.AsyncClient", ("client.py",), "A client of one cluster",
+        "sync/client.py", "Client", "client.AsyncClient", ("client.py",), "A client of one cluster",
         "from dataclasses import replace\n"
         "from pegel.runtime.sigterm import SIGTERM\n"
         "from pegel.sync.admin import Admin\n"
         "from pegel.sync.consumer import Consumer\n"
-        "from pegel.sync.election import Election\n"
-        "from pegel.sync.lock import Lock\n"
+        "from pegel.addons.locks.sync.election import Election\n"
+        "from pegel.addons.locks.sync.lock import Lock\n"
         "from pegel.sync.producer import Producer\n"
-        "from pegel.sync.queue import Queue\n"
-        "from pegel.sync.state import State\n",
+        "from pegel.addons.queues.sync import Queue\n"
+        "from pegel.addons.locks.sync.state import State\n",
     ),
 )  # fmt: skip
 
@@ -567,7 +569,7 @@ def formatted(text: str, path: Path) -> str:
 
 def main() -> None:
     for facade in FACADES:
-        path = TARGET / facade.target
+        path = CLIENT / facade.target
         path.write_text(formatted(generate(facade), path))
         print(f"wrote {path.relative_to(ROOT)}")
 

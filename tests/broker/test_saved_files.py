@@ -16,12 +16,12 @@ import pytest
 
 from dev.support.world import real_world
 from pegel.errors import PegelError
+from pegel.producer.lines import JsonLines, PlainLines, Split
 from pegel_broker.config import properties_file
 from pegel_broker.config.node_config import NodeConfigError
 from pegel_broker.config.server_properties import node_config
 from pegel_broker.network.authentication import read_users
 from pegel_tools.cli.input_lines import InputLines
-from pegel_tools.cli.lines import JsonLines, PlainLines, Split
 from pegel_tools.cli.login import read_password
 
 CONFIG = """# A node

@@ -1,7 +1,7 @@
 """Design rules that a reviewer would otherwise have to remember.
 
-Import direction, purity of cores and the three interfaces to the outside world. A rule is relaxed
-by editing the table here, with a reason, never by a comment in the code.
+Import direction, add-ons, purity of cores and the three interfaces to the outside world. A rule is
+relaxed by editing the table here, with a reason, never by a comment in the code.
 """
 
 from __future__ import annotations
@@ -39,6 +39,46 @@ LOOSE = {
     "pegel": {"__main__", "_former_names", "client", "config", "errors", "pytest_plugin", "types"},
     "pegel_controller": set(),
     "pegel_broker": set(),
+}
+# `python -m pegel` is the command line.
+EXCEPTIONS = {("client/pegel/__main__.py", "pegel_tools")}
+
+# An add-on is a folder `addons/NAME` in each package that it touches. The pytest fixture `kafka`
+# counts as one, because it follows queues and locks too; only its documented paths keep it out of
+# `addons`. The rest of `pegel.testing`, which starts local clusters, belongs to the core.
+FIXTURE = ("pegel.pytest_plugin", "pegel.testing.suite")
+# Only these files and folders put the core and add-ons together. Add-ons may import each other,
+# and `pegel_bench` uses everything, as any program may.
+ASSEMBLY = (
+    "client/pegel/__init__.py",
+    "client/pegel/client.py",
+    "client/pegel/sync/client.py",
+    "tools/pegel_tools/cli/consume.py",
+    "tools/pegel_tools/cli/groups.py",
+    "tools/pegel_tools/cli/topics.py",
+    "controller/pegel_controller/node/",
+    "broker/pegel_broker/local_cluster/",
+    "broker/pegel_broker/node/",
+)
+# Files of the core that still import an add-on. This list may only shrink.
+NOT_YET_SEPARATED = {
+    "client/pegel/admin/groups.py",
+    "tools/pegel_tools/dry_run/features.py",
+    "tools/pegel_tools/exporter/collect.py",
+    "tools/pegel_tools/health/diagnosis.py",
+    # Servers:
+    "broker/pegel_broker/config/node_config.py",
+    "broker/pegel_broker/coordinator/group/cleanup.py",
+    "broker/pegel_broker/coordinator/group/shard.py",
+    "broker/pegel_broker/coordinator/group_settings.py",
+    "broker/pegel_broker/coordinator/manager.py",
+    "broker/pegel_broker/handlers/__init__.py",
+    "broker/pegel_broker/handlers/context.py",
+    "broker/pegel_broker/handlers/group_admin.py",
+    "broker/pegel_broker/monitoring/http/access.py",
+    "broker/pegel_broker/monitoring/metrics/collector.py",
+    "broker/pegel_broker/monitoring/metrics/group_lag.py",
+    "broker/pegel_broker/monitoring/metrics/parts.py",
 }
 DEPENDENCIES = {
     "aiokafka",
@@ -207,6 +247,11 @@ OUTERMOST = (
     "broker/pegel_broker/node/isolation.py",
     "broker/pegel_broker/node/server_command.py",
     "broker/pegel_broker/node/service_manager.py",  # systemd's socket
+    "tools/pegel_tools/addons/backups/command.py",
+    "tools/pegel_tools/addons/fixture/command.py",
+    "tools/pegel_tools/addons/locks/locked_command.py",
+    "tools/pegel_tools/addons/locks/locks_command.py",
+    "tools/pegel_tools/addons/locks/process_family.py",
     "tools/pegel_tools/cli/",
     "client/pegel/runtime/free_ports.py",
     "client/pegel/runtime/tether.py",
@@ -252,7 +297,7 @@ def test_imports_go_one_way_only(package: str) -> None:
                 if ours
                 else (top in sys.stdlib_module_names or top in DEPENDENCIES or top == "__future__")
             )
-            if not allowed:
+            if not allowed and (_relative(path), top) not in EXCEPTIONS:
                 wrong.append(f"{_relative(path)}:{line} imports {name}")
     assert not wrong, "\n".join(wrong)
 
@@ -287,8 +332,41 @@ def _graph(modules: Mapping[str, Path]) -> Graph:
 
 
 @cache
+def _paths() -> dict[str, Path]:
+    return {k: v for name, root in SOURCES.items() for k, v in _modules(name, root).items()}
+
+
+@cache
 def _all() -> Graph:
-    return _graph({k: v for name, root in SOURCES.items() for k, v in _modules(name, root).items()})
+    return _graph(_paths())
+
+
+def _is_addon(module: str) -> bool:
+    return ".addons." in module or module.startswith(FIXTURE)
+
+
+def _is_assembly(module: str) -> bool:
+    return _relative(_paths()[module]).startswith(ASSEMBLY)
+
+
+def test_the_core_imports_no_addon() -> None:
+    found = {
+        _relative(_paths()[name]): addons
+        for name, imported in _all().items()
+        if not (_is_addon(name) or _is_assembly(name) or name.startswith("pegel_bench"))
+        and (addons := sorted(filter(_is_addon, imported)))
+    }
+    new = {path: addons for path, addons in found.items() if path not in NOT_YET_SEPARATED}
+    assert not new, "let the add-on plug in through a registry or an interface"
+    assert not NOT_YET_SEPARATED - found.keys(), "separated now: take them off the list"
+
+
+def _without_plugging_in(graph: Graph) -> Graph:
+    """Without the imports of add-ons by others: add-ons are above the folders that they extend."""
+    return {
+        name: imported if _is_addon(name) else {other for other in imported if not _is_addon(other)}
+        for name, imported in graph.items()
+    }
 
 
 def _circle(graph: Graph) -> str | None:
@@ -329,7 +407,7 @@ def _parent(name: str, depth: int) -> str:
 @pytest.mark.parametrize("depth", [1, 2])
 def test_folders_do_not_import_each_other_in_a_circle(depth: int) -> None:
     """So that a package can be read from the top down, one folder after another."""
-    found = _circle(_folders(_all(), depth))
+    found = _circle(_folders(_without_plugging_in(_all()), depth))
     assert found is None, f"what each needs belongs below both: {found}"
 
 

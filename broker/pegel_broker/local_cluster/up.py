@@ -27,7 +27,7 @@ from pegel_broker.node.server_command import (
     log_level_option,
     until_eof_option,
 )
-from pegel_tools.cli.schemas import chosen_registry, schema_registry_option
+from pegel_tools.addons.schemas.option import chosen_registry, schema_registry_option
 from pegel_tools.cli.value_types import Directory
 
 

@@ -8,10 +8,10 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 
 from pegel.addons.queues.offsets import set_start_offsets, share_positions
+from pegel.addons.queues.progress import share_progress
 from pegel.admin.base import AdminBase, soon_known
 from pegel.admin.describe_groups import SHARE, describe_at
 from pegel.admin.lag import oldest_unread
-from pegel.admin.share_groups import share_progress
 from pegel.admin.types import (
     GroupActivity,
     GroupDescription,

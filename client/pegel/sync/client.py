@@ -9,7 +9,11 @@ from contextlib import suppress
 from dataclasses import replace
 from types import TracebackType
 
+from pegel.addons.locks.sync.election import Election
+from pegel.addons.locks.sync.lock import Lock
+from pegel.addons.locks.sync.state import State
 from pegel.addons.queues.job import Job
+from pegel.addons.queues.sync import Queue
 from pegel.addons.queues.worker import StopEvent
 from pegel.client import AsyncClient
 from pegel.config import (
@@ -33,12 +37,8 @@ from pegel.security.credentials import Credentials
 from pegel.security.tls import Tls
 from pegel.sync.admin import Admin
 from pegel.sync.consumer import Consumer
-from pegel.sync.election import Election
-from pegel.sync.lock import Lock
 from pegel.sync.portal import Portal
 from pegel.sync.producer import Producer
-from pegel.sync.queue import Queue
-from pegel.sync.state import State
 from pegel.types import (
     Headers,
     K,

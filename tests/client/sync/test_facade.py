@@ -10,9 +10,9 @@ from concurrent.futures import Future
 import pytest
 
 from dev.generate.facade import (
+    CLIENT,
     FACADES,
     LEFT_OUT,
-    TARGET,
     TYPES,
     formatted,
     generate,
@@ -21,6 +21,9 @@ from dev.generate.facade import (
 from pegel.addons.locks.election import Election as AsyncElection
 from pegel.addons.locks.lock import Lock as AsyncLock
 from pegel.addons.locks.state import State as AsyncState
+from pegel.addons.locks.sync.election import Election
+from pegel.addons.locks.sync.lock import Lock
+from pegel.addons.locks.sync.state import State
 from pegel.admin.admin import Admin as AsyncAdmin
 from pegel.client import AsyncClient
 from pegel.consumer.consumer import Consumer as AsyncConsumer
@@ -29,11 +32,8 @@ from pegel.producer.producer import Producer as AsyncProducer
 from pegel.sync.admin import Admin
 from pegel.sync.client import Client
 from pegel.sync.consumer import Consumer
-from pegel.sync.election import Election
-from pegel.sync.lock import Lock
 from pegel.sync.portal import Portal
 from pegel.sync.producer import Producer
-from pegel.sync.state import State
 from pegel.types import TopicPartition
 from tests.client.sync.served import served
 
@@ -52,7 +52,7 @@ CONSTRUCTORS = {"__init__"}
 
 @pytest.mark.parametrize("facade", FACADES, ids=lambda f: f.name)
 def test_the_files_are_as_generated(facade) -> None:  # type: ignore[no-untyped-def]
-    path = TARGET / facade.target
+    path = CLIENT / facade.target
     assert formatted(generate(facade), path) == path.read_text(), "run `make facade`"
 
 

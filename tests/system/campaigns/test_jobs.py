@@ -19,7 +19,7 @@ from dev.campaigns.jobs.guide import save_files, survive_outage
 from dev.campaigns.jobs.judge import problems
 from dev.support.processes import WAIT
 from pegel.testing.suite.kafka import Kafka
-from pegel_tools.cli.work import work
+from pegel_tools.addons.queues.work_command import work
 
 # Says that it has begun a job, and finishes it when its input ends. Signals are for the worker:
 # they still end a child, and the child's do not stop the worker.

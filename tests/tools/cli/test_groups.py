@@ -10,10 +10,10 @@ import pytest
 from dev.support.fake_broker import FakeCluster
 from pegel.admin.types import GroupDescription, GroupMember, PartitionLag
 from pegel.errors import PegelError
+from pegel.producer.lines import JsonLines, PlainLines
 from pegel.protocol.record_batch import decode_batch, encode_batch
 from pegel.types import TopicPartition
 from pegel_tools.cli.groups import _print_group
-from pegel_tools.cli.lines import JsonLines, PlainLines
 from pegel_tools.cli.times import show_seconds
 from tests.tools.cli.harness import pegel, run, start
 

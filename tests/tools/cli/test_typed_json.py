@@ -8,7 +8,7 @@ import random
 import pytest
 
 from pegel.errors import PegelError
-from pegel_tools.cli.lines import JsonLines, PlainLines
+from pegel.producer.lines import JsonLines, PlainLines
 
 
 def _values(*lines: str) -> list[bytes | None]:

@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Literal, NamedTuple
 import click
 
 from pegel.runtime.untrusted_text import visible_json
+from pegel_tools.addons.schemas.option import schema_registry_option, schemas_at
 from pegel_tools.cli.options import (
     arguments_checked,
     cluster_options,
@@ -22,7 +23,6 @@ from pegel_tools.cli.options import (
     run,
 )
 from pegel_tools.cli.output import echo, put_bytes
-from pegel_tools.cli.schemas import schema_registry_option, schemas_at
 from pegel_tools.cli.value_types import PARTITION, TIME
 
 if TYPE_CHECKING:

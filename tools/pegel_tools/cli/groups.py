@@ -10,13 +10,13 @@ from typing import TYPE_CHECKING, Unpack
 import click
 
 from pegel.runtime.plurals import counted, no_partition
+from pegel_tools.addons.queues.group_tables import print_share_group
 from pegel_tools.cli.configs import ConfigOptions, config_options, show_configs
 from pegel_tools.cli.deleting import delete_each
 from pegel_tools.cli.group import Group
 from pegel_tools.cli.login import as_seen
 from pegel_tools.cli.options import cluster_options, connect, json_option
 from pegel_tools.cli.output import echo, highlight, print_json, print_table
-from pegel_tools.cli.share_group import print_share_group
 from pegel_tools.cli.times import show_seconds
 from pegel_tools.cli.value_types import PAST_TIME
 

@@ -9,9 +9,9 @@ from collections import deque
 from typing import TYPE_CHECKING, NamedTuple
 
 from pegel.errors import BrokerError, DeliveryTimeoutError, PegelError, RecordTooLargeError
+from pegel.producer.lines import Columns, Split, WrongLineError
 from pegel.runtime.plurals import counted, span
 from pegel_tools.cli.input_lines import InputLines
-from pegel_tools.cli.lines import Columns, Split, WrongLineError
 from pegel_tools.cli.options import arguments_checked
 from pegel_tools.cli.output import echo, print_json, show_progress
 

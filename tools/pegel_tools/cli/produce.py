@@ -10,8 +10,8 @@ from typing import Literal, cast
 
 import click
 
+from pegel.producer.lines import JsonLines, PlainLines, Split
 from pegel_tools.cli.input_lines import BYTES, InputLines
-from pegel_tools.cli.lines import JsonLines, PlainLines, Split
 from pegel_tools.cli.options import (
     cluster_options,
     connect,

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Unpack
 import click
 
 from pegel.runtime.plurals import counted
+from pegel_tools.addons.queues.dead_letters.command import dead_letters
 from pegel_tools.cli.configs import (
     ConfigOptions,
     change_options,
@@ -15,7 +16,6 @@ from pegel_tools.cli.configs import (
     parse_changes,
     show_configs,
 )
-from pegel_tools.cli.dead_letters import dead_letters
 from pegel_tools.cli.deleting import delete_each
 from pegel_tools.cli.group import Group
 from pegel_tools.cli.login import as_seen

@@ -10,8 +10,8 @@ from dataclasses import dataclass, field
 from typing import NamedTuple, TypeVar
 
 from pegel.addons.queues.offsets import SharePosition, share_positions
+from pegel.addons.queues.progress import share_progress
 from pegel.admin.describe_groups import SHARE, describe_at
-from pegel.admin.share_groups import share_progress
 from pegel.admin.types import ShareProgress
 from pegel.cluster.cluster import Cluster
 from pegel.cluster.coordinator import Coordinator

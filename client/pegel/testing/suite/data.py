@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import json
 
+from pegel.producer.lines import Columns, JsonLines, PlainLines
 from pegel.runtime.parsing.tables import read_table
 from pegel.runtime.untrusted_text import Utf8Stream
-from pegel_tools.cli.lines import Columns, JsonLines, PlainLines
 
 TABLES = (".csv", ".tsv")
 # The whole file is held in memory, several times over.

@@ -12,7 +12,7 @@ import resource, sys
 resource.setrlimit(resource.RLIMIT_AS, (1 << 30, 1 << 30))
 resource.setrlimit(resource.RLIMIT_CPU, (20, 20))
 from datetime import UTC, datetime
-from pegel_tools.cli.lines import JsonLines
+from pegel.producer.lines import JsonLines
 from pegel.errors import PegelError
 from pegel.runtime.parsing.addresses import parse_address
 from pegel.runtime.parsing.sizes import parse_size

@@ -15,7 +15,7 @@ from confluent_kafka import Producer
 
 pytestmark = pytest.mark.process
 
-COMMAND = "from pegel.testing.suite.command import testing; testing()"
+COMMAND = "from pegel_tools.addons.fixture.command import testing; testing()"
 
 
 @pytest.fixture(scope="module")

@@ -13,10 +13,10 @@ from click.testing import CliRunner, Result
 from pegel.protocol.record_batch.batch import read_header, write_header
 from pegel.protocol.record_batch.control import EndMarker, encode_marker
 from pegel.protocol.record_batch.encode import encode_batch
+from pegel_tools.addons.backups.command import backup
 from pegel_tools.addons.backups.log_folders import examine, find_folders
 from pegel_tools.addons.backups.restore import restore
 from pegel_tools.addons.backups.stores import open_store
-from pegel_tools.cli.backup import backup
 from tests.tools.addons.backups.cluster import new_cluster, records_of
 
 STRAY = f".{1:032x}-stray"

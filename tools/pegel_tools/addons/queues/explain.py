@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
 
-from pegel.admin.queue_start import describe_skipped
+from pegel.addons.queues.start import describe_skipped
 from pegel.admin.types import (
     GroupActivity,
     GroupDescription,

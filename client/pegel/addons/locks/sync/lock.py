@@ -5,7 +5,7 @@ from __future__ import annotations
 from types import TracebackType
 
 from pegel.addons.locks.lock import Lock as AsyncLock
-from pegel.sync.ownership import Ownership
+from pegel.addons.locks.sync.ownership import Ownership
 from pegel.sync.portal import Portal
 
 

@@ -7,7 +7,7 @@ from types import TracebackType
 
 from pegel.addons.locks.election import Election as AsyncElection
 from pegel.addons.locks.election import Leader
-from pegel.sync.ownership import Ownership
+from pegel.addons.locks.sync.ownership import Ownership
 from pegel.sync.portal import Portal
 
 

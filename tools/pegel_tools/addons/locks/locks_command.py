@@ -26,8 +26,8 @@ from pegel_tools.cli.value_types import SECONDS, WAIT, Typed
 if TYPE_CHECKING:
     from pegel.addons.locks.ownership import Ownership
     from pegel.client import AsyncClient
+    from pegel_tools.addons.locks.locked_command import LockedCommand
     from pegel_tools.addons.locks.waiting import LockQueue, Place
-    from pegel_tools.cli.locked_command import LockedCommand
 
 # `run --once` writes its label to a key that begins with the lock's name.
 _DONE = "/done"
@@ -186,7 +186,7 @@ async def run_command(
     pegel locks run nightly --once "$(date +%F)" -- ./write-report     on all hosts: one runs it
     pegel locks run nightly --wait 0 --busy-code 0 -- ./write-report   skip if it still runs
     """
-    from pegel_tools.cli.locked_command import BY_SIGNAL, LockedCommand, check_command
+    from pegel_tools.addons.locks.locked_command import BY_SIGNAL, LockedCommand, check_command
 
     if once == "":  # as of an unset variable
         raise click.BadParameter(

@@ -11,9 +11,9 @@ import click
 from click.core import ParameterSource
 
 from pegel.runtime.parsing.addresses import address_here, write_address
+from pegel_tools.addons.schemas.option import schema_registry_option, schemas_at
 from pegel_tools.cli.options import cluster_options, connect, fail, run
 from pegel_tools.cli.output import echo
-from pegel_tools.cli.schemas import schema_registry_option, schemas_at
 from pegel_tools.cli.signals import ending_signals
 from pegel_tools.cli.value_types import LISTENING
 

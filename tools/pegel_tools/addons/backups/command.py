@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, TypeVar
 import click
 
 from pegel.runtime.plurals import counted
+from pegel_tools.addons.backups.salvage_report import report_salvaged
 from pegel_tools.cli.carrying import pace_text
 from pegel_tools.cli.group import Group
 from pegel_tools.cli.options import (
@@ -25,7 +26,6 @@ from pegel_tools.cli.options import (
 )
 from pegel_tools.cli.output import echo, print_json, print_table, show_progress
 from pegel_tools.cli.rates import size_text
-from pegel_tools.cli.salvage_report import report_salvaged
 from pegel_tools.cli.value_types import PAST_TIME, RATE, Directory
 
 if TYPE_CHECKING:
@@ -336,7 +336,7 @@ def restore(
     from pegel.errors import PegelError
     from pegel_tools.addons.backups.plan import RestoreRefusedError
     from pegel_tools.addons.backups.restore import carry_out, check
-    from pegel_tools.cli.restore_report import report_plan, report_restored
+    from pegel_tools.addons.backups.restore_report import report_plan, report_restored
 
     if new_name is not None and len(set(topics)) != 1:
         raise click.UsageError("--as needs exactly one --topic")

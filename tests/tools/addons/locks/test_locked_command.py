@@ -15,7 +15,7 @@ import pytest
 import pegel
 from dev.support.processes import PATIENT, until
 from pegel.testing import LocalCluster
-from pegel_tools.cli.locked_command import LockedCommand
+from pegel_tools.addons.locks.locked_command import LockedCommand
 from tests.tools.cli import harness
 
 pytestmark = pytest.mark.process

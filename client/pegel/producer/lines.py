@@ -10,7 +10,7 @@ from typing import NamedTuple
 
 from pegel.errors import PegelError
 from pegel.runtime.parsing.times import parse_date, to_milliseconds
-from pegel_tools.cli.typed_json import Typed, elements, members
+from pegel.runtime.parsing.typed_json import Typed, elements, members
 
 Headers = Sequence[tuple[str, bytes | None]]
 

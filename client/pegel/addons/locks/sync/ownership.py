@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from pegel.addons.locks.ownership import Ownership as AsyncOwnership
-from pegel.sync.loss import Loss
+from pegel.addons.locks.sync.loss import Loss
 from pegel.sync.portal import Portal
 
 

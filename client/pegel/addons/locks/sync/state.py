@@ -15,7 +15,7 @@ from pegel.addons.locks.entries import (
     StateSnapshot,
 )
 from pegel.addons.locks.state import State as AsyncState
-from pegel.sync.ownership import Ownership
+from pegel.addons.locks.sync.ownership import Ownership
 from pegel.sync.portal import Portal
 
 
