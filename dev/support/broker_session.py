@@ -97,7 +97,6 @@ class Session:
         self.resigned: tuple[m.HandOver, ...] = ()
         self.stalled = 0.0
         self.untold = False
-        self.reads_state = False
         self.wanted: list[tuple[Wanted, ...]] = []
         self.ends: tuple[LogEnd, ...] = ()
         # The images of this process's controller, by index and term of the entry.
@@ -117,7 +116,6 @@ class Session:
             lambda: self.untold,
             log_ends=self._log_ends,
             image_at=lambda index, term: self.images.get((index, term)),
-            reads_state=lambda: self.reads_state,
         )
 
     def _on_lost(self) -> None:

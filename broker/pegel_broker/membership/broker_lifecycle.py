@@ -7,7 +7,7 @@ import logging
 import uuid
 from collections import deque
 from collections.abc import Awaitable, Callable
-from contextlib import nullcontext, suppress
+from contextlib import suppress
 
 from pegel.errors import error_name
 from pegel.protocol.errors import ErrorCode
@@ -16,7 +16,6 @@ from pegel.runtime.log_events import Event
 from pegel.runtime.ticks import next_tick
 from pegel.runtime.timeouts import BroadcastEvent, end_tasks
 from pegel_controller.metadata import MetadataDelta, MetadataImage, decode_records, decode_snapshot
-from pegel_controller.metadata.wire import Wire
 from pegel_controller.rpc import messages as m
 from pegel_controller.rpc.channel import ControllerChannel, ControllerUnavailableError
 from pegel_controller.rpc.framing import RpcError, RpcRefusedError
@@ -45,9 +44,7 @@ HEARTBEAT_TIMEOUT_MAX = 4.800
 DISK_STALL_MAX = 10.0
 METADATA_WAIT_MS = 10_000
 METADATA_TIMEOUT = 15.0
-# While nobody reads shared state here, its changes may be collected for this long.
-VALUES_WAIT_MS = 10
-# Seconds. A controller that follows the log learns of a commit with the next heartbeat.
+# Seconds. A controller that follows the log may learn of a commit later than its broker.
 SETTLED_AFTER = 3.0
 KNOWN_MAX = 20
 
@@ -68,8 +65,8 @@ class BrokerSession:
     whether it has no room for records. ``holds_back()`` says whether the controller must learn
     something before it may elect this broker. ``unreachable()`` returns the nodes that do not
     respond to this one. ``image_at(index, term)`` returns the image after a metadata entry if this
-    process already has it. ``reads_state()`` says whether clients of this broker read or watch
-    shared state, ``is_loading()`` whether its standby coordinators are still replaying their logs.
+    process already has it. ``is_loading()`` says whether its standby coordinators are still
+    replaying their logs.
     ``on_failed(reason)`` is called if the session cannot continue.
     """
 
@@ -92,7 +89,6 @@ class BrokerSession:
         image_at: Callable[[int, int], MetadataImage | None] = lambda _index, _term: None,
         unreachable: Callable[[], tuple[int, ...]] = lambda: (),
         disk_timeout: float = DISK_STALL_MAX,
-        reads_state: Callable[[], bool] = lambda: True,
         is_loading: Callable[[], bool] = lambda: False,
     ) -> None:
         self.image = MetadataImage()
@@ -117,8 +113,6 @@ class BrokerSession:
         self._acknowledge = acknowledge
         self._image_at = image_at
         self._unreachable = unreachable
-        self._reads_state = reads_state
-        self._unhurried: asyncio.Timeout | None = None  # ends a fetch that collects shared state
         # By how much this broker's wall clock is ahead of the active controller's, at least.
         self.clock_ahead_ms = 0
         # For recent heartbeats: when the response arrived, and the metadata index at that time.
@@ -138,7 +132,6 @@ class BrokerSession:
         self._woken = False
         self._wakeup = BroadcastEvent()  # ends the wait for the next heartbeat
         self._tasks: list[asyncio.Task[None]] = []
-        self._has_ended = False
         self._heartbeat_timeout = HEARTBEAT_TIMEOUT
         self.on_failed: Callable[[str], None] = lambda _reason: None
         # Called again and again while no controller responds.
@@ -194,14 +187,12 @@ class BrokerSession:
 
     def _fail(self, what: str, error: BaseException) -> None:
         _log.critical(what, exc_info=error)
-        self._has_ended = True
         for other in self._tasks:
             other.cancel()
         self._on_lost()
         self.on_failed(f"{what}: {type(error).__name__}: {error}")
 
     async def close(self) -> None:
-        self._has_ended = True
         await end_tasks(self._tasks)
 
     def wake(self) -> None:
@@ -388,59 +379,24 @@ class BrokerSession:
 
     # -- metadata
 
-    def hurry(self) -> None:
-        """A client reads shared state: replace a fetch for which changes are collected."""
-        unhurried, self._unhurried = self._unhurried, None
-        if unhurried is not None:
-            unhurried.reschedule(0.0)
-
-    def on_state_changed(self, image: MetadataImage) -> None:
-        """The controller of this node has committed that: watches need not wait for the fetch."""
-        known = self.image
-        if (
-            self._reads_state()
-            and self._fetched is known
-            and image.index > known.index
-            and image.is_same_but_state(known)
-            and not self._has_ended
-        ):
-            self._fetched = image
-            try:
-                self._adopt(image)
-            except Exception as error:
-                self.on_untaken(error)
-
     async def _follow(self) -> None:
         while True:
-            asked_with = self._fetched
+            request = m.MetadataFetchRequest(
+                broker_id=self._registration.broker_id,
+                from_index=self._fetched.index,
+                max_wait_ms=METADATA_WAIT_MS,
+                applied_index=self.applied_index,
+            )
             try:
-                response = await self._fetch()
-            except (ControllerUnavailableError, TimeoutError):
+                response = await self._channel.call("metadata_fetch", request, METADATA_TIMEOUT)
+            except ControllerUnavailableError:
                 continue
             except (RpcError, RpcRefusedError) as error:
                 _log.info("cannot fetch metadata: %s", error)
                 await asyncio.sleep(EAGER_INTERVAL)
                 continue
             assert isinstance(response, m.MetadataFetchResponse)
-            # A snapshot may be older than what ``on_state_changed`` has applied in the meantime.
-            if response.snapshot is None or self._fetched is asked_with:
-                self._take(response)
-
-    async def _fetch(self) -> Wire:
-        """Raises RpcError; TimeoutError after ``hurry``."""
-        is_read = self._reads_state()
-        request = m.MetadataFetchRequest(
-            self._registration.broker_id,
-            self._fetched.index,
-            METADATA_WAIT_MS,
-            applied_index=self.applied_index,
-            values_wait_ms=0 if is_read else VALUES_WAIT_MS,
-        )
-        try:
-            async with nullcontext() if is_read else asyncio.timeout(None) as self._unhurried:
-                return await self._channel.call("metadata_fetch", request, METADATA_TIMEOUT)
-        finally:
-            self._unhurried = None
+            self._take(response)
 
     def _take(self, response: m.MetadataFetchResponse) -> None:
         new = self._fetched

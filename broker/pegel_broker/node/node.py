@@ -465,7 +465,6 @@ class Node:
             on_connected=self._on_controller,
             on_refused_hello=self._on_refused,
             secrets=self._secrets,
-            call_here=self.controller.call_here if self.controller else None,
             log_id=self._log_id,
         )
         self.channel.start()
@@ -528,15 +527,11 @@ class Node:
             self.controller.image_at if self.controller else lambda _index, _term: None,
             self._unreachable,
             config.number_at_start("broker.disk.timeout.ms") / 1000,
-            self.broker.state.is_read,
             self.broker.coordinators.is_loading,
         )
         self.replicas.pending_replicas.on_all_here = self.session.wake
         self.replicas.pending_replicas.on_failed = self.session.on_untaken
-        self.broker.state.hurry = self.session.hurry
         if self.controller is not None:
-            self.controller.on_state_changed = self.session.on_state_changed
-            self.broker.state.begin_here = self.controller.requests.begin
             self.controller.on_suspicion = self.broker.state.small_reads.pause
         self.session.start()
         self.session.on_failed = self._fail

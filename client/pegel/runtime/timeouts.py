@@ -4,8 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Coroutine, Iterable
-from contextvars import Context, copy_context
-from typing import Any, Self, TypeVar
+from typing import Any, TypeVar
 
 T = TypeVar("T")
 
@@ -59,34 +58,6 @@ def refuse(future: asyncio.Future[T], error: Exception) -> None:
     if not future.done():
         future.set_exception(error)
         future.exception()
-
-
-class PromptWaiter(asyncio.Future[T]):
-    """The task that awaits it continues inside ``set_result``, not in the loop's next iteration.
-
-    So whoever sets the result must be prepared for whatever that task does. If another task sets
-    it, or if there is an error, this is an ordinary future: tasks cannot be nested.
-    """
-
-    _wakeup: tuple[Callable[[Any], object], Context] | None = None
-
-    def add_done_callback(
-        self, callback: Callable[[Self], object], /, *, context: Context | None = None
-    ) -> None:
-        context = copy_context() if context is None else context
-        self._wakeup = callback, context
-        super().add_done_callback(callback, context=context)
-
-    def set_result(self, result: T, /) -> None:
-        wakeup, self._wakeup = self._wakeup, None
-        is_prompt = (
-            wakeup is not None
-            and asyncio.current_task(self.get_loop()) is None
-            and self.remove_done_callback(wakeup[0])
-        )
-        super().set_result(result)
-        if wakeup is not None and is_prompt:
-            wakeup[1].run(wakeup[0], self)
 
 
 class BroadcastEvent:

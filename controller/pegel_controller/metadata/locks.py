@@ -2,11 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Set
 from operator import attrgetter
 
-from pegel.protocol.shared_state import lock_of, prefix_end, queue_prefix
-from pegel_controller.metadata.records import StateChangedRecord, StateRecord
+from pegel.protocol.shared_state import prefix_end, queue_prefix
 from pegel_controller.metadata.shared_state import SharedState, StateEntry
 
 # The topic config that names the lock whose token producers need.
@@ -21,10 +19,3 @@ def owner(state: SharedState, kind: str, name: str) -> StateEntry | None:
     prefix = queue_prefix(kind, name)
     queue = (entry for _, entry in state.entries.items(prefix, prefix_end(prefix)))
     return min(queue, key=attrgetter("create_revision"), default=None)
-
-
-def concerns_locks(record: StateRecord, names: Set[str]) -> bool:
-    """Whether one of these locks may have another owner after this record."""
-    if not names or not isinstance(record, StateChangedRecord):
-        return bool(names)
-    return any(lock_of(key) in names for key, _, _ in record.changes)

@@ -5,19 +5,16 @@ from __future__ import annotations
 import asyncio
 import contextlib
 from collections.abc import Sequence
-from typing import Any
 
 from pegel.protocol.errors import ErrorCode
 from pegel.runtime.clock import Clock
-from pegel.runtime.timeouts import PromptWaiter, refuse
+from pegel.runtime.timeouts import refuse
 from pegel_controller.control.controller import Controller
 from pegel_controller.control.options import ControllerResult
 from pegel_controller.metadata import decode_records, encode_records
 from pegel_controller.metadata.records import (
     EntryTimeRecord,
     Record,
-    StateChangedRecord,
-    StateRecord,
 )
 from pegel_controller.metadata.wire import Wire
 from pegel_controller.node.propagation import MetadataPropagation
@@ -56,8 +53,8 @@ class Leadership:
         self._server = server
         self._spreading = spreading
         self._clock = clock
-        # Requests waiting for a proposed entry to be applied, by its index, and their results.
-        self._waiting: dict[int, list[tuple[asyncio.Future[Any], Wire | None]]] = {}
+        # Requests waiting for a proposed entry to be applied, by its index.
+        self._waiting: dict[int, list[asyncio.Future[None]]] = {}
         self._last_proposed = 0
         # Proposed entries that are not applied yet, by index: the encoded entry, and its records.
         self._proposed: dict[int, tuple[bytes, Sequence[Record]]] = {}
@@ -85,7 +82,7 @@ class Leadership:
         self._proposed.clear()
         waiting, self._waiting = self._waiting, {}
         error = self.not_controller()
-        for waiter, _ in [w for waiters in waiting.values() for w in waiters]:
+        for waiter in [w for waiters in waiting.values() for w in waiters]:
             refuse(waiter, error)
         self._spreading.fail(error)
         for connection in self._server.connections(ROLE_BROKER):
@@ -118,8 +115,7 @@ class Leadership:
                 time = EntryTimeRecord(self._clock.wall_ms(), request_id, answer)
                 records = (time, *result.records)
                 data = encode_records(records)
-                is_urgent = len(records) > 2 or not isinstance(records[1], StateRecord)
-                self._last_proposed = self._raft.propose_nowait(data, is_urgent=is_urgent)
+                self._last_proposed = self._raft.propose_nowait(data)
                 self._proposed[self._last_proposed] = data, records
             except RaftError:
                 # The controller's proposed state now includes records that will never be proposed.
@@ -128,8 +124,6 @@ class Leadership:
                 self.lose()
                 self._raft.step_down()
                 raise self.not_controller() from None
-            if not is_urgent and isinstance(records[1], StateChangedRecord):
-                return self._last_proposed  # no deadline depends on it
         self.arm()
         self._go_on_soon()
         return self._last_proposed
@@ -159,19 +153,15 @@ class Leadership:
         return proposed[1] if proposed and proposed[0] is data else decode_records(data)
 
     def on_applied(self, index: int) -> None:
-        for waiter, result in self._waiting.pop(index, ()):
+        for waiter in self._waiting.pop(index, ()):
             if not waiter.done():
-                waiter.set_result(result)
+                waiter.set_result(None)
 
     async def _committed(self, index: int) -> None:
         if index > self._controller.committed.index:
             waiter: asyncio.Future[None] = asyncio.get_running_loop().create_future()
-            self._waiting.setdefault(index, []).append((waiter, None))
+            self._waiting.setdefault(index, []).append(waiter)
             await waiter
-
-    async def all_committed(self) -> None:
-        """Return once everything proposed so far is applied. Raises RpcRefusedError."""
-        await self._committed(self._last_proposed)
 
     async def record(self, record: Record) -> None:
         """Commit a record that this node adds itself. Raises RpcRefusedError if not active."""
@@ -194,32 +184,6 @@ class Leadership:
             await self.confirm()
         assert result.response is not None
         return result.response
-
-    @property
-    def is_idle(self) -> bool:
-        """Whether this controller is active, and everything that it has proposed is applied."""
-        return self._raft.is_idle and self.active
-
-    def respond_promptly(
-        self, result: ControllerResult, request_id: bytes
-    ) -> asyncio.Future[Wire] | None:
-        """Like ``respond``, if it ``is_idle``: the followers get the entry before this returns.
-
-        None: nothing was proposed, and this controller may have been replaced. The future's task
-        continues while the entry is applied, and cannot get here again from there.
-        """
-        assert result.response is not None
-        waiter: PromptWaiter[Wire] = PromptWaiter(loop=asyncio.get_running_loop())
-        if not result.records:
-            waiter.set_result(result.response)
-            return waiter if self._raft.lease_valid(self._clock.monotonic()) else None
-        try:
-            index = self._propose(result, request_id)
-        except RpcRefusedError:
-            return None
-        self._waiting[index] = [(waiter, result.response)]
-        self._raft.flush()
-        return waiter
 
     async def confirm(self) -> None:
         """Return once it is certain that no other controller was active when this was called.

@@ -18,10 +18,7 @@ MAX_HISTORY = 1_000
 
 
 class MetadataFeed:
-    """Committed entries with an index above ``base``, and the fetches waiting for the next one.
-
-    Entries are urgent unless they only change shared state: those may wait for others.
-    """
+    """Committed entries with an index above ``base``, and the fetches waiting for the next one."""
 
     def __init__(self) -> None:
         self.base = 0
@@ -29,10 +26,8 @@ class MetadataFeed:
         self._entries: deque[MetadataEntry] = deque()
         self._bytes = 0
         self._wakeup = BroadcastEvent()
-        self._urgent_index = 0
-        self._urgent_wakeup = BroadcastEvent()
 
-    def append(self, entry: MetadataEntry, *, is_urgent: bool = True) -> None:
+    def append(self, entry: MetadataEntry) -> None:
         """Add a newly committed entry and wake the fetches that wait for it."""
         self._entries.append(entry)
         self._bytes += len(entry.data)
@@ -42,14 +37,6 @@ class MetadataFeed:
             self._bytes -= len(dropped.data)
             self.base = dropped.index
         self._wakeup.notify_all()
-        if is_urgent:
-            self.hurry()
-
-    def hurry(self) -> None:
-        """All entries so far are urgent."""
-        if self._urgent_index != self.index:
-            self._urgent_index = self.index
-            self._urgent_wakeup.notify_all()
 
     def restart(self, index: int) -> None:
         """Start over after a snapshot at ``index`` has replaced the log."""
@@ -57,7 +44,6 @@ class MetadataFeed:
         self._bytes = 0
         self.base = self.index = index
         self._wakeup.notify_all()
-        self.hurry()
 
     def after(self, index: int, max_bytes: int) -> tuple[MetadataEntry, ...] | None:
         """Entries after ``index``, at least one if there is any; None: too old, or unknown."""
@@ -80,12 +66,3 @@ class MetadataFeed:
         """Return at the next entry, or after ``timeout`` seconds."""
         with suppress(TimeoutError):
             await self._wakeup.wait(timeout)
-
-    async def collect(self, index: int, timeout: float) -> None:
-        """Return once there is an urgent entry after ``index``, or after ``timeout`` seconds.
-
-        Entries that fill a response do not wait for more.
-        """
-        if self._urgent_index <= index and self.index - index < MAX_FETCHED:
-            with suppress(TimeoutError):
-                await self._urgent_wakeup.wait(timeout)

@@ -19,7 +19,6 @@ from pegel.protocol.errors import ErrorCode
 from pegel.runtime import World
 from pegel.runtime.log_events import Event, LogLimit
 from pegel_controller.control.controller import Controller, NotActiveError
-from pegel_controller.control.demanded_locks import DemandedLocks
 from pegel_controller.control.options import ControllerOptions
 from pegel_controller.metadata import (
     MetadataImage,
@@ -27,7 +26,6 @@ from pegel_controller.metadata import (
 )
 from pegel_controller.metadata.features import level_of
 from pegel_controller.metadata.image import SHARED_STATE
-from pegel_controller.metadata.locks import concerns_locks
 from pegel_controller.metadata.log_id import are_different, log_id_of, log_id_record
 from pegel_controller.metadata.records import BrokerFencedRecord
 from pegel_controller.metadata.snapshot import snapshot_pieces
@@ -106,11 +104,7 @@ class ControllerNode:
         self.world = world
         self.stats = ControllerStats(node_id)
         self.feed = MetadataFeed()
-        self._demanded = DemandedLocks()
         self.leader_known = asyncio.Event()  # a controller leads, or has led
-        # While this controller is active, gets the image after each change of shared state, before
-        # anybody else does. It must not raise.
-        self.on_state_changed: Callable[[MetadataImage], None] = lambda _image: None
         # Called when another node may have died.
         self.on_suspicion: Callable[[], None] = lambda: None
         self._wanted_cluster_id = cluster_id
@@ -165,10 +159,8 @@ class ControllerNode:
             self.controller,
             self._leadership,
             spreading,
-            self.feed,
             self._pacing,
             world.clock,
-            self._demanded,
         )
         self.requests = ControllerRequests(
             self.controller,
@@ -223,10 +215,6 @@ class ControllerNode:
         """Counters of its listener; these exclude connections that it opened itself."""
         return self._server.counters
 
-    def call_here(self, method: str, request: Wire) -> asyncio.Future[Wire]:
-        """Serve the broker in this process: see ``RpcServer.call_here``."""
-        return self._server.call_here(method, request)
-
     def on_secrets_changed(self) -> None:
         """Disconnect peers that proved a secret which is no longer valid; they must reconnect."""
         self._server.on_secrets_changed()
@@ -241,12 +229,7 @@ class ControllerNode:
 
         Logs that have an entry with the same index and term are identical up to that entry (Raft,
         section 5.3), so a broker that has followed any controller can continue from this image.
-        It may learn of a commit before this controller does.
         """
-        if index > self.image.index:
-            self.raft.on_committed(index, term)
-            if index > self.image.index:
-                return None
         for at, of, image in reversed(self._recent):
             if at == index and of == term:
                 return image
@@ -291,16 +274,7 @@ class ControllerNode:
     def apply(self, index: int, term: int, data: bytes) -> None:
         records = self._leadership.records_of(index, data)
         before = self.image
-        only = self.controller.replay(records, index)
-        if only is not None:  # no more than this depends on it
-            if self.controller.active:
-                self.on_state_changed(self.image)
-            # The next owner of a lock that a topic demands waits until every broker knows.
-            is_urgent = concerns_locks(only, self._demanded.among(self.image.configs))
-            self.feed.append(m.MetadataEntry(index, term, data), is_urgent=is_urgent)
-            self._leadership.on_applied(index)
-            self._recent.append((index, term, self.image))  # last: freeing the oldest takes time
-            return
+        self.controller.replay(records, index)
         self._recent.append((index, term, self.image))
         if self.image.controllers is not before.controllers:
             self._take_controllers()
@@ -423,7 +397,7 @@ class ControllerNode:
                 ErrorCode.INVALID_REQUEST, f"node {hello.node_id} is not one of the controllers"
             )
 
-    async def serve(self, connection: RpcConnection | None, method: str, request: Wire) -> Wire:
+    async def serve(self, connection: RpcConnection, method: str, request: Wire) -> Wire:
         if not self.active:
             raise self._leadership.not_controller()
         try:

@@ -34,7 +34,6 @@ from pegel_controller.rpc.reassignment_messages import AlterReassignmentsRequest
 from pegel_controller.rpc.recovery_messages import ReportLogEndsRequest
 from pegel_controller.rpc.rights_messages import AlterRightsRequest
 from pegel_controller.rpc.state_messages import (
-    ChangeStateRequest,
     ChangeStateResponse,
     OpenStateSessionResponse,
 )
@@ -114,21 +113,6 @@ class ControllerRequests:
         self._remember(request_id, response)
         return response
 
-    def begin(self, request: ChangeStateRequest) -> asyncio.Future[Wire] | None:
-        """Decide about a change and send it to the followers, if that is possible without waiting.
-
-        The request must have an id. If this returns None, or the future fails or takes too long,
-        ``dispatch`` the same request.
-        """
-        request_id = request.request_id
-        assert request_id
-        if request_id in self._under_way or self._without_effect.get(request_id) is not None:
-            return None
-        begun = self._state.begin(request)
-        if begun is not None and begun.done() and begun.exception() is None:
-            self._remember(request_id, begun.result())
-        return begun
-
     def _remember(self, request_id: bytes, response: Wire) -> None:
         """Keep a response that is not in the log."""
         if self._controller.history.answers.get(request_id) is None and _is_final(response):
@@ -144,7 +128,7 @@ class ControllerRequests:
         answer = controller.history.answers.get(request_id)
         if answer is not None:
             response = response_to(request, answer)
-            await self._everywhere(answer.index, _timeout_of(request))
+            await self._spreading.wait(answer.index, _timeout_of(request))
             if isinstance(request, m.ElectLeadersRequest):
                 return await self._handed_over(response, now + _timeout_of(request))
             return response
@@ -240,9 +224,6 @@ class ControllerRequests:
             await feed.changed(min(request.max_wait_ms / 1000, MAX_METADATA_WAIT))
             if not self._leadership.active:
                 raise self._leadership.not_controller()
-        if request.values_wait_ms > 0 and request.from_index < feed.index:
-            wait = min(request.values_wait_ms / 1000, MAX_METADATA_WAIT)
-            await feed.collect(request.from_index, wait)
         entries = feed.after(request.from_index, request.max_bytes)
         if entries is None:
             image = self._controller.committed
@@ -274,13 +255,8 @@ class ControllerRequests:
         """Respond when every live broker has applied the change, or the time is up."""
         response = await self._leadership.respond(result, request_id=request_id)
         if result.records:
-            await self._everywhere(self._controller.committed.index, _timeout_of(request))
+            await self._spreading.wait(self._controller.committed.index, _timeout_of(request))
         return response
-
-    async def _everywhere(self, index: int, timeout: float) -> None:
-        """Wait until every live broker has applied ``index``, even if it is not urgent."""
-        self._feed.hurry()
-        await self._spreading.wait(index, timeout)
 
     async def _elect(self, request: m.ElectLeadersRequest, request_id: bytes) -> Wire:
         now = self._clock.monotonic()
@@ -299,7 +275,7 @@ class ControllerRequests:
         if not late:
             if response.awaited:
                 left = deadline - self._clock.monotonic()
-                await self._everywhere(self._controller.committed.index, max(0.0, left))
+                await self._spreading.wait(self._controller.committed.index, max(0.0, left))
             return replace(response, awaited=())
         code = ErrorCode.REQUEST_TIMED_OUT
         partitions = tuple(

@@ -36,7 +36,7 @@ class StatePacing:
         """Partitions may need new leaders: leave the processors to that."""
         self._paused_until = self._clock.monotonic() + ELECTION_PAUSE
 
-    def is_open(self, now: float, *, is_crowded: bool = False) -> bool:
+    def _is_open(self, now: float, *, is_crowded: bool) -> bool:
         """Whether a change may be decided now. One that ``is_crowded`` ignores the rate."""
         if now < self._paused_until or self._released:
             return False
@@ -45,7 +45,7 @@ class StatePacing:
     async def turn(self, *, is_crowded: bool = False) -> None:
         """Return when a change may be decided."""
         now = self._clock.monotonic()
-        if self.is_open(now, is_crowded=is_crowded):
+        if self._is_open(now, is_crowded=is_crowded):
             return
         waiter: asyncio.Future[None] = asyncio.get_running_loop().create_future()
         self._waiting.append((now + WAIT_MAX, waiter))

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 from collections.abc import Sequence
 
 from pegel.protocol.errors import ErrorCode
@@ -13,7 +12,6 @@ from pegel_controller.control.options import ControllerResult
 from pegel_controller.metadata.wire import Wire
 from pegel_controller.node.answered import response_to
 from pegel_controller.node.leadership import Leadership
-from pegel_controller.node.metadata_feed import MetadataFeed
 from pegel_controller.node.propagation import MetadataPropagation
 from pegel_controller.node.state_pacing import StatePacing
 from pegel_controller.rpc.framing import RpcRefusedError
@@ -47,38 +45,21 @@ class StateRequests:
         controller: Controller,
         leadership: Leadership,
         spreading: MetadataPropagation,
-        feed: MetadataFeed,
         pacing: StatePacing,
         clock: Clock,
-        demanded: DemandedLocks,
     ) -> None:
         self._controller = controller
         self._leadership = leadership
         self._spreading = spreading
-        self._feed = feed
         self._pacing = pacing
         self._clock = clock
         self._changing = 0
-        self._demanded = demanded
-        self._begun: bytes | None = None  # the id of the last request that ``begin`` took
-
-    def begin(self, request: ChangeStateRequest) -> asyncio.Future[Wire] | None:
-        """The short cut for a new change that has nothing to wait for; None: ``serve`` it."""
-        now, request_id = self._clock.monotonic(), request.request_id
-        if not (self._leadership.is_idle and self._pacing.is_open(now)):
-            return None
-        if self._controller.history.state_answers.get(request_id) is not None:
-            return None
-        self._begun = request_id
-        result = self._controller.change_state(now, request)
-        return self._leadership.respond_promptly(result, request_id)
+        self._demanded = DemandedLocks()
 
     async def serve(self, request: StateRequest, request_id: bytes) -> Wire:
         now, controller = self._clock.monotonic(), self._controller
         match request:
             case ChangeStateRequest():
-                if request_id == self._begun:  # its response is only remembered with its commit
-                    await self._leadership.all_committed()
                 # Before anything is looked up: another controller may be active in the meantime.
                 await self._pacing.turn(is_crowded=request.is_crowded)
                 now = self._clock.monotonic()
@@ -125,7 +106,6 @@ class StateRequests:
         """Everything committed before the request is at most at the index in the response."""
         await self._confirmed(ConfirmStateResponse())
         index = self._controller.committed.index
-        self._feed.hurry()  # a read waits for it
         if await self._is_everywhere(request.everywhere, index):
             return ConfirmStateResponse(index=index)
         error = ErrorCode.REQUEST_TIMED_OUT

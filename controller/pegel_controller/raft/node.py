@@ -151,7 +151,7 @@ class RaftNode:
         """The latest time at which ``tick`` must be called."""
         state = self._role.state
         if isinstance(state, Leader):
-            return min(state.heartbeat_at, state.transfer_deadline, state.catch_up_at)
+            return min(state.heartbeat_at, state.transfer_deadline)
         return state.deadline
 
     def tick(self, now: float) -> None:
@@ -172,8 +172,6 @@ class RaftNode:
                 self._election.campaign(now, pre_vote=False, transfer=True)
                 return
             leader.end_transfer()
-        if now >= leader.catch_up_at:
-            leader.catch_up_at = float("inf")  # the next Ready has the entries
         if now >= leader.heartbeat_at:
             self._replication.on_heartbeat_due(leader, now)
             self._name_directories(now)
@@ -231,12 +229,6 @@ class RaftNode:
         elif isinstance(state, Follower) and state.leader_id == peer:
             self._role.on_leader_lost(now)
 
-    def on_committed(self, index: int, term: int, now: float) -> None:
-        """This entry is committed. If the log has it, everything before it is the same (5.3)."""
-        self._now = now
-        if index > self.log.commit_index and self.log.term_at(index) == term:
-            self.log.commit_to(index)
-
     # -- requests
 
     def _leader(self) -> Leader:
@@ -252,18 +244,11 @@ class RaftNode:
             raise NotLeaderError(leader.transfer_to)
         return leader
 
-    def propose(self, data: bytes, now: float, *, is_urgent: bool = True) -> int:
-        """Append a command and return its index. Raises NotLeaderError (also during a transfer).
-
-        Unless it ``is_urgent``, only a quorum may get it at once (``Replication.flush``).
-        """
+    def propose(self, data: bytes, now: float) -> int:
+        """Append a command and return its index. Raises NotLeaderError (also during a transfer)."""
         self._now = now
-        leader = self._free_leader()
-        index = self._server.append_own(EntryKind.COMMAND, data)
-        if not is_urgent:
-            run = leader.unhurried
-            leader.unhurried = range(run.start if run.stop == index else index, index + 1)
-        return index
+        self._free_leader()
+        return self._server.append_own(EntryKind.COMMAND, data)
 
     def propose_membership(self, voters: Sequence[int], learners: Sequence[int], now: float) -> int:
         """Change at most one voter. A new voter votes with the directory that it answers from.

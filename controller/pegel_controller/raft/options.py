@@ -31,8 +31,6 @@ class RaftOptions:
     vote_wait_max: float = 5.0
     # A leader whose own sync takes longer steps down. Until then, it commits by the others' disks.
     disk_stall_max: float = 10.0
-    # Followers that a quorum did not need get entries that are not urgent at most this often.
-    spare_interval: float = 0.020
     append_bytes_max: int = 1 << 20
     inflight_messages_max: int = 64
     inflight_bytes_max: int = 8 << 20

@@ -28,7 +28,6 @@ class Progress:
     caught_up_at: float = float("-inf")  # when it last had everything that its leader has
     acknowledged_sequence: int = 0  # newest round (read_sequence) that it has answered
     commit_sent: int = 0
-    is_spare: bool = False  # it has a vote, but the others were faster at the last commit
     snapshot_index: int = 0
     snapshot_offset: int = 0
     inflight: deque[tuple[int, int]] = field(default_factory=deque)  # last index, bytes

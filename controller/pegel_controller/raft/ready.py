@@ -90,9 +90,8 @@ class Ready:
        only show that a server is alive, such as responses to heartbeats.
     2. Restore ``snapshot``; apply ``committed`` in order; call ``on_applied(index)``. A quorum has
        these entries on disk. This node's disk may still lack them, because a crash also loses the
-       applied state. Resolve ``reads`` once their index is applied. Without a snapshot, this step
-       may also come after the other ones, but before that of the next Ready. If more is committed
-       than one Ready holds, take the next one soon.
+       applied state. Resolve ``reads`` once their index is applied. If more is committed than one
+       Ready holds, take the next one soon.
     3. Make durable, in this order: ``snapshot`` (then drop log entries up to its index);
        ``truncate_from`` (drop the entries from that index on); ``entries``; ``hard_state``. One
        sync may cover them all. Without ``must_sync``, only the commit index changed: no sync is

@@ -60,42 +60,13 @@ class Replication:
         self._rounds.release_reads(leader)
 
     def flush(self, leader: Leader, now: float) -> None:
-        """Send each follower what it lacks, as far as its window allows.
-
-        That an entry is committed can wait for the next message, at the latest a heartbeat. Brokers
-        hear of it at once, and tell the controller of their own node, if there is one
-        (``on_committed``). A committed membership cannot wait: this leader may be about to leave.
-
-        While entries that are not urgent follow each other quickly, only the followers that made
-        the last commit get each at once. The spare ones get them in batches, for which they sync
-        once. Each batch goes out with a new entry, so the fastest followers are found anew; and if
-        one of these stalls, a commit is late by at most ``spare_interval``.
-        """
+        """Send each follower the entries and the commit index that it lacks, within its window."""
         if leader.round_pending:
             self.begin_round(leader, now)
-        spares = now < leader.spared_until
-        later = now + self._options.spare_interval
-        if not spares:
-            leader.catch_up_at = float("inf")
         for peer, progress in leader.progress.items():
-            may_wait = progress.is_spare and self._lacks_only_unhurried(leader, progress)
-            if may_wait and spares:
-                leader.catch_up_at = min(leader.catch_up_at, later)
-            elif may_wait:
-                leader.spared_until = later
-            self._flush_peer(leader, peer, progress, with_entries=not (may_wait and spares))
+            self._flush_peer(leader, peer, progress)
 
-    def _lacks_only_unhurried(self, leader: Leader, progress: Progress) -> bool:
-        return (
-            progress.next_index in leader.unhurried
-            and self._server.log.last_index in leader.unhurried
-            and progress.state is ProgressState.REPLICATE
-            and leader.transfer_to is None
-        )
-
-    def _flush_peer(
-        self, leader: Leader, peer: int, progress: Progress, *, with_entries: bool
-    ) -> None:
+    def _flush_peer(self, leader: Leader, peer: int, progress: Progress) -> None:
         options, log = self._options, self._server.log
         if (
             progress.next_index <= log.snapshot_index
@@ -106,14 +77,12 @@ class Replication:
             if not progress.waiting:
                 self._send_chunk(peer, progress)
             return
-        while with_entries and progress.next_index <= log.last_index and not progress.waiting:
+        while progress.next_index <= log.last_index and not progress.waiting:
             full = len(progress.inflight) >= options.inflight_messages_max
             if full or progress.inflight_bytes >= options.inflight_bytes_max:
                 return
             self._send_append(leader, peer, progress)
-        members_since = self._server.memberships.newest_index
-        tells_members = progress.commit_sent < members_since <= log.commit_index
-        if progress.state is ProgressState.REPLICATE and tells_members:
+        if progress.state is ProgressState.REPLICATE and progress.commit_sent < log.commit_index:
             self._send_append(leader, peer, progress, empty=True)
         elif progress.state is ProgressState.PROBE and not progress.waiting:
             self._send_append(leader, peer, progress, empty=True)
@@ -250,12 +219,6 @@ class Replication:
         # Entries of older terms are only committed along with one of the current term (5.4.2).
         if index > commit and server.log.term_at(index) == server.term:
             server.log.commit_to(index)
-            members = server.memberships.newest
-            for peer, progress in leader.progress.items():
-                # Learners and new directories must catch up before they get a vote.
-                progress.is_spare = progress.match_index < index and members.is_voter(
-                    peer, progress.directory or b""
-                )
             self._rounds.release_reads(leader)
 
     # -- membership and transfers

@@ -71,7 +71,6 @@ class RaftRunner:
         self._unsaved: list[Ready] = []
         self._syncing = False
         self._sync_began = 0.0
-        self._unapplied: Ready | None = None
         self._waiting = Waiting()
         self._told: tuple[int | None, int, bool] = (None, 0, False)
         self._awake_since = float("-inf")  # when this process last continued after a standstill
@@ -94,11 +93,6 @@ class RaftRunner:
     def is_leader(self) -> bool:
         """Whether it leads and has applied an entry of its own term."""
         return bool(self._node and not self._closed and self._node.is_leader)
-
-    @property
-    def is_idle(self) -> bool:
-        """Whether the whole log is applied; false while an entry is being applied."""
-        return self._node is not None and self._applied_index == self._node.log.last_index
 
     def lease_valid(self, now: float) -> bool:
         """Whether a quorum was heard within the minimum election timeout before ``now``."""
@@ -205,10 +199,8 @@ class RaftRunner:
 
     # -- requests
 
-    def propose_nowait(self, data: bytes, *, is_urgent: bool = True) -> int:
+    def propose_nowait(self, data: bytes) -> int:
         """Append and return the index at once; ``apply`` reports the commit.
-
-        ``is_urgent``: see ``RaftNode.propose``.
 
         Raises:
             NotLeaderError: this node does not lead.
@@ -218,14 +210,10 @@ class RaftRunner:
         if node.log.last_index - node.log.commit_index >= self._options.pending_proposals_max:
             raise RaftError("too many proposals are waiting for a quorum")
         now = self._world.clock.monotonic()
-        index = node.propose(data, now, is_urgent=is_urgent)
+        index = node.propose(data, now)
         self.stats.on_proposed(index, now)
         self._schedule_pump()
         return index
-
-    def flush(self) -> None:
-        """Send what was proposed now, instead of waiting for this iteration's other proposals."""
-        self._pump()
 
     async def propose(self, data: bytes) -> int:
         """Return the entry's index once it is committed and applied on this node.
@@ -296,22 +284,8 @@ class RaftRunner:
         message, now = decode(payload), self._world.clock.monotonic()
         if isinstance(message, VoteResponse):
             self._answers[peer_id] = now, message.directory
-        committed = self._node.log.commit_index
         self._node.step(peer_id, message, now)
-        if self._node.log.commit_index == committed or self._is_follower:
-            self._schedule_pump()
-            return
-        try:
-            self._pump()  # somebody waits for this commit
-        except Exception as error:  # the peer is not to blame
-            self._loop.call_exception_handler({"message": "a commit failed", "exception": error})
-
-    def on_committed(self, index: int, term: int) -> None:
-        """Whoever follows the committed metadata knows this entry: apply it, if the log has it."""
-        if self._node is not None and not self._closed:
-            self._node.on_committed(index, term, self._world.clock.monotonic())
-            if self._node.log.commit_index >= index:
-                self._pump()
+        self._schedule_pump()
 
     def on_peer_connected(self, peer_id: int) -> None:
         """The transport can reach ``peer_id`` again; the next heartbeat continues replication."""
@@ -354,15 +328,11 @@ class RaftRunner:
     def _schedule_pump(self) -> None:
         """Handle the core's effects after this iteration of the event loop, with all its inputs."""
         if self._scheduled_pump is None:
-            self._scheduled_pump = self._loop.call_soon(self._on_pump_due)
-
-    def _on_pump_due(self) -> None:
-        self._scheduled_pump = None
-        self._pump()
+            self._scheduled_pump = self._loop.call_soon(self._pump)
 
     def _pump(self) -> None:
         if self._scheduled_pump is not None:
-            self._scheduled_pump.cancel()
+            self._scheduled_pump.cancel()  # a timer or a sync may have come first
             self._scheduled_pump = None
         if self._closed:
             return
@@ -373,23 +343,12 @@ class RaftRunner:
             self._send(ready.messages)
             self._unsaved.append(ready)
         self._sync()
-        earlier, self._unapplied = self._unapplied, None
-        if earlier is not None:
-            self._apply(earlier)
-        if ready is not None and ready.entries and self._is_follower and ready.snapshot is None:
-            # The leader waits for the disk's thread, which needs the interpreter's lock to begin.
-            # So apply at the next pump: after the sync, or the next heartbeat if the disk is slow.
-            self._unapplied = ready
-        elif ready is not None:
+        if ready is not None:
             self._apply(ready)
             if self._applied_index < self._node.log.commit_index:  # more than fit into one Ready
                 self._schedule_pump()
         self._tell()
         self._arm()
-
-    @property
-    def _is_follower(self) -> bool:
-        return self.leader_id not in (None, self.node_id)
 
     def _send(self, envelopes: Sequence[Envelope]) -> None:
         for envelope in envelopes:

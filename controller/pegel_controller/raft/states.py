@@ -47,9 +47,6 @@ class Leader:
     transfer_to: int | None = None
     transfer_deadline: float = float("inf")
     transfer_sent: bool = False
-    unhurried: range = range(0)  # the newest run of entries that are not urgent
-    spared_until: float = float("-inf")  # spare followers get none of those before
-    catch_up_at: float = float("inf")  # when they get them, if no other entry follows
 
     def end_transfer(self) -> None:
         self.transfer_to, self.transfer_deadline = None, float("inf")

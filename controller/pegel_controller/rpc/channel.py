@@ -13,7 +13,7 @@ from pegel.protocol.errors import ErrorCode
 from pegel.runtime import World
 from pegel.runtime.log_events import LogLimit
 from pegel.runtime.plurals import span
-from pegel.runtime.timeouts import end_tasks, refuse, within
+from pegel.runtime.timeouts import end_tasks, within
 from pegel.runtime.version import current_version
 from pegel_controller.metadata.log_id import are_different
 from pegel_controller.metadata.wire import Wire
@@ -45,8 +45,6 @@ REQUEST_ID_BYTES = 16
 # Seconds. If no active controller was found for this long, they may be too busy for a quick
 # handshake: then every other round is patient.
 PATIENT_AFTER = 5.0
-# Each change of shared state takes these. The controller of this node gets them without a socket.
-SERVED_HERE = frozenset({"change_state", "metadata_fetch"})
 
 W = TypeVar("W", bound=Wire)
 
@@ -68,7 +66,7 @@ class ControllerChannel:
 
     ``on_connected`` is called for each new connection to an active controller, ``on_refused_hello``
     when a controller rejects this node as such (because it belongs to another cluster, for
-    example). ``call_here`` reaches the controller in this process, if there is one.
+    example).
 
     ``log_id`` returns the id of the metadata log that this node's data belongs to. Controllers of
     another log are passed over, and the search goes on.
@@ -84,7 +82,6 @@ class ControllerChannel:
         on_connected: Callable[[], None] | None = None,
         on_refused_hello: Callable[[RpcRefusedError], None] | None = None,
         secrets: NodeSecrets | None = None,
-        call_here: Callable[[str, Wire], asyncio.Future[Wire]] | None = None,
         log_id: Callable[[], str] = str,
     ) -> None:
         if not controllers:
@@ -102,8 +99,6 @@ class ControllerChannel:
         self._on_connected = on_connected
         self._on_refused_hello = on_refused_hello
         self._secrets = secrets
-        self._call_here = call_here
-        self._calls_here: dict[asyncio.Future[Wire], None] = {}
         self._log_limit = LogLimit(world.clock.monotonic)
         self._connection: RpcConnection | None = None
         self._connected = asyncio.Event()
@@ -199,15 +194,8 @@ class ControllerChannel:
                 if lost is not None and not may_repeat:
                     raise _unknown(method, lost)
                 try:
-                    if may_repeat and (here := self._begin_here(method, request)) is not None:
-                        try:
-                            response = await within(here, deadline - loop.time())
-                        finally:
-                            del self._calls_here[here]
-                    else:
-                        future = connection.call(method, request.to_wire(), once=not may_repeat)
-                        answer = await within(future, deadline - loop.time())
-                        response = response_type.from_wire(answer)
+                    future = connection.call(method, request.to_wire(), once=not may_repeat)
+                    answer = await within(future, deadline - loop.time())
                 except RpcRefusedError as error:
                     if error.code != ErrorCode.NOT_CONTROLLER:
                         raise
@@ -221,21 +209,13 @@ class ControllerChannel:
                 else:
                     if self._connection is connection:
                         self._served = True
-                    return response
+                    return response_type.from_wire(answer)
         except TimeoutError:
             raise ControllerUnavailableError(
                 f"no active controller answered {method} within {span(timeout)}"
             ) from None
         except ValueError as error:
             raise RpcError(f"{method}: {error}") from None
-
-    def _begin_here(self, method: str, request: Wire) -> asyncio.Future[Wire] | None:
-        """Hand the request to the active controller if that is in this process."""
-        if self.controller_id != self._node_id or not self._call_here or method not in SERVED_HERE:
-            return None
-        future = self._call_here(method, request)
-        self._calls_here[future] = None
-        return future
 
     async def _keep(self) -> None:
         """Keep looking for the active controller."""
@@ -332,8 +312,6 @@ class ControllerChannel:
         self._searching_since = self._world.clock.monotonic()
         self._connected.clear()
         self._lost.set()
-        for future in self._calls_here:
-            refuse(future, RpcClosedError("this controller is no longer known to be active"))
 
     # -- RpcOwner
 

@@ -421,8 +421,8 @@ class UpdateOfflineReplicasResponse(Wire):
 class MetadataFetchRequest(Wire):
     """Committed entries after `from_index` (exclusive); waits up to `max_wait_ms` for one.
 
-    `applied_index`: how far the broker has applied what it fetched. `values_wait_ms`: nobody on
-    this broker reads shared state, so entries that only change that may be collected this long.
+    `applied_index`: how far the broker has applied what it fetched. `values_wait_ms` is ignored:
+    older brokers allow a delay with it, which controllers need not use.
     """
 
     broker_id: int

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import Awaitable, Coroutine, Sequence
+from collections.abc import Awaitable, Sequence
 from functools import partial
 from typing import NoReturn, Protocol
 
@@ -15,7 +15,7 @@ from pegel.protocol.schema import Buffer
 from pegel.runtime import World
 from pegel.runtime.log_events import LogLimit
 from pegel.runtime.network import Listener
-from pegel.runtime.timeouts import end_tasks, refuse
+from pegel.runtime.timeouts import end_tasks
 from pegel_controller.metadata.wire import Wire
 from pegel_controller.rpc.framing import (
     MAX_HELLO_BYTES,
@@ -56,10 +56,8 @@ class RpcService(Protocol):
         """Raises RpcRefusedError for a peer that does not belong to this cluster."""
         ...
 
-    def serve(
-        self, connection: RpcConnection | None, method: str, request: Wire
-    ) -> Awaitable[Wire]:
-        """The response; without a ``connection``, to this process. Raises RpcRefusedError."""
+    def serve(self, connection: RpcConnection, method: str, request: Wire) -> Awaitable[Wire]:
+        """The response. Raises RpcRefusedError."""
         ...
 
     def on_raft_message(self, peer_id: int, payload: bytes, log_id: str) -> None:
@@ -186,28 +184,6 @@ class RpcServer:
         self.counters.accepted += 1
         self._connections[connection] = self._strangers[connection] = None
 
-    def call_here(self, method: str, request: Wire) -> asyncio.Future[Wire]:
-        """Serve the broker in this process, without a connection; the caller sets the time-out.
-
-        The request is carried out even if the caller gives up, like one that was sent. The future
-        raises RpcRefusedError.
-        """
-        future: asyncio.Future[Wire] = asyncio.get_running_loop().create_future()
-        self._spawn(self._answer_here(future, method, request))
-        return future
-
-    async def _answer_here(self, future: asyncio.Future[Wire], method: str, request: Wire) -> None:
-        try:
-            response = await self._service.serve(None, method, request)
-        except RpcRefusedError as error:
-            refuse(future, error)
-        except Exception as error:  # one request must not bring the controller down
-            _log.exception("%s of this node failed", method)
-            refuse(future, RpcRefusedError(ErrorCode.UNKNOWN_SERVER_ERROR, repr(error)))
-        else:
-            if not future.done():
-                future.set_result(response)
-
     # -- RpcOwner
 
     def on_rpc_request(self, connection: RpcConnection, frame: Frame) -> None:
@@ -238,10 +214,7 @@ class RpcServer:
             connection.refuse(frame, error.code, error.message, error.leader_id)
             return
         self._in_flight[connection] = self._in_flight.get(connection, 0) + 1
-        self._spawn(self._answer(connection, frame, request))
-
-    def _spawn(self, work: Coroutine[None, None, None]) -> None:
-        task = asyncio.get_running_loop().create_task(work)
+        task = asyncio.get_running_loop().create_task(self._answer(connection, frame, request))
         self._tasks[task] = None
         task.add_done_callback(self._tasks.pop)
 

@@ -386,12 +386,6 @@ BY_TESTS = {
     ),
     "a new controller gives each session its full time to live": f"{_SHARED_STATE}::{_SESSION}",
     "a session lasts for its time to live after each renewal": f"{_SHARED_STATE}::{_SESSION}",
-    "a change of shared state that has taken the short cut is not made again before its commit": (
-        "tests/controller/node/test_short_cut.py::test_it_is_not_made_again_before_its_commit"
-    ),
-    "a committed change of shared state does not take the short cut again": (
-        "tests/controller/node/test_short_cut.py::test_a_change_that_is_committed_does_not_take_it"
-    ),
     "a watch of shared state fails if it needs changes that are no longer kept": (
         f"{_SHARED_STATE}::test_the_way_back_deletes_everything_but_tokens_still_grow"
     ),

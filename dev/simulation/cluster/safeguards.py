@@ -765,18 +765,6 @@ _TABLE: list[tuple[str, str, str, str]] = [
         "if False:",
     ),
     (
-        "a change of shared state that has taken the short cut is not made again before its commit",
-        "pegel_controller.node.state_requests:StateRequests.serve",
-        "if request_id == self._begun:",
-        "if False:",
-    ),
-    (
-        "a committed change of shared state does not take the short cut again",
-        "pegel_controller.node.state_requests:StateRequests.begin",
-        "state_answers.get(request_id) is not None:",
-        "state_answers is None:",
-    ),
-    (
         "a new controller gives each session its full time to live",
         "pegel_controller.control.shared_state:StateControl.take_over",
         "now + session.ttl_ms / 1000",

@@ -109,7 +109,7 @@ def _with_all_metadata(cluster: Cluster) -> NodeMachine | None:
         machine, controller = cluster.nodes[n], node.controller
         if controller is not None and controller.raft.lease_valid(machine.clock.monotonic()):
             core = controller.raft._require()
-            if controller.raft.is_idle and core.persisted_index == core.log.last_index:
+            if core.applied_index == core.persisted_index == core.log.last_index:
                 return machine
     return None
 

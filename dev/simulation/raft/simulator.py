@@ -220,7 +220,7 @@ class Simulator:
             self.slow = [n]
         if r.random() < faults.eager:
             for _ in range(r.randint(0, 3)):
-                self._propose_any(node)
+                node.propose(bytes([r.randrange(256)]), self.now)
             if faults.membership:
                 self._change_membership(node)
 
@@ -419,7 +419,7 @@ class Simulator:
         r, faults = self.random, self.faults
         leads = isinstance(node.state, Leader) and node.state.transfer_to is None
         if leads and r.random() < faults.propose:
-            self._propose_any(node)
+            node.propose(bytes([r.randrange(256)]), self.now)
         if r.random() < faults.read:
             self._read(n, node)
         if leads and r.random() < faults.membership:
@@ -432,11 +432,6 @@ class Simulator:
 
     def _read(self, n: int, node: RaftNode) -> None:
         self.judge.on_read(n, node.read_index(self.now))
-
-    def _propose_any(self, node: RaftNode) -> None:
-        """Most commands are not urgent, so that some followers get them late."""
-        command = self.random.randrange(256)
-        node.propose(bytes([command]), self.now, is_urgent=command < 64)
 
     def _change_membership(self, node: RaftNode) -> None:
         r = self.random

@@ -186,29 +186,20 @@ def test_who_watches_also_learns_whose_turn_it_is_unless_a_topic_demands_the_loc
     run(main)
 
 
-def test_only_a_few_may_choose_the_node_of_the_active_controller_for_their_watch(
-    monkeypatch: pytest.MonkeyPatch,
-) -> None:
-    monkeypatch.setattr("pegel_broker.addons.locks.seats.SEATS", 1)
-    monkeypatch.setattr("pegel_broker.addons.locks.seats.KEPT_FOR", 3_600.0)
-
+def test_an_older_client_that_prefers_the_active_controller_is_sent_to_any_broker() -> None:
     async def main(node: NodeUnderTest) -> None:
-        first, second = await node.connect(), await node.connect()
-        revision = (await transact(first, put("a"))).revision
-
-        async def found(client: RawClient, *, at_controller: bool = True) -> tuple[int, int]:
-            request = w.WatchStateRequest(
-                ranges=[w.StateRange(key="a")], from_revision=revision, at_controller=at_controller
-            )
+        client = await node.connect()
+        revision = (await transact(client, put("a"))).revision
+        request = w.WatchStateRequest(
+            ranges=[w.StateRange(key="a")], from_revision=revision, max_wait_ms=20_000
+        )
+        for at_controller, expected in (
+            (True, (ErrorCode.THROTTLING_QUOTA_EXCEEDED, 0)),
+            (False, (ErrorCode.NONE, 1)),
+        ):
+            request.at_controller = at_controller
             response = await client.ask(request, 2, w.WatchStateResponse)
-            return response.error_code, len(response.events)
-
-        await watch(first, revision, w.StateRange(key="a"))  # the broker has the change
-        assert await found(first) == await found(first) == (0, 1)
-        assert await found(second) == (ErrorCode.THROTTLING_QUOTA_EXCEEDED, 0)
-        assert await found(second, at_controller=False) == (0, 1)
-        with patch.object(node.node.broker.controllers, "controller_id", 99):
-            assert await found(first) == (ErrorCode.NOT_CONTROLLER, 0)
+            assert (response.error_code, len(response.events)) == expected
 
     run(main)
 
@@ -337,19 +328,5 @@ def test_replicas_and_coordinators_are_not_bothered_with_shared_state() -> None:
             await transact(client, put("a", session_id=await opened(client)))
             assert (await transact(client, get("a"))).results[0].count == 1
         assert (replicas.call_count, groups.call_count) == (0, 0)
-
-    run(main)
-
-
-def test_a_single_change_takes_the_short_cut_unless_the_broker_may_have_stood_still() -> None:
-    async def main(node: NodeUnderTest) -> None:
-        client, broker = await node.connect(), node.node.broker
-        await transact(client, put("a"))
-        with patch.object(broker.state, "change", wraps=broker.state.change) as general:
-            assert (await transact(client, put("a"))).succeeded
-            assert not general.called
-            with patch.object(broker.replicas, "holds_lease", return_value=False):
-                assert (await transact(client, put("a"))).succeeded
-            assert general.called
 
     run(main)

@@ -11,7 +11,7 @@ from dev.support.broker_session import ME, TOPIC_ID, Session, run
 from pegel.protocol.errors import ErrorCode
 from pegel_broker.membership import broker_lifecycle
 from pegel_broker.membership.broker_lifecycle import DISK_STALL_MAX
-from pegel_controller.metadata import MetadataImage, encode_records, encode_snapshot
+from pegel_controller.metadata import MetadataImage, encode_records
 from pegel_controller.metadata import records as r
 from pegel_controller.metadata.wire import Wire
 from pegel_controller.rpc import messages as m
@@ -482,91 +482,3 @@ def test_only_the_entries_that_its_controller_lacks_are_decoded() -> None:
 
 def _change(index: int) -> m.MetadataEntry:
     return _entry(index, r.StateChangedRecord(index, (("a", b"v", 0),)))
-
-
-def test_shared_state_may_wait_only_while_nobody_reads_it_here() -> None:
-    async def main(s: Session) -> None:
-        async def waits(count: int) -> list[int]:
-            await s.until(lambda: len(s.controller.named("metadata_fetch")) >= count)
-            return [fetch.values_wait_ms for fetch in s.controller.named("metadata_fetch")]
-
-        collects = broker_lifecycle.VALUES_WAIT_MS
-        s.session.start()
-        assert await waits(1) == [collects]
-        s.reads_state = True
-        s.session.hurry()
-        assert await waits(2) == [collects, 0]
-        s.session.hurry()  # this fetch is answered at once anyway
-        s.reads_state = False
-        s.controller.metadata.put_nowait(
-            m.MetadataFetchResponse(entries=(_entry(1, _registered()),))
-        )
-        assert await waits(3) == [collects, 0, collects]
-        assert s.session.image.index == 1
-
-    run(main)
-
-
-async def _read_from_entry_1(s: Session) -> MetadataImage:
-    s.reads_state = True
-    s.controller.metadata.put_nowait(m.MetadataFetchResponse(entries=(_entry(1, _registered()),)))
-    s.session.start()
-    await s.until(lambda: s.session.image.index == 1)
-    return s.session.image
-
-
-def _after(image: MetadataImage, entry: m.MetadataEntry) -> MetadataImage:
-    return image.apply(r.decode_records(entry.data), entry.index)
-
-
-def test_a_change_of_shared_state_on_this_node_is_applied_at_once_and_only_once() -> None:
-    async def main(s: Session) -> None:
-        second = _after(await _read_from_entry_1(s), _change(2))
-        third = _after(second, _change(3))
-        for image in (second, third, second):
-            s.session.on_state_changed(image)
-        assert s.session.image is third
-        for entries in (_change(2),), (_change(3), _change(4)):
-            s.controller.metadata.put_nowait(m.MetadataFetchResponse(entries=entries))
-        await s.until(lambda: s.session.image.index == 4)
-        assert s.session.image.state.entries.get("a").version == 3
-        assert len(s.changes) == 4
-
-    run(main)
-
-
-def test_it_does_not_overtake_other_metadata_nor_reach_a_closed_session() -> None:
-    async def main(s: Session) -> None:
-        first = await _read_from_entry_1(s)
-        other = _after(first, _entry(2, r.ClusterIdRecord("c")))
-        s.session.on_state_changed(_after(other, _change(3)))
-        await s.session.close()
-        s.session.on_state_changed(_after(first, _change(2)))
-        assert s.session.image is first
-
-    run(main)
-
-
-def test_a_snapshot_that_it_has_overtaken_is_dropped() -> None:
-    async def main(s: Session) -> None:
-        second = _after(await _read_from_entry_1(s), _change(2))
-        third = _after(second, _change(3))
-        s.session.on_state_changed(third)
-        s.controller.metadata.put_nowait(m.MetadataFetchResponse(snapshot=encode_snapshot(second)))
-        await s.until(lambda: s.controller.named("metadata_fetch")[-1].from_index > 1)
-        assert s.session.image is third
-
-    run(main)
-
-
-def test_if_it_cannot_be_applied_the_session_fails_and_not_the_controller() -> None:
-    async def main(s: Session) -> None:
-        first, reasons = await _read_from_entry_1(s), []
-        s.session.on_failed = reasons.append
-        s.changes = None  # the broker raises
-        second = _after(first, _change(2))
-        for image in second, _after(second, _change(3)):
-            s.session.on_state_changed(image)
-        assert ["cannot apply the metadata" in reason for reason in reasons] == [True]
-
-    run(main)

@@ -6,9 +6,8 @@ import asyncio
 import gc
 
 import pytest
-import uvloop
 
-from pegel.runtime.timeouts import BroadcastEvent, PromptWaiter, end_tasks, unless, within
+from pegel.runtime.timeouts import BroadcastEvent, unless, within
 
 
 def test_a_result_in_time_is_returned_and_leaves_no_timer() -> None:
@@ -76,65 +75,3 @@ def test_a_task_cancelled_twice_leaves_no_error_behind() -> None:
 
     asyncio.run(main())
     assert told == []
-
-
-@pytest.mark.parametrize("new_loop", [asyncio.new_event_loop, uvloop.new_event_loop])
-@pytest.mark.parametrize(
-    ("by_task", "expected"), [(False, ["woken", "set"]), (True, ["set", "woken"])]
-)
-def test_a_prompt_waiter_wakes_its_task_at_once_unless_another_task_runs(
-    new_loop, by_task, expected
-) -> None:
-    async def main() -> None:
-        waiter, order = PromptWaiter(), []
-
-        async def wait() -> int:
-            result = await waiter
-            order.append("woken")
-            assert asyncio.current_task() is task
-            async with asyncio.timeout(60):
-                await asyncio.sleep(0)
-            return result
-
-        def finish() -> None:
-            waiter.set_result(7)
-            order.append("set")
-
-        task = asyncio.create_task(wait())
-        await asyncio.sleep(0)
-        if by_task:
-            finish()
-        else:
-            asyncio.get_running_loop().call_soon(finish)
-        assert await task == 7
-        assert order == expected
-
-    with asyncio.Runner(loop_factory=new_loop) as runner:
-        runner.run(main())
-
-
-def test_the_error_of_a_promptly_woken_task_stays_with_that_task() -> None:
-    async def main() -> None:
-        waiter, passed = PromptWaiter(), []
-
-        async def fail() -> None:
-            raise ValueError(await waiter)
-
-        task = asyncio.create_task(fail())
-        asyncio.get_running_loop().call_soon(lambda: passed.append(waiter.set_result("mine")))
-        with pytest.raises(ValueError, match="mine"):
-            await task
-        assert passed == [None]
-
-    asyncio.run(main())
-
-
-def test_a_prompt_waiter_is_cancelled_with_its_task() -> None:
-    async def main() -> None:
-        waiter = PromptWaiter()
-        task = asyncio.create_task(within(waiter, 60))
-        await asyncio.sleep(0)
-        await end_tasks([task])
-        assert waiter.cancelled()
-
-    asyncio.run(main())

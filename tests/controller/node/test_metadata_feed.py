@@ -12,7 +12,7 @@ from pegel_controller.rpc.messages import MetadataEntry
 def feed_of(count: int) -> MetadataFeed:
     feed = MetadataFeed()
     for index in range(1, count + 1):
-        feed.append(MetadataEntry(index, 1, b"data"), is_urgent=False)
+        feed.append(MetadataEntry(index, 1, b"data"))
     return feed
 
 
@@ -40,10 +40,6 @@ def test_a_fetch_costs_the_same_however_far_behind_its_broker_is() -> None:
         return counted.calls
 
     assert calls(5_000) < 1.1 * calls(500)
-
-
-def test_changes_of_shared_state_are_not_held_back_once_they_fill_a_response() -> None:
-    asyncio.run(asyncio.wait_for(feed_of(MAX_FETCHED).collect(0, 3_600.0), 60.0))
 
 
 def test_a_wait_that_times_out_as_an_entry_arrives_ends_without_an_error() -> None:

@@ -19,9 +19,10 @@ def test_a_late_response_does_not_make_a_voter_forget_its_leader() -> None:
     wire = Wire(lambda _: HardState(1, None, 0))
     leader, voter, rival = (wire.nodes[i] for i in (1, 2, 3))
     wire.form(1, 2, 10.0)
-    for peer in (2, 3):
-        wire.deliver(1, peer, 10.0)
-        wire.deliver(peer, 1, 10.0)
+    for _ in range(2):
+        for peer in (2, 3):
+            wire.deliver(1, peer, 10.0)
+            wire.deliver(peer, 1, 10.0)
     wire.sent.clear()
     assert leader.log.last_index == voter.log.last_index == rival.log.last_index == 1
     now = 10.895

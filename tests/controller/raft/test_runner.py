@@ -19,13 +19,14 @@ from pegel.runtime.disk import RealDisk
 from pegel.runtime.reserved_space import RESERVED_SPACE_FILE
 from pegel_controller.raft import outbox
 from pegel_controller.raft.errors import NotLeaderError, RaftClosedError
-from pegel_controller.raft.messages import AppendRequest, decode
 from pegel_controller.raft.options import RaftOptions
 from pegel_controller.raft.runner import RaftRunner
 from pegel_controller.raft.storage import SNAPSHOT_MARGIN
 from tests.controller.node.test_node import until
 
 VOTERS = {1: ("localhost", 1), 2: ("localhost", 2), 3: ("localhost", 3)}
+# No election and no transfer times out, however slow the disk is.
+PATIENT = RaftOptions(election_timeout_min=30, election_timeout_max=60)
 
 
 class Machine:
@@ -173,7 +174,8 @@ def test_a_long_log_is_applied_in_steps_after_a_restart(tmp_path, monkeypatch):
                 await asyncio.sleep(0)
                 counts.append(len(applied))
         assert applied == commands
-        assert max(after - before for before, after in pairwise(counts)) == 10
+        # The timer and a finished sync can each add a step to an iteration of the event loop.
+        assert max(after - before for before, after in pairwise(counts)) <= 3 * 10
 
     monkeypatch.setattr(outbox, "COMMITTED_MAX", 10)
     monkeypatch.setattr(sys.modules[__name__], "VOTERS", {1: VOTERS[1]})
@@ -201,18 +203,17 @@ def test_an_isolated_leader_is_replaced_and_its_proposals_fail(tmp_path: Path) -
 
 
 def test_a_dead_leader_is_replaced_before_the_election_timeout(tmp_path: Path) -> None:
-    options = RaftOptions(election_timeout_min=30, election_timeout_max=60)
-
     async def test(cluster: Cluster) -> None:
         old = await cluster.leader()
         await old.propose(b"kept")
+        await until(lambda: not any(old.follower_lag().values()), "both followers can vote")
         await cluster.stop(old.node_id)
         for runner in cluster.runners.values():
             runner.on_peer_lost(old.node_id)
         new = await cluster.leader()  # within 20 s: nobody waited for the timeout of 30
         assert cluster.machines[new.node_id].commands == [b"kept"]
 
-    run(tmp_path, test, options)
+    run(tmp_path, test, PATIENT)
 
 
 def test_snapshots_compact_the_log_and_bring_a_lagging_node_up_to_date(tmp_path: Path) -> None:
@@ -224,7 +225,7 @@ def test_snapshots_compact_the_log_and_bring_a_lagging_node_up_to_date(tmp_path:
         leader = await cluster.leader()
         for i in range(180):
             await leader.propose(b"%d" % i)
-        assert leader.status().snapshot_index >= 100
+        await until(lambda: leader.status().snapshot_index >= 150, "the last snapshot is saved")
         late = await cluster.start(3)
         machine = cluster.machines[3]
         await machine.until(lambda: len(machine.commands) == 180)
@@ -285,12 +286,13 @@ def test_leadership_can_be_transferred(tmp_path: Path) -> None:
     async def test(cluster: Cluster) -> None:
         old = await cluster.leader()
         await old.propose(b"x")
+        await until(lambda: not any(old.follower_lag().values()), "both followers have answered")
         target = 1 + old.node_id % 3
         await old.transfer_leadership(target)
         new = await cluster.leader()
         assert new.node_id == target
 
-    run(tmp_path, test)
+    run(tmp_path, test, PATIENT)
 
 
 def test_a_single_voter_leads_at_once(tmp_path: Path) -> None:
@@ -340,38 +342,7 @@ def test_a_failed_disk_stops_the_node(tmp_path: Path) -> None:
     run(tmp_path, test)
 
 
-def test_a_commit_is_applied_before_the_followers_hear_of_it(tmp_path: Path) -> None:
-    async def test(cluster: Cluster) -> None:
-        leader = await cluster.leader()
-        index, send, told = leader.status().last_index + 1, leader._transport.send, list[bool]()
-        applied = cluster.machines[leader.node_id].commands
-
-        def note(peer_id: int, payload: bytes) -> None:
-            message = decode(payload)
-            if isinstance(message, AppendRequest) and message.commit_index >= index:
-                told.append(b"x" in applied or bool(message.entries))  # new entries do not wait
-            else:
-                send(peer_id, payload)
-
-        leader._transport.send = note
-        assert await leader.propose(b"x") == index
-        while not told:
-            await asyncio.sleep(0)
-        assert all(told)
-        others = [r for r in cluster.runners.values() if r is not leader]
-        follower = next(r for r in others if r.status().last_index >= index)
-        known = cluster.machines[follower.node_id].commands
-        follower.on_committed(index, leader.term + 1)  # another entry
-        assert b"x" not in known
-        follower.on_committed(index, leader.term)
-        assert known[-1] == b"x"
-
-    run(tmp_path, test)
-
-
 def test_a_follower_whose_disk_hangs_still_applies_what_is_committed(tmp_path: Path) -> None:
-    """Although it begins a sync before it applies what came with the new entries."""
-
     async def test(cluster: Cluster) -> None:
         leader = await cluster.leader()
         await leader.propose(b"0")

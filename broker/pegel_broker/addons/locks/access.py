@@ -10,10 +10,9 @@ from typing import Protocol, TypeVar
 
 from pegel.protocol.errors import ErrorCode
 from pegel.runtime.clock import Clock
-from pegel.runtime.timeouts import BroadcastEvent, within
+from pegel.runtime.timeouts import BroadcastEvent
 from pegel_broker.addons.locks.combined import Combined
 from pegel_broker.addons.locks.pacing import Slices, Spaced
-from pegel_broker.addons.locks.seats import Seats
 from pegel_broker.addons.locks.watches import StateWatches
 from pegel_controller.control.demanded_locks import DemandedLocks
 from pegel_controller.metadata import MetadataImage
@@ -33,8 +32,6 @@ from pegel_controller.rpc.state_messages import (
 
 # Seconds that a request may take. A lost leader of the controllers is replaced within one or two.
 TIMEOUT = 10.0
-# Seconds after which a change that took the short cut takes the general path too, with the same id.
-SHORT_CUT_TIMEOUT = 1.0
 # Changes that this broker has under way. The others wait here, so that never many of them are ahead
 # of an election on the active controller.
 CHANGES_MAX = 16
@@ -43,13 +40,10 @@ CHANGES_MAX = 16
 CROWD = 128
 # Sessions renewed with one message.
 RENEWED_MAX = 1_000
-# Seconds after a read or a watch in which the next one is expected.
-READ_AGAIN_WITHIN = 1.0
 # Seconds that a new watch waits for the controllers; without them, nothing changes anyway.
 NOW_TIMEOUT = 2.0
 
 W = TypeVar("W", bound=Wire)
-Begun = asyncio.Future[Wire]
 
 
 class Controllers(Protocol):
@@ -67,22 +61,15 @@ class StateAccessError(Exception):
 
 
 class StateAccess:
-    """``on_metadata`` gets each new image of the broker. ``hurry`` is called when it is read.
-
-    ``begin_here``: the short cut to this node's controller (``ControllerRequests.begin``).
-    """
+    """Serves the requests of one broker. ``on_metadata`` must get each of its new images."""
 
     def __init__(self, controllers: Controllers, clock: Clock) -> None:
         self.watches = StateWatches()
-        self.seats = Seats()
         self.small_reads, self.large_reads = Slices(clock), Spaced(clock)
-        self.hurry: Callable[[], None] = lambda: None
-        self.begin_here: Callable[[ChangeStateRequest], Begun | None] = lambda _request: None
         self._controllers = controllers
         self._clock = clock
         self._image = MetadataImage()
         self._applied = BroadcastEvent()
-        self._read_at = float("-inf")
         self._confirmed_revision = 0  # of the newest change that went through this broker
         self._demanded = DemandedLocks()
         self._changes = asyncio.Semaphore(CHANGES_MAX)
@@ -95,21 +82,8 @@ class StateAccess:
         if image.index < self._image.index:  # the metadata log has lost its end
             self._confirmed_revision = 0
         self._image = image
-        if self.watches.waiting:
-            self.on_read()
         self._applied.notify_all()
         self.watches.on_state(image.state)
-
-    def on_read(self) -> None:
-        """A client reads or watches."""
-        self._read_at = self._clock.monotonic()
-        self.hurry()
-
-    def is_read(self) -> bool:
-        """Whether this broker needs each change of shared state at once."""
-        return (
-            self.watches.waiting > 0 or self._clock.monotonic() < self._read_at + READ_AGAIN_WITHIN
-        )
 
     @property
     def revision(self) -> int:
@@ -139,20 +113,9 @@ class StateAccess:
         assert isinstance(response, expected)
         return response
 
-    def begin(self, request: ChangeStateRequest) -> Begun | None:
-        """Take the short cut, unless that would overtake other changes; then call ``transact``."""
-        return None if self._changing else self.begin_here(request)
-
-    async def transact(
-        self, request: ChangeStateRequest, begun: Begun | None = None
-    ) -> ChangeStateResponse:
+    async def transact(self, request: ChangeStateRequest) -> ChangeStateResponse:
         """The outcome of a transaction that changes something. Raises StateAccessError."""
-        response = None
-        if begun is not None:
-            with suppress(RpcRefusedError, TimeoutError):
-                response = await within(begun, SHORT_CUT_TIMEOUT)
-        if not isinstance(response, ChangeStateResponse):
-            response = await self.change("change_state", request, ChangeStateResponse)
+        response = await self.change("change_state", request, ChangeStateResponse)
         self._confirmed_revision = max(self._confirmed_revision, response.revision)
         return response
 
@@ -180,7 +143,6 @@ class StateAccess:
         Raises:
             StateAccessError: the controllers did not confirm it in time.
         """
-        self.on_read()
         deadline = self._clock.monotonic() + TIMEOUT
         if everywhere:
             index = await self._confirm((), everywhere)

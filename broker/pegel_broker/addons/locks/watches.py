@@ -7,11 +7,10 @@ from bisect import bisect_left, bisect_right
 from collections.abc import Sequence
 from operator import itemgetter
 
-from pegel.runtime.timeouts import PromptWaiter
 from pegel_controller.metadata.shared_state import NO_STATE, SharedState
 from pegel_controller.metadata.state_transaction import keys_in
 
-Waiter = PromptWaiter[int]
+Waiter = asyncio.Future[int]
 # Key and end, as in requests.
 Range = tuple[str, str | None]
 
@@ -56,10 +55,7 @@ class Ranges:
 
 
 class StateWatches:
-    """``on_state`` gets each new state of the broker. ``waiting``: how many wait now.
-
-    On the node of the active controller, those that wait continue inside ``on_state``.
-    """
+    """``on_state`` gets each new state of the broker. ``waiting``: how many wait now."""
 
     def __init__(self) -> None:
         self._state: SharedState = NO_STATE
@@ -72,7 +68,7 @@ class StateWatches:
 
         Returns a revision up to which none has changed since this call.
         """
-        waiter: Waiter = PromptWaiter(loop=asyncio.get_running_loop())
+        waiter: Waiter = asyncio.get_running_loop().create_future()
         self.waiting += 1
         if wanted.is_wide:
             self._by_range[waiter] = wanted

@@ -31,9 +31,8 @@ class WatchStateRequest(Message):
 
     Responds at the first one, or after ``max_wait_ms``. ``reads``: what to get when there is one.
 
-    ``at_controller``: the client has chosen this broker because it hears of changes first. It
-    responds at once with NOT_CONTROLLER if it is not on the node of the active controller, and with
-    THROTTLING_QUOTA_EXCEEDED if it has too many such watches.
+    ``at_controller``: set by older clients, which prefer the node of the active controller. Brokers
+    decline with THROTTLING_QUOTA_EXCEEDED, and the client asks any broker without it.
     """
 
     ranges: list[StateRange] = array(StateRange, "0+")

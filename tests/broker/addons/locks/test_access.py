@@ -15,7 +15,6 @@ from pegel.runtime.clock import RealClock
 from pegel_broker.addons.locks.access import (
     CHANGES_MAX,
     CROWD,
-    READ_AGAIN_WITHIN,
     StateAccess,
     StateAccessError,
 )
@@ -275,30 +274,6 @@ def test_a_watch_learns_up_to_where_nothing_concerned_it() -> None:
     run(test())
 
 
-def test_a_broker_needs_each_value_at_once_while_its_clients_read_or_watch() -> None:
-    async def test() -> None:
-        controllers, clock = Controllers(), HandClock()
-        controllers.may_answer.set()
-        access = StateAccess(controllers, clock)
-        await access.change("change_state", ChangeStateRequest((), (), ()), ChangeStateResponse)
-        assert not access.is_read()
-        await access.current()
-        assert access.is_read()
-        watching = asyncio.create_task(access.watches.changed(Ranges([("a", None)]), 3_600))
-        await settle()
-        clock.now += READ_AGAIN_WITHIN
-        assert access.is_read()
-        access.on_metadata(image("a"))
-        await watching
-        assert access.is_read()
-        clock.now += READ_AGAIN_WITHIN
-        access.on_metadata(image("a", "b"))
-        assert not access.is_read()
-        await access.close()
-
-    run(test())
-
-
 def test_now_is_after_each_change_that_another_broker_has_confirmed(monkeypatch) -> None:
     monkeypatch.setattr("pegel_broker.addons.locks.access.NOW_TIMEOUT", 3_600)
 
@@ -345,24 +320,3 @@ def test_now_is_after_each_change_that_this_broker_has_confirmed() -> None:
         assert access.revision == 1
 
     run(test())
-
-
-@pytest.mark.parametrize("outcome", ["response", "refusal", "silence"])
-def test_a_change_takes_the_general_path_unless_the_short_cut_has_a_response(
-    outcome: str, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    async def test() -> None:
-        controllers, begun = Controllers(), asyncio.get_running_loop().create_future()
-        controllers.index = 3
-        controllers.may_answer.set()
-        access = StateAccess(controllers, RealClock())
-        if outcome == "response":
-            begun.set_result(ChangeStateResponse(revision=3))
-        elif outcome == "refusal":
-            begun.set_exception(RpcRefusedError(ErrorCode.NOT_CONTROLLER, "replaced"))
-        request = ChangeStateRequest((), (), (), request_id=b"id")
-        assert (await access.transact(request, begun)).revision == access.revision == 3
-        assert controllers.asked == ([] if outcome == "response" else [request])
-
-    monkeypatch.setattr("pegel_broker.addons.locks.access.SHORT_CUT_TIMEOUT", 0.0)
-    asyncio.run(test())

@@ -32,81 +32,43 @@ STATE_APIS = {API: APIS[API].max_version, ApiKey.STATE_TRANSACTION: 0}
 FOUND = WatchStateResponse(revision=7, events=[StateEventData(revision=7, key="a")])
 
 
-def watched(
-    *script, version: int = APIS[API].max_version, seed: int = 0
-) -> tuple[list[bool], list[tuple[int, bool]]]:
-    """Two polls of a watch, and one of the next: whether each succeeded, and who was asked how."""
+def watched(*script, seed: int = 0) -> tuple[list[bool], list[int]]:
+    """Two polls of a watch, and one of the next: whether each succeeded, and who was asked."""
 
     async def main():
-        async with three_brokers(seed, {API: version}) as (brokers, cluster):
-            brokers.controller_id = 3
+        async with three_brokers(seed, {API: APIS[API].max_version}) as (brokers, cluster):
             brokers.script(API, *script, *[FOUND] * 3)
             await cluster.metadata.refresh()
             watches, found = Watches(cluster), []
             for polls in 2, 1:
                 with Watch(watches, StateRange(key="a")) as watch:
                     found += [await watch.poll(1) == FOUND for _ in range(polls)]
-            log = brokers.log
-            return found, [(n, m.at_controller) for n, m in log if isinstance(m, WatchStateRequest)]
+            return found, [n for n, m in brokers.log if isinstance(m, WatchStateRequest)]
 
     return asyncio.run(main())
 
 
-@pytest.mark.parametrize("seed", range(4))
-def test_the_node_of_the_active_controller_is_asked_first(seed: int) -> None:
-    assert watched(seed=seed) == ([True] * 3, [(3, True)] * 3)
-
-
-@pytest.mark.parametrize("code", [ErrorCode.NOT_CONTROLLER, ErrorCode.THROTTLING_QUOTA_EXCEEDED])
-def test_if_it_declines_clients_spread_over_all_brokers_without_a_failure(code: ErrorCode) -> None:
-    nodes = set()
-    for seed in range(12):
-        found, asked = watched(WatchStateResponse(error_code=code), seed=seed)
-        assert found == [True] * 3
-        assert [at_controller for _, at_controller in asked] == [True, False, False, False]
-        nodes.add(asked[1][0])
-    assert len(nodes) > 1
-
-
-@pytest.mark.parametrize(
-    ("code", "next_one"),
-    [(ErrorCode.NOT_CONTROLLER, 2), (ErrorCode.THROTTLING_QUOTA_EXCEEDED, None)],
-)
-def test_the_next_controller_is_asked_unless_the_last_had_too_many(code, next_one) -> None:
-    async def main():
-        async with three_brokers(0, {API: APIS[API].max_version}) as (brokers, cluster):
-            brokers.script(API, WatchStateResponse(error_code=code), FOUND)
-            watches = Watches(cluster)
-            with Watch(watches, StateRange(key="a")) as watch:
-                await watch.poll(1)
-            brokers.controller_id = 2
-            await cluster.metadata.refresh()
-            await cluster.metadata.refresh()  # the first one may have been under way
-            assert getattr(watches.controller(), "node_id", None) == next_one
-
-    asyncio.run(main())
-
-
-def test_a_broker_that_cannot_decline_is_not_preferred() -> None:
-    runs = [watched(version=1, seed=seed) for seed in range(12)]
-    assert all(found == [True] * 3 for found, _ in runs)
-    assert len({asked[0][0] for _, asked in runs}) > 1
+def test_clients_spread_over_all_brokers_and_each_stays_with_its_own() -> None:
+    runs = [watched(seed=seed) for seed in range(12)]
+    assert all(found == [True] * 3 and len(set(asked)) == 1 for found, asked in runs)
+    assert len({asked[0] for _, asked in runs}) > 1
 
 
 @pytest.mark.parametrize("fault", [Fault.DROP, Fault.SILENCE])
-@pytest.mark.parametrize("seed", range(2))
-def test_if_it_fails_this_watch_and_the_next_go_on_at_another(
-    fault: Fault, seed: int, monkeypatch: pytest.MonkeyPatch
+def test_if_its_broker_fails_this_watch_and_the_next_go_on_at_another(
+    fault: Fault, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("pegel.cluster.metadata._SUSPECTED", 3_600.0)
-    found, asked = watched(fault, seed=seed)
+    monkeypatch.setattr("pegel.addons.locks.watching._WAIT", 0.5)
+    found, (failed, *others) = watched(fault)
     assert found == [False, True, True]
-    assert [node == 3 for node, _ in asked] == [True, False, False]
+    assert failed not in others
 
 
 def test_a_poll_goes_on_after_a_response_without_changes(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("pegel.addons.locks.watching.POLL_TIME", 3_600.0)
-    assert watched(WatchStateResponse(revision=3)) == ([True] * 3, [(3, True)] * 4)
+    found, asked = watched(WatchStateResponse(revision=3))
+    assert (found, len(asked)) == ([True] * 3, 4)
 
 
 def reads(revision: int, value: bytes = b"") -> StateTransactionResponse:

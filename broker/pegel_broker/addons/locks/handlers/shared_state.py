@@ -18,7 +18,7 @@ from pegel.protocol.messages.state_transaction import (
 from pegel.protocol.shared_state import OperationKind, resource_of
 from pegel.security.acl.rules import Operation as Right
 from pegel.security.acl.rules import words
-from pegel_broker.addons.locks.access import Begun, StateAccessError
+from pegel_broker.addons.locks.access import StateAccessError
 from pegel_broker.addons.locks.handlers.state_messages import (
     LIMITS,
     locks_of,
@@ -28,7 +28,7 @@ from pegel_broker.addons.locks.handlers.state_messages import (
 )
 from pegel_broker.addons.locks.handlers.state_reads import read_current
 from pegel_broker.addons.locks.handlers.state_rights import StateRights, check_rights
-from pegel_broker.handlers.context import Answer, Request
+from pegel_broker.handlers.context import Request
 from pegel_broker.handlers.registry import handles
 from pegel_controller.control.state_checks import (
     StateError,
@@ -48,17 +48,23 @@ _NOTICED_WITHIN = 0.05
 
 
 @handles(ApiKey.STATE_TRANSACTION)
-def transact(request: Request) -> Answer:
-    """Not a coroutine: a change may be on its way to the followers before its task begins."""
-    rights = StateRights(request)
+async def transact(request: Request) -> StateTransactionResponse:
+    message, access, rights = request.message, request.broker.state, StateRights(request)
+    assert isinstance(message, StateTransactionRequest)
     try:
         asked = _checked(request, rights)
-    except StateError as error:
+        locks = locks_of(asked) if message.everywhere else ()
+        if all(o.kind == OperationKind.GET for o in (*asked.success, *asked.failure)):
+            return await read_current(request, rights, asked, locks)
+        narrowed = await _within_rights(request, rights, asked) if rights.restricted else asked
+        await _notice_who_is_gone(request)
+        response = await access.transact(narrowed)
+        if locks and not response.error:
+            await access.joined(response.revision, locks)
+    except (StateAccessError, StateError) as error:
         return _refusal(error)
-    is_change = any(o.kind != OperationKind.GET for o in (*asked.success, *asked.failure))
-    may_begin = is_change and not rights.restricted and _has_lease(request)
-    begun = request.broker.state.begin(asked) if may_begin else None
-    return _answer(request, rights, asked, begun, is_change=is_change)
+    done = asked.success if response.succeeded else asked.failure
+    return response_of(response, rights, [o.limit for o in done])
 
 
 def _checked(request: Request, rights: StateRights) -> ChangeStateRequest:
@@ -89,34 +95,6 @@ def _refusal(error: StateAccessError | StateError) -> StateTransactionResponse:
     )
 
 
-async def _answer(
-    request: Request,
-    rights: StateRights,
-    asked: ChangeStateRequest,
-    begun: Begun | None,
-    *,
-    is_change: bool,
-) -> StateTransactionResponse:
-    message, access = request.message, request.broker.state
-    assert isinstance(message, StateTransactionRequest)
-    locks = locks_of(asked) if message.everywhere else ()
-    try:
-        if not is_change:
-            return await read_current(request, rights, asked, locks)
-        if locks:
-            access.on_read()  # ``joined`` will wait for this broker's copy
-        narrowed = await _within_rights(request, rights, asked) if rights.restricted else asked
-        if begun is None:
-            await _notice_who_is_gone(request)
-        response = await access.transact(narrowed, begun)
-        if locks and not response.error:
-            await access.joined(response.revision, locks)
-    except (StateAccessError, StateError) as error:
-        return _refusal(error)
-    done = asked.success if response.succeeded else asked.failure
-    return response_of(response, rights, [o.limit for o in done])
-
-
 async def _within_rights(
     request: Request, rights: StateRights, asked: ChangeStateRequest
 ) -> ChangeStateRequest:
@@ -143,15 +121,11 @@ async def _within_rights(
     return replace(asked, success=success, failure=failure, writable=writable)
 
 
-def _has_lease(request: Request) -> bool:
-    return request.broker.replicas.holds_lease(request.broker.world.clock.monotonic())
-
-
 async def _notice_who_is_gone(request: Request) -> None:
     """Cancelled if the client has closed its connection, although its request is only read now.
 
     If this broker stood still for long, the client may have given up its place in a queue meanwhile
     through another broker. Nobody would ever leave the place that this request takes.
     """
-    if not _has_lease(request):
+    if not request.broker.replicas.holds_lease(request.broker.world.clock.monotonic()):
         await asyncio.sleep(_NOTICED_WITHIN)

@@ -26,7 +26,6 @@ from pegel_controller.metadata.shared_state import (
 from pegel_controller.metadata.state_transaction import (
     StateOperation,
 )
-from pegel_controller.rpc.channel import REQUEST_ID_BYTES
 from pegel_controller.rpc.state_messages import (
     ChangeStateRequest,
     ChangeStateResponse,
@@ -39,18 +38,14 @@ LIMITS = StateLimits()
 def request_id_of(request: Request, given: bytes, kind: int = 0) -> bytes:
     """For the controllers: the id of another user, or of another kind of request, is another one.
 
-    A request without an id gets a new one.
-
     Raises:
         StateError: it is too long.
     """
     if len(given) > REQUEST_ID_MAX:
         text = f"The id of a request can have at most {REQUEST_ID_MAX} bytes."
         raise StateError(ErrorCode.INVALID_REQUEST, text)
-    if not given:
-        return request.broker.world.random.randbytes(REQUEST_ID_BYTES)
     whose = f"{request.message.api_key:d} {kind} {request.principal}\n".encode()
-    return sha256(whose + given).digest()
+    return sha256(whose + given).digest() if given else b""
 
 
 def operations_of(operations: Iterable[Operation]) -> tuple[StateOperation, ...]:

@@ -41,21 +41,19 @@ EVENT_BYTES_MAX = 1024 * 1024
 async def watch(request: Request) -> WatchStateResponse:
     message, broker, clock = request.message, request.broker, request.broker.world.clock
     assert isinstance(message, WatchStateRequest)
-    rights, seats, now = StateRights(request), broker.state.seats, clock.monotonic()
+    rights, now = StateRights(request), clock.monotonic()
     reads = ChangeStateRequest((), operations_of(message.reads), ())
     deadline = now + min(max(message.max_wait_ms, 0), WAIT_MS_MAX) / 1000
     try:
         check_offered(broker.image)
         _check(rights, message.ranges, reads)
-        if message.at_controller and broker.controllers.controller_id != broker.node_id:
-            return WatchStateResponse(error_code=ErrorCode.NOT_CONTROLLER)
-        if message.at_controller and not seats.take(request.peer, now, deadline):
+        if message.at_controller:
+            # Older clients try the node of the active controller first. If it accepted, they would
+            # all watch on the event loop that elects leaders. After this, they choose any broker.
             return WatchStateResponse(error_code=ErrorCode.THROTTLING_QUOTA_EXCEEDED)
         return await _next_changes(broker, message, rights, reads, deadline)
     except StateError as error:
         return WatchStateResponse(error_code=error.code, error_message=error.message)
-    finally:
-        seats.on_answered(request.peer, clock.monotonic())
 
 
 def _check(rights: StateRights, ranges: list[StateRange], reads: ChangeStateRequest) -> None:
@@ -81,7 +79,6 @@ async def _next_changes(
     """Raises StateError."""
     access, turns = broker.state, broker.state.small_reads
     ranges = Ranges([(one.key, one.range_end) for one in message.ranges])
-    access.on_read()
     from_revision = message.from_revision or await access.revision_now() + 1
     while True:
         await turns.turn()
