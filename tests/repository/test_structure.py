@@ -78,7 +78,7 @@ NOT_YET_SEPARATED = {
     "broker/pegel_broker/monitoring/http/access.py",
     "broker/pegel_broker/monitoring/metrics/collector.py",
     "broker/pegel_broker/monitoring/metrics/group_lag.py",
-    "broker/pegel_broker/monitoring/metrics/parts.py",
+    "broker/pegel_broker/monitoring/metrics/components.py",
 }
 DEPENDENCIES = {
     "aiokafka",

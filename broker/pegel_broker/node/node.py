@@ -68,9 +68,9 @@ from pegel_broker.membership.removed_brokers_file import (
 from pegel_broker.monitoring.http.access import open_to_all, state_refusal
 from pegel_broker.monitoring.http.authenticator import new_authenticator
 from pegel_broker.monitoring.http.server import last_page, new_server
+from pegel_broker.monitoring.metrics.components import NodeComponents
 from pegel_broker.monitoring.metrics.group_lag import GroupLag
-from pegel_broker.monitoring.metrics.parts import Parts
-from pegel_broker.monitoring.metrics.vitals import Vitals
+from pegel_broker.monitoring.metrics.process_stats import ProcessStats
 from pegel_broker.network.authentication import new_sasl_server, prepare_users
 from pegel_broker.network.listener import ClientListener, ListenerOptions
 from pegel_broker.network.listeners import addresses_told, caller, new_endpoint
@@ -156,7 +156,7 @@ class Node:
         self.encryptions = NodeTls(world.disk.read_small, self._value_now)
         self._networks = NodeNetworks(world, self.encryptions)
         self._broker_world = world
-        self.vitals = Vitals(world)
+        self.process_stats = ProcessStats(world)
         self.http_counters = ListenerCounters()
         self.authenticator: HttpAuthenticator | None = None
         self._issuers = Issuers(config, world)
@@ -178,12 +178,12 @@ class Node:
         self._reachability = Reachability()
         self._link_checks: LinkChecks | None = None
 
-    def parts(self) -> Parts:
+    def components(self) -> NodeComponents:
         """A snapshot of the components for the HTTP pages."""
-        return Parts(
+        return NodeComponents(
             self.config,
             self.world.clock,
-            self.vitals,
+            self.process_stats,
             self.http_counters,
             ready=self.ready.is_set(),
             stopping=self.stopping,
@@ -256,22 +256,27 @@ class Node:
             asyncio.create_task(issuer.run(), name="issuer") for issuer in self._issuers.all()
         ]
         if config.http is not None:
-            self.vitals.start()  # without this listener nobody could read them
+            self.process_stats.start()  # without this listener nobody could read them
             world = self._networks.of_pages(self.http_counters, encrypted=config.encrypts_pages)
             try:
                 self.authenticator = new_authenticator(
-                    config, self.world, self.parts, self._issuers.at()
+                    config, self.world, self.components, self._issuers.at()
                 )
             except NodeConfigError as error:
                 raise NodeError(str(error)) from None
-            self._page = new_page(self.world, self._networks, self.parts)
+            self._page = new_page(self.world, self._networks, self.components)
             refusal = lru_cache(partial(state_refusal, config))  # these configs never change
             self._etcd = EtcdGateway(lambda: self.listener, refusal)
             self._http = new_server(
-                world, self.http_counters, self.parts, self.authenticator, self._page, self._etcd
+                world,
+                self.http_counters,
+                self.components,
+                self.authenticator,
+                self._page,
+                self._etcd,
             )
             self.addresses.http = await self._bind(self._http.start(*config.http), config.http)
-        watching = log_obstacles(lambda: self.parts().obstacle)
+        watching = log_obstacles(lambda: self.components().obstacle)
         self._tasks.append(asyncio.create_task(watching, name="obstacles"))
         if ROLE_CONTROLLER in config.roles:
             await self._start_controller(cluster_id)
@@ -405,7 +410,9 @@ class Node:
             address=config.controller_listen,
             known=self._known,
             on_controllers=self._on_controllers,
-            on_fatal=partial(on_metadata_log_failed, self.vitals, self._fail, config.data_dir),
+            on_fatal=partial(
+                on_metadata_log_failed, self.process_stats, self._fail, config.data_dir
+            ),
             strangers_max=self.files.strangers,
             secrets=self._secrets,
             may_form=not self._belongs,
@@ -432,7 +439,7 @@ class Node:
         if self._belongs and not self.controller.has_log:
             self._on_lost_log()
         self.addresses.controller = address
-        self.vitals.watch_raft(f"{config.data_dir}/raft")
+        self.process_stats.watch_raft(f"{config.data_dir}/raft")
 
     def _on_lost_log(self) -> None:
         """The metadata log is gone. This controller must not start an empty one.
@@ -480,7 +487,7 @@ class Node:
         )
         self.logs.on_directory_offline = self._on_directory_offline
         await self.logs.start(cluster_id, config.node_id, page_cache_lost=page_cache_lost)
-        self.vitals.watch(self.logs)
+        self.process_stats.watch(self.logs)
         self._write_boot_id(boot_id.encode())
         self._assemble_broker()
         assert self.listener is not None
@@ -949,7 +956,7 @@ class Node:
             await self.listener.close()
         if self.session is not None:
             await self.session.close()
-        self.vitals.close()  # it queries the disks, whose queues end with the logs
+        self.process_stats.close()  # it queries the disks, whose queues end with the logs
         if self._cleaner is not None:
             self._cleaner.close()
         if self.logs is not None:
@@ -960,7 +967,7 @@ class Node:
             await self.controller.close()
         if self._http is not None:
             if self.failed.done():
-                await last_page(self.vitals, self.world.clock, lambda: self.hurried)
+                await last_page(self.process_stats, self.world.clock, lambda: self.hurried)
             await self._http.close()
         if self._lock is not None:
             self._lock.close()

@@ -159,11 +159,11 @@ def _metadata_index(node: Node) -> int:
 
 def service_status(node: Node) -> str:
     """For `systemctl status`."""
-    parts = node.parts()
-    if missing := why_not_ready(parts):
+    components = node.components()
+    if missing := why_not_ready(components):
         return f"not ready: {missing}"
-    missing = why_not_in_sync(parts)
-    if parts.is_out_of_touch:
+    missing = why_not_in_sync(components)
+    if components.is_out_of_touch:
         return f"{'not voting' if node.broker is None else 'refusing writes'}: {missing}"
     doing = "voting" if node.broker is None else "serving clients"
     return f"{doing}, but {missing}" if missing else doing

@@ -23,7 +23,7 @@ from pegel_broker.config.node_config import (
     NodeConfig,
 )
 from pegel_broker.monitoring.http.access import access_of, may_show_groups
-from pegel_broker.monitoring.metrics.parts import Parts
+from pegel_broker.monitoring.metrics.components import NodeComponents
 from pegel_broker.security.sasl.sasl import BrokerCredentials
 from pegel_broker.security.tls import NodeNetworks
 from pegel_controller.metadata import MetadataImage
@@ -33,18 +33,20 @@ from pegel_tools.addons.page.live import Live
 from pegel_tools.addons.page.site import PageSite
 
 
-def new_page(world: World, networks: NodeNetworks, look: Callable[[], Parts]) -> PageSite:
-    """``look`` returns the node's current components."""
-    config = look().config
+def new_page(
+    world: World, networks: NodeNetworks, components: Callable[[], NodeComponents]
+) -> PageSite:
+    """``components`` returns the node's current components."""
+    config = components().config
 
     def is_encrypted(host: str, port: int) -> bool:
-        brokers = _image(look()).brokers.values()
+        brokers = _image(components()).brokers.values()
         return any(b.encrypted for b in brokers if (b.host, b.port) == (host, port))
 
     def open_client(credentials: Credentials | None) -> AsyncClient:
         """Raises PegelError."""
         brokers = sorted(
-            _image(look()).brokers.values(),
+            _image(components()).brokers.values(),
             key=lambda b: (b.fenced, b.node_id != config.node_id, b.node_id),
         )
         if not brokers:
@@ -61,7 +63,7 @@ def new_page(world: World, networks: NodeNetworks, look: Callable[[], Parts]) ->
         )
 
     def open_own() -> AsyncClient:
-        return open_client(BrokerCredentials.of(_image(look())))
+        return open_client(BrokerCredentials.of(_image(components())))
 
     @cache  # each request asks, and these configs never change
     def look_up() -> tuple[Access, Collection[str]]:
@@ -72,7 +74,7 @@ def new_page(world: World, networks: NodeNetworks, look: Callable[[], Parts]) ->
         open_own,
         world.clock,
         shows_groups=may_show_groups(config),
-        is_outdated=lambda: look().is_out_of_touch,
+        is_outdated=lambda: components().is_out_of_touch,
     )
     about = {"node": config.node_id, "version": current_version()}
     return PageSite(live, clients, look_up, about, answers(schemas_of(config, world.clock)))
@@ -86,10 +88,10 @@ def schemas_of(config: NodeConfig, clock: Clock) -> Schemas | None:
     return Schemas(Registry(str(url), str(config.value_at_start(REGISTRY_USER) or "")), clock)
 
 
-def _image(parts: Parts) -> MetadataImage:
-    if parts.session is not None:
-        return parts.session.image
-    return parts.controller.image if parts.controller is not None else MetadataImage()
+def _image(components: NodeComponents) -> MetadataImage:
+    if components.session is not None:
+        return components.session.image
+    return components.controller.image if components.controller is not None else MetadataImage()
 
 
 def _hosts(config: NodeConfig) -> Collection[str]:

@@ -10,7 +10,7 @@ from pegel.metrics.users_file import ListedUsers
 from pegel.runtime import World
 from pegel.security.acl.rules import CLUSTER_NAME, Operation, Resource
 from pegel_broker.config.node_config import NodeConfig, NodeConfigError
-from pegel_broker.monitoring.metrics.parts import Parts
+from pegel_broker.monitoring.metrics.components import NodeComponents
 from pegel_broker.network.listeners import RULES, call
 from pegel_broker.security.authorizer import new_authorizer
 from pegel_broker.security.sasl.issuer import Issuer
@@ -34,9 +34,12 @@ def listed_tokens(config: NodeConfig, world: World) -> ListedUsers | None:
 
 
 def new_authenticator(
-    config: NodeConfig, world: World, look: Callable[[], Parts], issuer: Issuer | None
+    config: NodeConfig,
+    world: World,
+    components: Callable[[], NodeComponents],
+    issuer: Issuer | None,
 ) -> HttpAuthenticator | None:
-    """None if no authentication is configured. ``look`` returns the node's current components.
+    """None if no authentication is configured. ``components`` returns the current ones.
 
     Raises:
         NodeConfigError: the token file cannot be used.
@@ -46,7 +49,7 @@ def new_authenticator(
     if not ways:
         return None
     now, listed = world.clock.monotonic, listed_tokens(config, world)
-    users = Users(lambda: _image(look()))
+    users = Users(lambda: _image(components()))
 
     async def check(user: str, password: str) -> PasswordCheck:
         return PasswordCheck(user, password, users.any_of(user))
@@ -66,7 +69,7 @@ def new_authenticator(
             return True
         principal = f"User:{user}"
         if principal not in authorizer.super_users:
-            authorizer.follow(_image(look()))
+            authorizer.follow(_image(components()))
         return authorizer.allows(
             principal, address, Operation.DESCRIBE, Resource.CLUSTER, CLUSTER_NAME
         )
@@ -85,7 +88,7 @@ def new_authenticator(
     )
 
 
-def _image(node: Parts) -> MetadataImage:
+def _image(node: NodeComponents) -> MetadataImage:
     """The metadata, which includes users and ACLs.
 
     Raises:

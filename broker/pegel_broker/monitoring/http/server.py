@@ -15,8 +15,8 @@ from pegel.runtime import World
 from pegel.runtime.clock import Clock, give_way
 from pegel_broker.monitoring.http import views
 from pegel_broker.monitoring.metrics.collector import NodeCollector
-from pegel_broker.monitoring.metrics.parts import Parts
-from pegel_broker.monitoring.metrics.vitals import Vitals
+from pegel_broker.monitoring.metrics.components import NodeComponents
+from pegel_broker.monitoring.metrics.process_stats import ProcessStats
 
 if TYPE_CHECKING:
     from pegel.metrics.exposition import Writer
@@ -41,24 +41,26 @@ LAST_PAGE_SECONDS = 60.0
 _ANSWER_SECONDS = 0.2
 
 
-def routes(look: Callable[[], Parts]) -> tuple[Mapping[str, Route], Mapping[str, Route]]:
+def routes(
+    components: Callable[[], NodeComponents],
+) -> tuple[Mapping[str, Route], Mapping[str, Route]]:
     """Routes by path: those answered on the event loop, and those written on a thread.
 
-    ``look`` returns the node's current components when a page is requested.
+    ``components`` returns the node's current components when a page is requested.
     """
-    metrics = _MetricsPage(look)
+    metrics = _MetricsPage(components)
     quick: dict[str, Route] = {
-        "/healthz": lambda _request: views.health(look()),
+        "/healthz": lambda _request: views.health(components()),
         "/readyz": lambda request: views.readiness(
-            look(), in_sync=request.parameter("replicas") == "in-sync"
+            components(), in_sync=request.parameter("replicas") == "in-sync"
         ),
     }
     slow: dict[str, Route] = {
-        "/": lambda _request: views.node_view(look()),
-        "/v1/node": lambda _request: views.node_view(look()),
-        "/v1/partitions": lambda request: views.partitions_view(look(), request),
-        "/v1/groups": lambda _request: views.groups_view(look()),
-        "/v1/quorum": lambda _request: views.quorum_view(look()),
+        "/": lambda _request: views.node_view(components()),
+        "/v1/node": lambda _request: views.node_view(components()),
+        "/v1/partitions": lambda request: views.partitions_view(components(), request),
+        "/v1/groups": lambda _request: views.groups_view(components()),
+        "/v1/quorum": lambda _request: views.quorum_view(components()),
         "/metrics": metrics.write,
     }
     return quick, slow
@@ -67,7 +69,7 @@ def routes(look: Callable[[], Parts]) -> tuple[Mapping[str, Route], Mapping[str,
 def new_server(
     world: World,
     counters: ListenerCounters,
-    look: Callable[[], Parts],
+    components: Callable[[], NodeComponents],
     authenticator: HttpAuthenticator | None = None,
     site: Site | None = None,
     api: Site | None = None,
@@ -76,7 +78,7 @@ def new_server(
 
     ``site`` is the live page, ``api`` the interface for programs.
     """
-    quick, slow = routes(look)
+    quick, slow = routes(components)
     return HttpServer(
         world.network,
         world.new_disk_queue,
@@ -90,25 +92,25 @@ def new_server(
     )
 
 
-async def last_page(vitals: Vitals, clock: Clock, hurried: Callable[[], bool]) -> None:
+async def last_page(process_stats: ProcessStats, clock: Clock, hurried: Callable[[], bool]) -> None:
     """Keep a failed node running until it has been scraped once more.
 
     Otherwise, the problem (``log_dir_offline``) would only show in its log. Returns at once if
     nobody scrapes the node, and as soon as the process is told to stop (``hurried``).
     """
-    before, end = vitals.pages, clock.monotonic() + LAST_PAGE_SECONDS
-    while before == vitals.pages > 0 and not hurried() and clock.monotonic() < end:  # noqa: ASYNC110
+    before, end = process_stats.pages, clock.monotonic() + LAST_PAGE_SECONDS
+    while before == process_stats.pages > 0 and not hurried() and clock.monotonic() < end:  # noqa: ASYNC110
         await asyncio.sleep(_ANSWER_SECONDS)
-    if vitals.pages > before:
+    if process_stats.pages > before:
         await asyncio.sleep(_ANSWER_SECONDS)  # the response is still being sent
 
 
 class _MetricsPage:
     """Imports its libraries on the first scrape, so that the node starts faster."""
 
-    def __init__(self, look: Callable[[], Parts]) -> None:
-        self._look = look
-        self._collector = NodeCollector(look, give_way)
+    def __init__(self, components: Callable[[], NodeComponents]) -> None:
+        self._components = components
+        self._collector = NodeCollector(components, give_way)
         self._writer: Writer | None = None
 
     def write(self, request: HttpRequest) -> Page:
@@ -120,14 +122,14 @@ class _MetricsPage:
 
         from pegel.metrics.exposition import Writer, wants_openmetrics
 
-        node = self._look()
-        clock, vitals = node.clock, node.vitals
+        node = self._components()
+        clock, process_stats = node.clock, node.process_stats
         began = clock.monotonic()
         if self._writer is None:
             self._writer = Writer((PROCESS_COLLECTOR, GC_COLLECTOR), give_way)
         content_type, body = self._writer.page(
             self._collector.readings(), openmetrics_format=wants_openmetrics(request.accept)
         )
-        vitals.last_scrape_seconds = clock.monotonic() - began
-        vitals.pages += 1
+        process_stats.last_scrape_seconds = clock.monotonic() - began
+        process_stats.pages += 1
         return Page(200, content_type, body)

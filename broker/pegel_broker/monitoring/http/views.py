@@ -15,9 +15,9 @@ from pegel.runtime.plurals import counted
 from pegel.runtime.version import current_version
 from pegel_broker.coordinator.group.registry import state_of, type_of
 from pegel_broker.monitoring.http.access import may_show_groups
+from pegel_broker.monitoring.metrics.components import NodeComponents
 from pegel_broker.monitoring.metrics.group_lag import GroupLag
 from pegel_broker.monitoring.metrics.partitions import Columns
-from pegel_broker.monitoring.metrics.parts import Parts
 from pegel_broker.replication.partition.partition import Follower, Leader
 from pegel_broker.replication.partition.replica import LocalReplica
 from pegel_controller.node.node import ControllerNode
@@ -31,14 +31,14 @@ _OUT_OF_TOUCH = (
 )
 
 
-def health(node: Parts) -> Page:
+def health(node: NodeComponents) -> Page:
     """200 unless the process has failed."""
     if node.failure is not None:
         return json_page({"status": "failed", "reason": node.failure}, 503)
     return json_page({"status": "ok"})
 
 
-def why_not_ready(node: Parts) -> str:
+def why_not_ready(node: NodeComponents) -> str:
     """Why the node is not ready; "" if it is.
 
     A broker is ready when it has caught up with the metadata and is unfenced, a controller when it
@@ -68,7 +68,7 @@ def why_not_ready(node: Parts) -> str:
     return missing
 
 
-def readiness(node: Parts, *, in_sync: bool = False) -> Page:
+def readiness(node: NodeComponents, *, in_sync: bool = False) -> Page:
     """200 if the node is ready, otherwise 503 with the reason; see ``why_not_ready``.
 
     A node that is out of touch stays ready, and says so: clients can still read from it. With
@@ -88,7 +88,7 @@ def readiness(node: Parts, *, in_sync: bool = False) -> Page:
     return json_page({"ready": True} | {name: count for name, count in found.items() if count})
 
 
-def why_not_in_sync(node: Parts) -> str:
+def why_not_in_sync(node: NodeComponents) -> str:
     """Why the cluster cannot rely on this ready node if another one stops; "" if it can."""
     if node.is_out_of_touch:
         return _OUT_OF_TOUCH
@@ -98,7 +98,7 @@ def why_not_in_sync(node: Parts) -> str:
     return f"{counted(behind, 'replica')} not in sync" if behind else ""
 
 
-def _refusing_acks_all(node: Parts) -> int:
+def _refusing_acks_all(node: NodeComponents) -> int:
     """Partitions that this broker leads, with fewer in-sync replicas than they need."""
     refusing = 0
     for one in [] if node.replicas is None else node.replicas.unsorted():
@@ -109,7 +109,7 @@ def _refusing_acks_all(node: Parts) -> int:
     return refusing
 
 
-def _out_of_sync(node: Parts) -> int:
+def _out_of_sync(node: NodeComponents) -> int:
     """Replicas of this broker outside the ISR, except those that a reassignment is adding."""
     if node.replicas is None:
         return 0
@@ -121,7 +121,7 @@ def _out_of_sync(node: Parts) -> int:
     )
 
 
-def _full_directories(node: Parts) -> int:
+def _full_directories(node: NodeComponents) -> int:
     """Log directories whose disks are so full that this broker rejects clients' records."""
     directories = [] if node.logs is None else node.logs.directories
     return sum(d.offline is None and d.room.refuses_clients for d in directories)
@@ -139,7 +139,7 @@ def _missing_vote(controller: ControllerNode, index: int) -> str:
     return ""
 
 
-def node_view(node: Parts) -> Page:
+def node_view(node: NodeComponents) -> Page:
     """The information needed first when debugging a node."""
     config = node.config
     head: Entry = {
@@ -168,7 +168,7 @@ def node_view(node: Parts) -> Page:
     return _with_list(head, "broker", broker, "partitions", _entries(replicas.unsorted()))
 
 
-def partitions_view(node: Parts, request: HttpRequest) -> Page:
+def partitions_view(node: NodeComponents, request: HttpRequest) -> Page:
     """The replicas of this node; ``?topic=T`` for a single topic."""
     local_replicas = [] if node.replicas is None else node.replicas.unsorted()
     topic = request.parameter("topic")
@@ -177,11 +177,11 @@ def partitions_view(node: Parts, request: HttpRequest) -> Page:
     return _with_list(_head(node), "", {}, "partitions", _entries(local_replicas))
 
 
-def _head(node: Parts) -> Entry:
+def _head(node: NodeComponents) -> Entry:
     return {"node_id": node.config.node_id, "may_be_outdated": node.is_out_of_touch}
 
 
-def groups_view(node: Parts) -> Page:
+def groups_view(node: NodeComponents) -> Page:
     """The consumer groups that this node coordinates, with their lag by topic."""
     if not may_show_groups(node.config):
         error = (
@@ -215,7 +215,7 @@ def _group_entries(lag: GroupLag, now: float) -> Iterator[Entry]:
         }
 
 
-def quorum_view(node: Parts) -> Page:
+def quorum_view(node: NodeComponents) -> Page:
     """The controller quorum as seen by this controller."""
     controller = node.controller
     if controller is None or not controller.raft.running:
@@ -261,12 +261,12 @@ def _controller(controller: ControllerNode) -> Entry:
     }
 
 
-def _directories(node: Parts) -> list[Entry]:
+def _directories(node: NodeComponents) -> list[Entry]:
     if node.logs is None:
         return []
     found: list[Entry] = []
     for directory in node.logs.directories:
-        total, free = node.vitals.disk_usage.get(directory.path, (-1, -1))
+        total, free = node.process_stats.disk_usage.get(directory.path, (-1, -1))
         found.append(
             {
                 "path": directory.path,

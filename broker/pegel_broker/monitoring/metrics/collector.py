@@ -24,9 +24,9 @@ from pegel_broker.log.directory.log_directory import LogDirectory
 from pegel_broker.log.stats import ApiStats
 from pegel_broker.monitoring.metrics import declared as d
 from pegel_broker.monitoring.metrics import partitions
+from pegel_broker.monitoring.metrics.components import NodeComponents
 from pegel_broker.monitoring.metrics.group_lag import MAX_SERIES
-from pegel_broker.monitoring.metrics.parts import Parts
-from pegel_broker.monitoring.metrics.vitals import Vitals
+from pegel_broker.monitoring.metrics.process_stats import ProcessStats
 from pegel_broker.network.listener import ClientListener
 from pegel_controller.metadata import MetadataImage
 from pegel_controller.metadata.image import NO_LEADER
@@ -56,11 +56,11 @@ def _labelled(stats: Mapping[str, object]) -> list[tuple[tuple[str], object]]:
 class NodeCollector:
     """All metrics of a node.
 
-    ``look`` returns the current components; ``pause`` lets other threads run.
+    ``components`` returns the current components; ``pause`` lets other threads run.
     """
 
-    def __init__(self, look: Callable[[], Parts], pause: Callable[[], None]) -> None:
-        self._look = look
+    def __init__(self, components: Callable[[], NodeComponents], pause: Callable[[], None]) -> None:
+        self._components = components
         self._pause = pause
         self._partitions = partitions.PartitionReadings(pause)
         self._image: MetadataImage | None = None
@@ -68,7 +68,7 @@ class NodeCollector:
         self._build = (current_version(), ".".join(map(str, sys.version_info[:3])))
 
     def readings(self) -> Iterator[Reading]:
-        node = self._look()
+        node = self._components()
         yield d.build_info, [(self._build, 1.0)]
         yield from _process(node)
         if node.failure is not None:  # its other values are no longer valid
@@ -108,14 +108,14 @@ class NodeCollector:
 
     # -- disks
 
-    def _disks(self, node: Parts) -> Iterator[Reading]:
+    def _disks(self, node: NodeComponents) -> Iterator[Reading]:
         """The logs of a broker, and the directories of every node, including controllers."""
         logs, replicas = node.logs, node.replicas
         if logs is None or replicas is None:
-            yield from _directories(node.vitals, ())
+            yield from _directories(node.process_stats, ())
             return
         yield from _logs(logs.directories)
-        yield from _directories(node.vitals, logs.directories)
+        yield from _directories(node.process_stats, logs.directories)
         yield by_label(d.unwritten_bytes, [(x.path, x.unwritten_bytes) for x in logs.directories])
         rooms = [(x.path, x.room) for x in logs.directories]
         yield by_label(d.dir_full, [(path, float(room.refuses_clients)) for path, room in rooms])
@@ -150,22 +150,22 @@ class NodeCollector:
         yield one(d.controller_cut_links, len(cut_links(controller.surroundings.describe().nodes)))
 
 
-def _process(node: Parts) -> Iterator[Reading]:
-    config, vitals = node.config, node.vitals
+def _process(node: NodeComponents) -> Iterator[Reading]:
+    config, process_stats = node.config, node.process_stats
     roles = ",".join(sorted(config.roles))
     yield d.node_info, [((str(config.node_id), roles, config.rack or ""), 1.0)]
     yield one(d.broker_state, _broker_state(node))
-    yield one(d.start_time, vitals.started_at)
-    yield one(d.loop_lag, vitals.lag)
-    yield one(d.loop_busy, vitals.busy_seconds())
+    yield one(d.start_time, process_stats.started_at)
+    yield one(d.loop_lag, process_stats.lag)
+    yield one(d.loop_busy, process_stats.busy_seconds())
     dropped = 0 if node.replicas is None else partitions.series_dropped(node.replicas)
     if node.group_lag is not None:
         dropped += _SERIES_PER_LAG * node.group_lag.dropped
     yield one(d.series_dropped, dropped)
-    yield one(d.scrape_duration, vitals.last_scrape_seconds)
+    yield one(d.scrape_duration, process_stats.last_scrape_seconds)
 
 
-def _broker_state(node: Parts) -> int:
+def _broker_state(node: NodeComponents) -> int:
     if node.logs is None:
         return 0 if node.replicas is None and node.channel is None else STARTING
     if node.session is None:
@@ -177,7 +177,7 @@ def _broker_state(node: Parts) -> int:
     return FENCED if node.session.fenced else RUNNING
 
 
-def _metadata_index(node: Parts) -> int:
+def _metadata_index(node: NodeComponents) -> int:
     if node.session is not None:
         return node.session.image.index
     return 0 if node.controller is None else node.controller.image.index
@@ -196,13 +196,15 @@ def _logs(directories: Sequence[LogDirectory]) -> Iterator[Reading]:
     yield one(d.corrupt_batches, sum(s.corrupt for s in stats))
 
 
-def _directories(vitals: Vitals, directories: Sequence[LogDirectory]) -> Iterator[Reading]:
-    usage = vitals.disk_usage.copy()
+def _directories(
+    process_stats: ProcessStats, directories: Sequence[LogDirectory]
+) -> Iterator[Reading]:
+    usage = process_stats.disk_usage.copy()
     yield by_label(d.dir_free, [(path, float(free)) for path, (_, free) in usage.items()])
     yield by_label(d.dir_total, [(path, float(total)) for path, (total, _) in usage.items()])
     offline = [(x.path, float(x.offline is not None)) for x in directories]
-    if vitals.raft_directory:
-        offline.append((vitals.raft_directory, float(vitals.raft_offline)))
+    if process_stats.raft_directory:
+        offline.append((process_stats.raft_directory, float(process_stats.raft_offline)))
     yield by_label(d.dir_offline, offline)
 
 
@@ -231,7 +233,7 @@ def _merged(histograms: Sequence[Histogram]) -> Histogram:
     return merged
 
 
-def _listeners(node: Parts) -> Iterator[Reading]:
+def _listeners(node: NodeComponents) -> Iterator[Reading]:
     """The two or three listeners of a node, depending on its roles."""
     counted = {"http": node.http_counters}
     if node.controller is not None:
@@ -250,7 +252,7 @@ def _listeners(node: Parts) -> Iterator[Reading]:
     yield by_label(d.visits, list(zip(("successful", "failed"), seen, strict=True)))
 
 
-def _requests(listener: ClientListener, node: Parts) -> Iterator[Reading]:
+def _requests(listener: ClientListener, node: NodeComponents) -> Iterator[Reading]:
     """APIs with at least one request, and those that are always included."""
     accounting = listener.accounting
     logins = listener.logins
@@ -297,7 +299,7 @@ def _phases(apis: Iterable[ApiStats]) -> Iterator[Point]:
             yield (stats.name, phase), max(0.0, getattr(stats, phase))
 
 
-def _groups(node: Parts) -> Iterator[Reading]:
+def _groups(node: NodeComponents) -> Iterator[Reading]:
     assert node.coordinators is not None
     counters = node.coordinators.group_counters
     states = node.coordinators.group_states()

@@ -148,7 +148,7 @@ def on_a_large_node(ask: Callable[[Callable[[str], bytes]], None]) -> None:
                 sum(isinstance(h.core.state, Leader) for h in replicas.unsorted()) < TOPICS * EACH
             ):
                 await asyncio.sleep(0.01)
-        _, slow = server.routes(under_test.node.parts)
+        _, slow = server.routes(under_test.node.components)
 
         def page(path: str) -> bytes:
             route: Route = slow[path]

@@ -15,7 +15,7 @@ from pegel_broker.log.manager.log_manager import LogManager
 from pegel_broker.membership.broker_lifecycle import BrokerSession
 from pegel_broker.membership.obstacles import obstacle
 from pegel_broker.monitoring.metrics.group_lag import GroupLag
-from pegel_broker.monitoring.metrics.vitals import Vitals
+from pegel_broker.monitoring.metrics.process_stats import ProcessStats
 from pegel_broker.network.listener import ClientListener
 from pegel_broker.replication.manager import ReplicaManager
 from pegel_controller.node.node import ControllerNode
@@ -23,12 +23,16 @@ from pegel_controller.rpc.channel import ControllerChannel
 
 
 @dataclass(frozen=True, slots=True)
-class Parts:
-    """None: the node's roles do not include it, or it has not been created yet."""
+class NodeComponents:
+    """The components of a node, for metrics and HTTP pages.
+
+    A component is None if the node's roles do not include it, or while the node is starting and
+    has not created it yet.
+    """
 
     config: NodeConfig
     clock: Clock
-    vitals: Vitals
+    process_stats: ProcessStats
     http_counters: ListenerCounters
     ready: bool
     stopping: bool

@@ -18,7 +18,7 @@ from pegel.runtime.clock import RealClock
 from pegel.runtime.network import RealNetwork
 from pegel_broker.config.node_config import ROLE_CONTROLLER, NodeConfig
 from pegel_broker.log import LogManager
-from pegel_broker.monitoring.metrics import vitals
+from pegel_broker.monitoring.metrics import process_stats
 from pegel_broker.monitoring.metrics.collector import NodeCollector
 from pegel_broker.node.node import Node
 from pegel_broker.node.offline_replicas import on_metadata_log_failed
@@ -28,8 +28,8 @@ def test_a_stopping_node_does_not_use_a_closed_disk_queue(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     """The timer fires after the logs have closed and before the controller has."""
-    monkeypatch.setattr(vitals, "SAMPLE_INTERVAL", 1e-4)
-    monkeypatch.setattr(vitals, "DISK_INTERVAL", 0.0)
+    monkeypatch.setattr(process_stats, "SAMPLE_INTERVAL", 1e-4)
+    monkeypatch.setattr(process_stats, "DISK_INTERVAL", 0.0)
     honest = LogManager.close
     errors: list[dict[str, object]] = []
 
@@ -42,7 +42,7 @@ def test_a_stopping_node_does_not_use_a_closed_disk_queue(
     async def main() -> None:
         asyncio.get_running_loop().set_exception_handler(lambda _loop, what: errors.append(what))
         async with running_node() as under_test:
-            under_test.node.vitals.start()
+            under_test.node.process_stats.start()
 
     asyncio.run(main())
     assert not errors
@@ -52,18 +52,18 @@ def test_a_stall_is_counted_for_its_whole_duration() -> None:
     """There are no samples while the event loop is blocked, only a single late one."""
 
     async def main() -> None:
-        sampled = vitals.Vitals(
+        sampled = process_stats.ProcessStats(
             World(RealClock(), RealNetwork(), MemoryDisk(), LoopDiskQueues(), random.Random(1))
         )
         for _ in range(5):  # minutes, a quarter of each without an iteration of the loop
-            for _ in range(round(45 / vitals.SAMPLE_INTERVAL)):
+            for _ in range(round(45 / process_stats.SAMPLE_INTERVAL)):
                 sampled.on_sample(0.001)
             sampled.on_sample(15.0)
         late = sum(sampled.lag.counts[bisect_left(sampled.lag.bounds, 0.25) + 1 :])
         assert 0.24 < late / sampled.lag.count < 0.26
         before = sampled.lag.count
         sampled.on_sample(1e9)  # a process that was paused for years
-        assert sampled.lag.count - before == vitals.MAX_MISSED + 1
+        assert sampled.lag.count - before == process_stats.MAX_MISSED + 1
 
     asyncio.run(main())
 
@@ -71,8 +71,8 @@ def test_a_stall_is_counted_for_its_whole_duration() -> None:
 def test_a_controller_only_node_reports_its_disk(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    monkeypatch.setattr(vitals, "SAMPLE_INTERVAL", 1e-3)
-    monkeypatch.setattr(vitals, "DISK_INTERVAL", 0.0)
+    monkeypatch.setattr(process_stats, "SAMPLE_INTERVAL", 1e-3)
+    monkeypatch.setattr(process_stats, "DISK_INTERVAL", 0.0)
     monkeypatch.setattr(MemoryDisk, "usage", lambda _disk, _path: (100, 40))
 
     async def main() -> None:
@@ -89,7 +89,7 @@ def test_a_controller_only_node_reports_its_disk(
         )
         await node.start()
         try:
-            collector = NodeCollector(node.parts, lambda: None)
+            collector = NodeCollector(node.components, lambda: None)
 
             def page() -> dict[str, dict[str, object]]:
                 return {
@@ -104,7 +104,7 @@ def test_a_controller_only_node_reports_its_disk(
                 "pegel_log_dir_total_bytes": {"/node/raft": 100},
                 "pegel_log_dir_offline": {"/node/raft": 0.0},
             }
-            on_metadata_log_failed(node.vitals, node._fail, "/node", OSError("broken"))
+            on_metadata_log_failed(node.process_stats, node._fail, "/node", OSError("broken"))
             assert page()["pegel_log_dir_offline"] == {"/node/raft": 1.0}
         finally:
             node.hurried = True  # its last page is never requested
@@ -115,7 +115,7 @@ def test_a_controller_only_node_reports_its_disk(
 
 def test_metrics_can_be_read_while_the_broker_is_assembled() -> None:
     async def main(node: NodeUnderTest) -> None:
-        parts = replace(node.node.parts(), coordinators=None, listener=None, share_groups=None)
+        parts = replace(node.node.components(), coordinators=None, listener=None, share_groups=None)
         names = {metric.name for metric, _ in NodeCollector(lambda: parts, lambda: None).readings()}
         assert "pegel_build_info" in names
 

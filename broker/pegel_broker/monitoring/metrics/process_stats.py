@@ -27,7 +27,7 @@ DISK_INTERVAL = 5.0
 MAX_MISSED = round(300 / TICK)
 
 
-class Vitals:
+class ProcessStats:
     """Sampled by one timer on the event loop, from ``start`` to ``close``."""
 
     def __init__(self, world: World) -> None:
