@@ -57,7 +57,7 @@ def _kill(*machines: NodeMachine) -> None:
 
 def _why_not_ready(machine: NodeMachine) -> str:
     assert machine.node is not None
-    return why_not_ready(machine.node.parts())
+    return why_not_ready(machine.node.components())
 
 
 def _segments(machine: NodeMachine) -> dict[str, bytes]:

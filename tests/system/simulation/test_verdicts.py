@@ -18,7 +18,7 @@ from tests.system.simulation.test_scripted import Story, story
 
 def _is_in_sync(told: Story, node_id: int) -> bool:
     node = told.cluster.nodes[node_id].node
-    return node is not None and readiness(node.parts(), in_sync=True).status == 200
+    return node is not None and readiness(node.components(), in_sync=True).status == 200
 
 
 def _is_in_isr(told: Story, node_id: int) -> bool:
@@ -30,7 +30,7 @@ def _is_in_isr(told: Story, node_id: int) -> bool:
 def _admits_to_be_outdated(told: Story, node_id: int) -> bool:
     node = told.cluster.nodes[node_id].node
     assert node is not None
-    ready, view = (json.loads(page(node.parts()).body) for page in (readiness, node_view))
+    ready, view = (json.loads(page(node.components()).body) for page in (readiness, node_view))
     assert ready["ready"], "clients can still read"
     assert ready.get("may_be_outdated", False) is view["may_be_outdated"]
     assert service_status(node).startswith("refusing writes") is view["may_be_outdated"]
@@ -145,7 +145,7 @@ def test_the_page_of_a_node_that_is_cut_off_says_that_it_may_be_out_of_date() ->
     with story(shape=Shape(nodes=4)) as told:
         node = told.cluster.nodes[4].node
         assert node is not None
-        page = _page(told, lambda: node.parts().is_out_of_touch)
+        page = _page(told, lambda: node.components().is_out_of_touch)
         assert not _page_problems(told, page, 1.0)
         for link in _links(told, 4):
             told.cluster.network.cut(*link)
