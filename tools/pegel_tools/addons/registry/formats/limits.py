@@ -8,6 +8,11 @@ SCHEMA_BYTES_MAX = 1_000_000
 TOTAL_BYTES_MAX = 4_000_000
 # Levels of objects and arrays in JSON. A record inside a record takes three or four.
 NESTING_MAX = 100
+# Levels of braces in a .proto file; protoc allows no more messages inside each other.
+PROTOBUF_NESTING_MAX = 31
+# Processor time and memory for compiling one .proto file.
+PROTOC_SECONDS_MAX = 5
+PROTOC_BYTES_MAX = 512 << 20
 # Fields of one Avro record: Apache's library takes quadratic time for them.
 RECORD_FIELDS_MAX = 5_000
 # Comparisons in one check, with all earlier versions together. Steps are counted instead of

@@ -73,7 +73,13 @@ def _parse(schema_type: str, text: str, references: Mapping[str, ParsedSchema]) 
         from pegel_tools.addons.registry.formats.avro_schema import AvroSchema
 
         return AvroSchema(text, references)
-    raise InvalidSchemaError(f"schemas of type {schema_type} are not supported")
+    if schema_type == "JSON":
+        from pegel_tools.addons.registry.formats.json_schema import JsonSchema
+
+        return JsonSchema(text, references)
+    from pegel_tools.addons.registry.formats.protobuf_schema import ProtobufSchema
+
+    return ProtobufSchema(text, references)
 
 
 def _check_size(text: str, references: Mapping[str, ParsedSchema]) -> None:
