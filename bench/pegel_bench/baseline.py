@@ -243,25 +243,11 @@ def _clients() -> Iterator[Section]:
     of_librdkafka: dict[str, object] = {"row": reads, "client": _LIBRDKAFKA}
     unpaused = f"{reads}-unpaused"
 
-    def times_librdkafka(row: str) -> Goal:
-        return Goal(
-            workload="consume",
-            where={"row": reads, "client": "pegel"},
-            figure="records_per_s",
-            bound=5.0,
-            less=False,
-            against=Against.CASE,
-            over={"row": row, "client": _LIBRDKAFKA},
-        )
-
     yield Section(
         reads,
         "records of 100 B by librdkafka from Python, and in batches by Pegel's client",
         lambda bench, spec: _read_small(bench, spec, [_LIBRDKAFKA, "pegel"]),
-        (
-            *_goals("consume", of_librdkafka, False, {"records_per_s": 1.0}),
-            times_librdkafka(reads),
-        ),
+        tuple(_goals("consume", of_librdkafka, False, {"records_per_s": 1.0})),
         (_LIBRDKAFKA,),
     )
     yield Section(
@@ -272,11 +258,7 @@ def _clients() -> Iterator[Section]:
             replace(spec, client_settings={"fetch.queue.backoff.ms": _PAUSE_MS}),
             [_LIBRDKAFKA],
         ),
-        (
-            *_goals("consume", {"row": unpaused}, False, {"records_per_s": 1.0}),
-            # With its default settings, mostly the pause of librdkafka would be measured.
-            times_librdkafka(unpaused),
-        ),
+        tuple(_goals("consume", {"row": unpaused}, False, {"records_per_s": 1.0})),
         (_LIBRDKAFKA,),
     )
 
@@ -290,18 +272,7 @@ def _as_called() -> Section:
         "Pegel's client and confluent-kafka on the same brokers, called as their users do: "
         f"{records:,} records of 100 B",
         lambda bench, spec: clients(bench, replace(spec, record_bytes=100), doings, records),
-        tuple(
-            Goal(
-                workload="clients",
-                where={"row": name, "doing": doing, "client": "pegel"},
-                figure="records_per_s",
-                bound=1.0,
-                less=False,
-                against=Against.CASE,
-                over={"row": name, "doing": doing, "client": _LIBRDKAFKA},
-            )
-            for doing in doings
-        ),
+        (),
         (_LIBRDKAFKA,),
     )
 

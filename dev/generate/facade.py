@@ -150,21 +150,6 @@ BODIES = {
             finally:
                 self._portal.stop()
     ''',
-    "Producer.send": '''
-        def send(
-            self,
-            topic: str,
-            value: V | None,
-            *,
-            key: K | None = None,
-            partition: int | None = None,
-            headers: Headers = (),
-            timestamp: int | None = None,
-            timeout: float | None = None,
-        ) -> RecordMetadata:
-            DOC
-            return self._portal.send(topic, value, key, partition, headers, timestamp, timeout)
-    ''',
     "Producer.send_soon": '''
         def send_soon(
             self,

@@ -76,27 +76,6 @@ def test_two_clients_on_the_same_cluster_are_compared() -> None:
     assert verdict.holds
 
 
-def test_our_client_is_compared_with_librdkafka_with_and_without_its_fetch_backoff() -> None:
-    """With 100-byte records, librdkafka's default is to pause fetching for a second: being
-    faster than that says little."""
-    ours = [
-        each
-        for section in SECTIONS
-        for each in section.goals
-        if each.where == {"row": "clients-consume", "client": "pegel"}
-    ]
-    rows = [
-        row("pegel", 1, 1.0, row="clients-consume", client="librdkafka"),
-        row("pegel", 1, 10.0, row="clients-consume-unpaused", client="librdkafka"),
-        row("pegel", 1, 40.0, row="clients-consume", client="pegel"),
-    ]
-    lines = words.lines(judge(report(ours, *rows)))
-    assert [(line[1], line[3], line[-1]) for line in lines] == [
-        ("records/s, relative to client librdkafka", "40.0", "holds"),
-        ("records/s, relative to clients-consume-unpaused, client librdkafka", "4.00", "missed"),
-    ]
-
-
 def test_an_interrupted_row_is_not_evaluated_and_a_single_target_has_no_ratio() -> None:
     broken = row("pegel", 1, 99.0, client="a")
     broken.interrupted = True

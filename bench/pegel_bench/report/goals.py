@@ -90,8 +90,5 @@ def _other(goal: Goal) -> str:
     if goal.against is Against.TARGET:
         return "the other cluster"
     if goal.against is Against.CASE:
-        case = [f"{key} {value}" for key, value in goal.over.items() if key != _CONTEXT]
-        row = goal.over.get(_CONTEXT, goal.where.get(_CONTEXT))
-        # The goal's own row is already mentioned before it.
-        return ", ".join(case if row == goal.where.get(_CONTEXT) else [f"{row}", *case])
+        return ", ".join(f"{key} {value}" for key, value in goal.over.items() if key != _CONTEXT)
     return ""

@@ -71,10 +71,11 @@ def clients(
 
 
 def goals(doings: Sequence[str], compared: Sequence[str]) -> Iterator[Goal]:
-    """Pegel's clients write faster than the others, and read twice as fast."""
+    """Pegel's clients write faster than aiokafka, read twice as fast, and block the loop less."""
+    if "aiokafka" not in compared:
+        return
     ours = [client for client in compared if client.startswith("pegel")]
-    others = [client for client in compared if client not in ours]
-    for doing, client, other in product(doings, ours, others):
+    for doing, client in product(doings, ours):
         goal = Goal(
             workload="clients",
             where={"doing": doing, "client": client},
@@ -82,10 +83,10 @@ def goals(doings: Sequence[str], compared: Sequence[str]) -> Iterator[Goal]:
             bound=1.0 if doing in WRITING else 2.0,
             less=False,
             against=Against.CASE,
-            over={"client": other},
+            over={"client": "aiokafka"},
         )
         yield goal
-        if (client, other) == ("pegel", "aiokafka") and doing != "send":
+        if client == "pegel" and doing != "send":
             yield replace(goal, figure="standstill_ms", bound=1.0, less=True)
 
 

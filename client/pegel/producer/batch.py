@@ -334,7 +334,7 @@ async def acknowledged(batch: ProducerBatch, index: int) -> RecordMetadata:
 
 
 async def acknowledged_within(
-    batch: ProducerBatch, index: int, ends: float | None, timeout: float
+    batch: ProducerBatch, index: int, ends: float, timeout: float
 ) -> RecordMetadata:
     """As ``acknowledged``. Raises RequestTimeoutError: ``timeout`` has expired, at ``ends``."""
     try:

@@ -9,7 +9,7 @@ from collections import defaultdict
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import partial
 from itertools import accumulate
-from typing import Any
+from typing import Any, NamedTuple
 
 from pegel.cluster.cluster import Cluster
 from pegel.producer.accumulator import PartitionQueue
@@ -30,6 +30,17 @@ _PUT_AT_ONCE = 20_000
 Place = tuple[PartitionQueue, ProducerBatch, int]
 
 
+class SerializedRecord(NamedTuple):
+    """The arguments of ``send``, with key and value as bytes."""
+
+    topic: str
+    value: bytes | None
+    key: bytes | None
+    partition: int | None
+    headers: Headers
+    timestamp: int | None
+
+
 class Placer:
     """Fills the batches of ``sender``."""
 
@@ -40,18 +51,12 @@ class Placer:
         self._sticky = StickyPartitioner(cluster.random, self._view.leader)
         self._looked_at: dict[str, float] = {}  # metadata refresh that caused the last switch
 
-    def put_one(
-        self,
-        topic: str,
-        value: bytes | None,
-        key: bytes | None,
-        partition: int | None,
-        headers: Headers,
-        timestamp: int | None,
-        size: int,
-        count: int,
-    ) -> Place:
-        """Put a record, for which there is memory, into its batch."""
+    def put_one(self, record: SerializedRecord, size: int, count: int) -> Place:
+        """Put a record into its batch; ``size`` bytes of memory have been acquired for it.
+
+        ``count``: how many partitions the topic has.
+        """
+        topic, value, key, partition, headers, timestamp = record
         sender = self._sender
         if partition is None and key is not None:
             try:

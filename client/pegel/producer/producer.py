@@ -41,14 +41,14 @@ from pegel.producer.checks import (
     record_sizes,
 )
 from pegel.producer.columns import Columns
-from pegel.producer.loan import Lender
 from pegel.producer.lookups import Lookups
-from pegel.producer.placing import AT_ONCE, Place, Placer, pause_before
+from pegel.producer.placing import AT_ONCE, Place, Placer, SerializedRecord, pause_before
 from pegel.producer.row import Row
 from pegel.producer.sender import Sender
 from pegel.producer.serializers import Serializers
 from pegel.producer.transaction import Transaction
 from pegel.producer.transactor import Transactor
+from pegel.runtime.deprecation import deprecated
 from pegel.runtime.plurals import span
 from pegel.types import Headers, K, RecordMetadata, SendResult, V
 
@@ -158,10 +158,10 @@ class Producer(Generic[K, V]):
         if self._converts:
             data, key_data = self.serializers.record(topic, value, key)
         size = record_size(data, key_data, headers, timestamp)
-        return await self.send_checked(
-            topic, data, key_data, partition, headers, timestamp, size, ends, timeout
-        )
+        record = SerializedRecord(topic, data, key_data, partition, headers, timestamp)
+        return await self._send(record, size, ends, timeout)
 
+    @deprecated("use send")
     async def send_checked(
         self,
         topic: str,
@@ -174,18 +174,15 @@ class Producer(Generic[K, V]):
         ends: float | None,
         timeout: float | None,
     ) -> RecordMetadata:
+        record = SerializedRecord(topic, value, key, partition, headers, timestamp)
+        return await self._send(record, size, ends, timeout)
+
+    async def _send(
+        self, record: SerializedRecord, size: int, ends: float | None, timeout: float | None
+    ) -> RecordMetadata:
         """The rest of ``send``, whose ``timeout`` expires at the loop time ``ends``."""
-        queue, batch, index = self._put_now(
-            topic, value, key, partition, headers, timestamp, size
-        ) or await self._put_later(
-            topic,
-            value,
-            key,
-            partition,
-            headers,
-            timestamp,
-            size,
-            None if ends is None else ends - self._loop.time(),
+        queue, batch, index = self._put_now(record, size) or await self._put_later(
+            record, size, None if ends is None else ends - self._loop.time()
         )
         batch.alone += 1
         self._sender.send_now(queue)
@@ -236,9 +233,9 @@ class Producer(Generic[K, V]):
             if delivery is not None:
                 return delivery
         size = record_size(data, key_data, headers, timestamp)
-        queue, batch, index = self._put_now(
-            topic, data, key_data, partition, headers, timestamp, size
-        ) or await self._put_later(topic, data, key_data, partition, headers, timestamp, size, None)
+        record = SerializedRecord(topic, data, key_data, partition, headers, timestamp)
+        place = self._put_now(record, size)
+        queue, batch, index = place or await self._put_later(record, size, None)
         delivery = deliver(batch, index)
         if on_delivery is not None:
             tell(batch, index, on_delivery, copy_context())
@@ -277,17 +274,9 @@ class Producer(Generic[K, V]):
             return None
         return self._keys.partition(key, len(known.partitions))
 
-    def _put_now(
-        self,
-        topic: str,
-        value: bytes | None,
-        key: bytes | None,
-        partition: int | None,
-        headers: Headers,
-        timestamp: int | None,
-        size: int,
-    ) -> Place | None:
+    def _put_now(self, record: SerializedRecord, size: int) -> Place | None:
         """Put a record into its batch; ``None`` if that requires waiting."""
+        topic, partition = record.topic, record.partition
         if self._transactor is not None:
             self._transactor.check_takes_records()
         known = self._view.topics.get(topic)
@@ -298,20 +287,11 @@ class Producer(Generic[K, V]):
             check_partition(topic, partition, count)
         if not self._sender.memory.try_acquire(size):
             return None
-        return self._placer.put_one(topic, value, key, partition, headers, timestamp, size, count)
+        return self._placer.put_one(record, size, count)
 
-    async def _put_later(
-        self,
-        topic: str,
-        value: bytes | None,
-        key: bytes | None,
-        partition: int | None,
-        headers: Headers,
-        timestamp: int | None,
-        size: int,
-        timeout: float | None,
-    ) -> Place:
+    async def _put_later(self, record: SerializedRecord, size: int, timeout: float | None) -> Place:
         """Put a record into its batch, once the topic is known and there is memory for it."""
+        topic, partition = record.topic, record.partition
         wait = self._options.delivery_timeout if timeout is None else timeout
         ends = self._loop.time() + wait
         transaction = self._transaction()
@@ -322,7 +302,7 @@ class Producer(Generic[K, V]):
         if not sender.memory.try_acquire(size):
             await sender.wait_for_memory(size, ends - self._loop.time())
         self._check_goes_on(transaction, size)
-        return self._placer.put_one(topic, value, key, partition, headers, timestamp, size, count)
+        return self._placer.put_one(record, size, count)
 
     async def send_many(
         self,
@@ -500,12 +480,9 @@ class Producer(Generic[K, V]):
         known = self._view.topics.get(topic)
         return None if known is None else len(known.partitions)
 
-    def lender(self) -> Lender | None:
-        """What lets the caller's thread send records itself, if this producer allows for that."""
-        # Serializers of ``send`` run in the event loop, so they need not be thread-safe.
-        if not Lender.suits(self._options) or self._converts:
-            return None
-        return Lender(self._cluster, self._options, self._sender)
+    @deprecated("all records are sent by the event loop")
+    def lender(self) -> None:
+        return None
 
     @property
     def has_own_partitioner(self) -> bool:

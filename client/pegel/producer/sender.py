@@ -8,7 +8,7 @@ sends it.
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Iterable
+from collections.abc import Callable
 from functools import partial
 from typing import Protocol
 
@@ -57,8 +57,6 @@ _TURN = 0.005
 # Compressing ``_LIKE_A_RECORD`` bytes counts as one of them.
 _ENCODED_AT_ONCE = 15_000
 _LIKE_A_RECORD = 32
-# Seconds between checks whether a loan has ended.
-_MOMENT = 0.001
 
 
 class Gate(Protocol):
@@ -89,17 +87,6 @@ class Gate(Protocol):
         """Records failed; ``in_doubt``: the broker may still write them."""
 
 
-class Lent(Protocol):
-    """Another thread may send records; until that ends, ``Sender`` sends none. See ``Loan``."""
-
-    @property
-    def is_in_use(self) -> bool: ...
-
-    def recall(self) -> None: ...
-
-    def end(self) -> None: ...
-
-
 class Sender:
     """Owns the queues; ``Producer`` adds records and waits."""
 
@@ -113,7 +100,7 @@ class Sender:
         self.keys = key_partitioner(options.partitioner)
         built_in = None if callable(options.partitioner) else self.keys
         self.offers = Offers(self.memory, int(options.batch_bytes), built_in)  # 1e6 works too
-        self.stats = clients.watch_producer()
+        self._stats = clients.watch_producer()
         self.queues: dict[tuple[str, int], PartitionQueue] = {}
         # Queues with something pending or in flight; a dict keeps them in order of arrival.
         self._active: dict[tuple[str, int], PartitionQueue] = {}
@@ -135,7 +122,6 @@ class Sender:
         # Why there is no producer id yet; errors of a partition are kept in its queue.
         self.last_error: PegelError | None = None
         self.losses = Losses()
-        self.loan: Lent | None = None
         # How many records are on their way here from another thread.
         self.arriving: Callable[[], int] = lambda: 0
         cluster.metadata.listen(self._on_metadata)
@@ -153,8 +139,6 @@ class Sender:
         """A batch with space for ``size`` more bytes; closes the current one if that has none."""
         if self._closed:  # closed while the record waited for metadata or memory
             raise ClosedError("the producer is closed")
-        if self.loan is not None:
-            self.loan.recall()
         batch = queue.open
         if batch is not None:
             self.offers.end(batch)
@@ -194,7 +178,6 @@ class Sender:
         if (
             self._unanswered
             or self._run_scheduled
-            or self.loan is not None
             or len(self._active) > 1
             or self._linger > 0
             or (self._idempotent and self._identity is None)
@@ -217,31 +200,6 @@ class Sender:
         if queue.pending:
             self.wake()
 
-    @property
-    def is_idle(self) -> bool:
-        """Whether nothing is to be sent or answered, and anything could be sent at once."""
-        return not (self._active or self._unanswered or self._closed or self.is_throttled())
-
-    @property
-    def brokers(self) -> Iterable[BrokerState]:
-        """Those that records have been sent to."""
-        return self._brokers.values()
-
-    def adopt(
-        self, queue: PartitionQueue, batch: ProducerBatch, sent: InFlight
-    ) -> Callable[[Message | PegelError], None]:
-        """Go on with a request that another thread has sent; returns what takes its response."""
-        assert queue.sequences is not None
-        queue.sequences.next_sequence = queue.sequences.written_to = batch.sequence
-        queue.sequences.take(len(batch))
-        batch.number = (queue.pending[0].number if queue.pending else queue.next_number) - 1
-        queue.in_flight.append(batch)
-        self.memory.used += batch.size
-        self._active[queue.topic, queue.partition] = queue
-        sent.broker.in_flight.append(sent)
-        self._unanswered += 1
-        return partial(self._on_done, sent)
-
     def identify(self, identity: ProducerIdentity) -> None:
         """A transaction begins or has ended: use this identity from now on.
 
@@ -256,9 +214,6 @@ class Sender:
         """Wait until every batch that exists now has been acknowledged or has failed."""
         self._flushing += 1
         try:
-            while self.loan is not None and self.loan.is_in_use:
-                self.loan.recall()
-                await asyncio.sleep(_MOMENT)
             ends = {key: queue.next_number for key, queue in self._active.items()}
             while True:
                 self.wake()
@@ -287,8 +242,6 @@ class Sender:
 
     def close(self) -> None:
         """Fail all remaining batches and stop."""
-        if self.loan is not None:
-            self.loan.end()
         self._closed = True
         self._cluster.metadata.unlisten(self._on_metadata)
         for handle in (self._timer, self._watch):
@@ -301,7 +254,7 @@ class Sender:
         for queue in self._active.values():
             for batch in (*queue.in_flight, *queue.pending):
                 self._fail(batch, error)
-        clients.retire(self.stats)
+        clients.retire(self._stats)
         for broker in self._brokers.values():
             if broker.connecting is not None:
                 broker.connecting.cancel()
@@ -317,8 +270,6 @@ class Sender:
         if self._gate is not None and self._gate.abandoned is not None:
             self._abandon(self._gate, self._gate.abandoned)
         self._keep_watch()
-        if self.loan is not None:
-            return
         if self._idempotent and self._identity is None:
             if self._active:  # otherwise it was rejected, and nobody needs an id now
                 self._initialize()
@@ -624,7 +575,7 @@ class Sender:
     def _succeed(self, batch: ProducerBatch, result: BatchResult) -> None:
         if not batch.done:
             age = self._loop.time() - batch.created
-            self.stats.on_acknowledged(len(batch), batch.size, age)
+            self._stats.on_acknowledged(len(batch), batch.size, age)
             batch.succeed(result)
             self.memory.release(batch.size)
 
@@ -637,7 +588,7 @@ class Sender:
                 self._gate.on_lost(error, in_doubt=in_doubt)
             if batch.unawaited:
                 batch.loss = self.losses.add(error, batch.unawaited)
-            self.stats.on_failed(len(batch), error)
+            self._stats.on_failed(len(batch), error)
             batch.fail(error)
             self.memory.release(batch.size)
 

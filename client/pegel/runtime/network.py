@@ -6,12 +6,9 @@ import asyncio
 import errno
 import ipaddress
 import logging
-import os
-import select
 import socket
 import struct
 import sys
-import weakref
 from collections.abc import Callable, Sequence
 from typing import Protocol, TypeVar
 
@@ -78,33 +75,6 @@ def _set_option(sock: socket.socket, level: int, option: int, value: int | bytes
     except OSError as error:
         if error.errno != errno.EINVAL or sys.platform == "linux":
             raise
-
-
-class BlockingSocket:
-    """The socket of a transport that does not read, for a thread without an event loop.
-
-    It stays open as long as this object exists, even if the transport is closed.
-    """
-
-    def __init__(self, transport: asyncio.BaseTransport) -> None:
-        """Raises OSError: there is no such socket, or no file descriptor for it."""
-        connected = transport.get_extra_info("socket")
-        if connected is None or transport.get_extra_info("ssl_object") is not None:
-            raise OSError("the connection is not a plain socket")
-        self._descriptor = os.dup(connected.fileno())
-        weakref.finalize(self, os.close, self._descriptor).atexit = False
-        self._poll = select.poll()
-        self._poll.register(self._descriptor, select.POLLIN)
-
-    def exchange(self, data: bytes, timeout: float) -> bytes | None:
-        """Write, and return what arrives first; ``None``: nothing within ``timeout`` seconds.
-
-        Raises:
-            OSError: the connection is broken, or has taken only a part of ``data``.
-        """
-        if os.write(self._descriptor, data) != len(data):
-            raise OSError("the socket's buffer is full")
-        return os.read(self._descriptor, 4096) if self._poll.poll(1000 * timeout) else None
 
 
 class Listener(Protocol):

@@ -16,10 +16,9 @@ from collections.abc import Callable, Coroutine
 from typing import Any, TypeVar, cast
 
 from pegel.errors import BufferFullError, ClosedError, PegelError, RequestTimeoutError
-from pegel.producer.batch import OnDelivery, acknowledged_within
+from pegel.producer.batch import OnDelivery
 from pegel.producer.checks import check_partition, record_size
 from pegel.producer.intercepted import InterceptedProducer
-from pegel.producer.loan import Request
 from pegel.producer.producer import Producer
 from pegel.producer.row import Row
 from pegel.runtime.clock import RealClock
@@ -74,7 +73,6 @@ class Handover(Caller):
         self._chooses = producer.has_own_partitioner
         self._serializers = producer.serializers
         self._converts = producer.serializers.are_needed
-        self._lender = None if self._intercepts else producer.lender()
         self._renew_lock()
         _handovers.add(self)
         rows = self._rows  # without ``self``: a producer that nobody closed must be collected
@@ -179,57 +177,6 @@ class Handover(Caller):
             self._portal.run(self._stop_taking)
             self.settle()
             return 0.0
-
-    def send(
-        self,
-        topic: str,
-        value: Any,
-        key: Any,
-        partition: int | None,
-        headers: Headers,
-        timestamp: int | None,
-        timeout: float | None,
-    ) -> RecordMetadata:
-        """As ``Producer.send``; in this thread, while there is a loan."""
-        lender, left = self._lender, self.settle(timeout)
-        if lender is None:
-            return self._portal.call(
-                self._producer.send(
-                    topic,
-                    value,
-                    key=key,
-                    partition=partition,
-                    headers=headers,
-                    timestamp=timestamp,
-                    timeout=left,
-                )
-            )
-        self._portal.check()
-        called = self._now()
-        size = record_size(value, key, headers, timestamp)
-        try:
-            sent = lender.send(topic, value, key, partition, headers, timestamp, size)
-        except BaseException:
-            self._portal.soon(lender.recall)
-            raise
-        if isinstance(sent, RecordMetadata):
-            if lender.is_wanted:
-                self._portal.soon(lender.recall)
-            return sent
-
-        async def go_on(request: Request | None) -> RecordMetadata:
-            lender.recall()
-            began, loop = self._now(), asyncio.get_running_loop()
-            ends = None if left is None else loop.time() + left - (began - called)
-            if request is not None and request.is_adopted:
-                return await acknowledged_within(request.batch, 0, ends, timeout or 0)
-            written = await self._producer.send_checked(
-                topic, value, key, partition, headers, timestamp, size, ends, timeout
-            )
-            lender.on_sent(began)
-            return written
-
-        return self._portal.call(go_on(sent))
 
     def send_soon(
         self,

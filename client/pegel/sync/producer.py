@@ -68,7 +68,18 @@ class Producer(ABC, Generic[K, V]):
                 BrokerError: why it was not acknowledged.
             TypeError, ValueError: a value that no record can contain.
         """
-        return self._portal.send(topic, value, key, partition, headers, timestamp, timeout)
+        return self._portal.call_within(
+            timeout,
+            lambda left: self._inner.send(
+                topic,
+                value,
+                key=key,
+                partition=partition,
+                headers=headers,
+                timestamp=timestamp,
+                timeout=left,
+            ),
+        )
 
     def send_soon(
         self,

@@ -36,7 +36,7 @@ from pegel.protocol.schema import Buffer, Message
 from pegel.runtime import Clock, Network
 from pegel.runtime.encryption import speaks_tls
 from pegel.runtime.handshakes import PASSING, Cause, HandshakeError
-from pegel.runtime.network import BlockingSocket, can_tell_losses, discard_unsent, is_unheard
+from pegel.runtime.network import can_tell_losses, discard_unsent, is_unheard
 from pegel.runtime.parsing.addresses import write_address
 from pegel.runtime.plurals import span
 from pegel.runtime.timeouts import refuse, within
@@ -357,7 +357,7 @@ class Connection:
             buffers = encode_request(message, version, correlation_id, self.client_id)
         except UnsupportedFieldError as error:
             raise self._too_old(api_key, error) from None
-        self.expect(on_answer, RESPONSES[api_key], version, correlation_id)
+        self._expect(correlation_id, _Pending(on_answer, RESPONSES[api_key], version))
         self._wire.write(buffers)
 
     def produce(
@@ -367,27 +367,22 @@ class Connection:
         template: ProduceTemplate,
         records: Buffer,
     ) -> None:
-        """As ``send_to``, for one batch; plain success goes to ``on_written`` instead.
+        """As ``send_to``, for a Produce request with one batch.
 
-        That gets the base offset and the append time.
+        If the batch was written, ``on_written`` gets its base offset and append time. Any other
+        response goes to ``on_answer``.
         """
         if self.closed:
             raise ConnectionFailedError(f"the connection to {self.address} is closed")
-        correlation_id = (self._correlation_id + 1) & 0x7FFFFFFF
+        self._correlation_id = correlation_id = (self._correlation_id + 1) & 0x7FFFFFFF
         buffers = template.frame(correlation_id, records)
-        self.expect(on_answer, ProduceResponse, template.version, correlation_id)
-        self._pending[correlation_id].on_written = template, on_written
+        pending = _Pending(on_answer, ProduceResponse, template.version)
+        pending.on_written = template, on_written
+        self._expect(correlation_id, pending)
         self._wire.write(buffers)
 
-    def expect(
-        self, on_answer: OnAnswer, response_type: type[Message], version: int, correlation_id: int
-    ) -> None:
-        """As ``send_to``, for a request that has been written in another way; see ``lend``."""
-        if self.closed:
-            on_answer(ConnectionFailedError(f"the connection to {self.address} is closed"))
-            return
-        self._correlation_id = correlation_id
-        self._pending[correlation_id] = _Pending(on_answer, response_type, version)
+    def _expect(self, correlation_id: int, pending: _Pending) -> None:
+        self._pending[correlation_id] = pending
         if self._needs_watch:
             self._needs_watch = False
             asyncio.get_running_loop().call_later(_WATCH_INTERVAL, self._watch)
@@ -482,22 +477,6 @@ class Connection:
     def partial_bytes(self) -> int:
         """Bytes received so far of an incomplete large response."""
         return self._wire.partial_bytes
-
-    def lend(self) -> BlockingSocket | None:
-        """Leave the socket to another thread until ``take_back``; ``None``: that is impossible."""
-        transport = self._wire.transport
-        if transport is None or self._pending or transport.get_write_buffer_size():
-            return None
-        try:
-            socket = BlockingSocket(transport)
-        except OSError:
-            return None
-        self._wire.pause_reading()
-        return socket
-
-    def take_back(self) -> None:
-        """Read responses again."""
-        self._wire.resume_reading()
 
     def retire(self) -> None:
         """Send nothing more, and close when every request has been answered.

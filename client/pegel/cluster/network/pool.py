@@ -18,7 +18,6 @@ from pegel.config import ClientOptions
 from pegel.errors import ClosedError, PegelError, RequestTimeoutError, client_user
 from pegel.protocol.schema import Message
 from pegel.runtime import Clock, Network
-from pegel.runtime.network import BlockingSocket
 from pegel.runtime.parsing.addresses import write_address
 from pegel.runtime.plurals import span
 from pegel.runtime.timeouts import retrieve
@@ -299,29 +298,6 @@ class ConnectionPool:
 
         self.name_user()  # here: the answer may be awaited by a task of its own
         return answer()
-
-    def lend(self, endpoint: Endpoint, purpose: str) -> tuple[Connection, BlockingSocket] | None:
-        """Take out an idle connection, if there is one; see ``Connection.lend``."""
-        connection, key = self.ready(endpoint, purpose), (endpoint.node_id, purpose)
-        socket = None if connection is None else connection.lend()
-        if connection is None or socket is None:
-            return None
-        self._retired.append((key, self._open.pop(key)))  # so that it is closed with the others
-        return connection, socket
-
-    def take_back(self, endpoint: Endpoint, purpose: str, connection: Connection) -> None:
-        """Use a connection again after ``lend``, unless another one has taken its place."""
-        key = (endpoint.node_id, purpose)
-        connection.take_back()
-        if key in self._open or key in self._opening:
-            connection.retire()
-        elif not connection.closed:
-            self._open[key] = connection
-        self._retired = [
-            (its, old)
-            for its, old in self._retired
-            if not old.closed and old is not self._open.get(key)
-        ]
 
     def retire(self, node_id: int, purpose: str) -> None:
         """Send nothing more on a connection, and close it when its requests are answered."""
