@@ -104,7 +104,7 @@ def test_a_goal_names_the_value_it_is_compared_with() -> None:
 def test_each_goal_refers_to_a_metric_of_its_workload() -> None:
     assert len({section.name for section in SECTIONS}) == len(SECTIONS)
     for section in SECTIONS:
-        assert section.goals
+        assert section.goals or section.name == "clients-as-called"  # only measured
         assert "," not in section.name
         for each in section.goals:
             shown = {column[0] for column in COLUMNS[each.workload]}
