@@ -23,11 +23,9 @@ _MODULES = [
         "producer/row",
         "protocol/record_batch/encode",
         "protocol/record_batch/fields",
-        "protocol/record_batch/plain",
+        "protocol/record_batch/records",
         "protocol/record_batch/series",
-        "protocol/record_batch/varied",
         "protocol/record_batch/varint",
-        "protocol/record_batch/walk",
         "sync/handed",
         "sync/open_rows",
     )

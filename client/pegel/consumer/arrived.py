@@ -16,7 +16,6 @@ from pegel.consumer.subscription import PartitionState
 from pegel.errors import CorruptResponseError
 from pegel.metrics.clients import ConsumerStats
 from pegel.protocol.record_batch import CorruptBatchError
-from pegel.protocol.record_batch.walk import Walk
 from pegel.runtime.clock import Clock
 from pegel.types import ConsumerBatch, TopicPartition
 
@@ -28,14 +27,6 @@ class _Rest(NamedTuple):
     fetch_generation: int
     batch: ConsumerBatch
     end: int
-
-
-class _Walked(NamedTuple):
-    """A walk that the reader got at the time ``since``, after ``before`` of its records."""
-
-    walk: Walk
-    before: int
-    since: float
 
 
 class Arrived:
@@ -60,30 +51,25 @@ class Arrived:
         self._max_records = max_records
         self._pace = Pace()
         self._current: Fetched | None = None
-        self._walked: _Walked | None = None
         self._rests: dict[TopicPartition, _Rest] = {}
         self._paused: dict[TopicPartition, deque[Fetched]] = {}
         self._paused_bytes = 0
         self._most_paused_bytes = most_paused_bytes
 
-    def next_batch(self, *, walks: bool = False) -> ConsumerBatch | Walk | None:
+    def next_batch(self) -> ConsumerBatch | None:
         """The next batch already fetched; ``None`` if there is none.
-
-        Args:
-            walks: a ``Walk`` will do.
 
         Raises:
             CorruptResponseError: the batch is malformed; its partition is stopped.
             Exception: nothing has been fetched, because of an error of the fetcher or the group.
         """
-        self.count_walked()
         self._pace.on_back(self._clock.monotonic())
-        batch = self._next_batch(walks=walks)
-        if isinstance(batch, ConsumerBatch):
+        batch = self._next_batch()
+        if batch is not None:
             self._pace.on_taken(len(batch), self._clock.monotonic())
         return batch
 
-    def _next_batch(self, *, walks: bool) -> ConsumerBatch | Walk | None:
+    def _next_batch(self) -> ConsumerBatch | None:
         fetcher = self._fetcher
         rest = self._next_rest() if self._rests else None
         if rest is not None:
@@ -101,7 +87,7 @@ class Arrived:
                     self._keep(current)
                     continue
                 try:
-                    batch = self._read(current, walks=walks)
+                    batch = self._read(current)
                 except CorruptBatchError as error:
                     self._current = None
                     fetcher.stop(
@@ -122,25 +108,12 @@ class Arrived:
         self.raise_trouble()
         return None
 
-    def _read(self, fetched: Fetched, *, walks: bool) -> ConsumerBatch | Walk | None:
-        most, wanted = self._max_records, self._pace.wanted
-        walk = fetched.next_walk() if walks and wanted >= most else None
-        if walk is not None:
-            self._walked = _Walked(walk, walk.count - 1, self._clock.monotonic())
-            return walk
-        columns = fetched.next_columns(most, wanted)
+    def _read(self, fetched: Fetched) -> ConsumerBatch | None:
+        columns = fetched.next_columns(self._max_records, self._pace.wanted)
         if columns is None:
             return None
         self._stats.on_records(len(columns), columns.timestamps[-1], self._clock.wall_ms())
         return ConsumerBatch(*fetched.state.topic_partition, columns)
-
-    def count_walked(self) -> None:
-        """The reader has left its walk, if it had one: now it is known how far it has got."""
-        walked, self._walked = self._walked, None
-        if walked is not None:
-            walk, before, since = walked
-            self._pace.on_taken(walk.count - before, since)
-            self._stats.on_records(walk.count - before, walk.timestamp, self._clock.wall_ms())
 
     def put_back(self, state: PartitionState, batch: ConsumerBatch) -> None:
         """Return ``batch``, the end of the last one returned, before anything else."""

@@ -28,8 +28,6 @@ from pegel.consumer.subscription import UNKNOWN, PartitionState, Subscription
 from pegel.consumer.topics import Topics, TopicWatch
 from pegel.errors import ClosedError, ConnectionFailedError, PegelError, RequestTimeoutError
 from pegel.metrics import clients
-from pegel.protocol.record_batch.fields import IS_COMPILED
-from pegel.protocol.record_batch.walk import Walk
 from pegel.runtime.parsing.times import to_milliseconds
 from pegel.runtime.plurals import span
 from pegel.types import (
@@ -89,8 +87,7 @@ class Consumer(Generic[K, V]):
         self._group: GroupSession | StandaloneGroup | None = None
         self._arrived: Arrived | None = None
         self._watch: TopicWatch | None = None
-        self._progress = Progress(self._subscription, cluster.clock.monotonic)
-        self._walks = IS_COMPILED and not deserializers  # in Python, columns are faster
+        self._progress = Progress(self._subscription)
         self._stats = clients.watch_consumer(self)
         self._closed = False
         self._departing = False
@@ -199,8 +196,6 @@ class Consumer(Generic[K, V]):
         if self._closed:
             return
         self._closed = True
-        if self._arrived is not None:
-            self._arrived.count_walked()
         clients.retire(self._stats)
         if self._committing is not None:
             self._committing.cancel()
@@ -293,13 +288,13 @@ class Consumer(Generic[K, V]):
         record = self.next_of_batch(reader)
         if record is not None:
             return record
-        batch = await self._next(None, reader, walks=self._walks)
+        batch = await self._next(None, reader)
         if batch is None:
             raise StopAsyncIteration  # ``stop`` was called
         if self._committing is None and self._group is not None:
             loop = asyncio.get_running_loop()
             self._committing = loop.call_later(_COMMIT_INTERVAL, self._commit_records, None)
-        record = self._progress.open(batch, self._options.max_records)
+        record = self._progress.open(batch)
         if self._stopped:  # by another thread or a signal, just now
             self._progress.interrupt()
         return record
@@ -340,13 +335,9 @@ class Consumer(Generic[K, V]):
 
     async def read(self, timeout: float | None, reader: object) -> ConsumerBatch[K, V] | None:
         """``next_batch`` for ``reader``: a loop, or ``BY_HAND``."""
-        batch = await self._next(timeout, reader, walks=False)
-        assert not isinstance(batch, Walk)
-        return batch
+        return await self._next(timeout, reader)
 
-    async def _next(
-        self, timeout: float | None, reader: object, *, walks: bool
-    ) -> ConsumerBatch[K, V] | Walk | None:
+    async def _next(self, timeout: float | None, reader: object) -> ConsumerBatch[K, V] | None:
         """The next batch, to be returned or to be read record by record."""
         self._progress.enter(reader)
         ends = None if timeout is None else asyncio.get_running_loop().time() + timeout
@@ -366,9 +357,9 @@ class Consumer(Generic[K, V]):
             group.came_back()
         else:
             progress.come_back(reader)
-        batch: ConsumerBatch | Walk | None = None
+        batch: ConsumerBatch | None = None
         try:
-            batch = await self._await_batch(fetcher, arrived, ends, walks=walks)
+            batch = await self._await_batch(fetcher, arrived, ends)
         except PegelError:
             await asyncio.sleep(0)  # a caller that retries at once lets other tasks run
             raise
@@ -378,13 +369,13 @@ class Consumer(Generic[K, V]):
         if batch is None:
             return None
         progress.hand(batch, reader)
-        if self._deserializers and not isinstance(batch, Walk):
+        if self._deserializers:
             return DeserializedBatch(batch, self._deserializers)
-        return cast("ConsumerBatch[K, V] | Walk", batch)
+        return cast("ConsumerBatch[K, V]", batch)
 
     async def _await_batch(
-        self, fetcher: Fetcher, arrived: Arrived, ends: float | None, *, walks: bool
-    ) -> ConsumerBatch | Walk | None:
+        self, fetcher: Fetcher, arrived: Arrived, ends: float | None
+    ) -> ConsumerBatch | None:
         group = self._group
         deserializers = self._deserializers
         self._put_back_rest(arrived)
@@ -401,13 +392,11 @@ class Consumer(Generic[K, V]):
                 if self._stopped:
                     return None
                 self._put_back_rest(arrived)  # of another task that has waited as well
-                batch = arrived.next_batch(walks=walks)
+                batch = arrived.next_batch()
                 if batch is None:
                     await fetcher.wait(ends)
-                elif (
-                    deserializers is None
-                    or isinstance(batch, Walk)
-                    or deserializers.can_read(batch.columns, fetcher.wake_readers)
+                elif deserializers is None or deserializers.can_read(
+                    batch.columns, fetcher.wake_readers
                 ):
                     return batch
                 else:

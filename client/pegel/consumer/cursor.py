@@ -22,21 +22,13 @@ class Cursor:
         reached: everything before this offset has been returned.
     """
 
-    __slots__ = (
-        "_end", "_generation", "_late_at", "_left", "_most", "_now", "_records", "_state",
-        "finished", "reached",
-    )  # fmt: skip
+    __slots__ = ("_end", "_generation", "_records", "_state", "finished", "reached")
 
-    def __init__(
-        self, state: PartitionState, first: int, end: int, now: Callable[[], float]
-    ) -> None:
-        """Args: ``state``: of its partition. ``end``: the offset at which reading continues."""
-        self._state, self._now = state, now
-        self._generation = state.generation
+    def __init__(self, state: PartitionState, first: int, end: int) -> None:
+        """``first``: the batch's first offset. ``end``: the offset at which reading continues."""
+        self._state, self._generation = state, state.generation
         self.finished, self.reached, self._end = first, end, end
         self._records: Iterator[Fields] | None = None
-        self._most = self._left = -1
-        self._late_at = 0.0
 
     @property
     def holds(self) -> bool:
@@ -51,14 +43,6 @@ class Cursor:
         self._records = records
         return first
 
-    def limit(self, most: int, seconds: float) -> None:
-        """Before ``open``: after each ``most`` records, go on only within ``seconds`` from now.
-
-        The records may end before the batch does.
-        """
-        self._most, self._left, self._end = most, most - 1, -1
-        self._late_at = self._now() + seconds
-
     def interrupt(self) -> None:
         """Return no more records."""
         self._records = None
@@ -69,10 +53,9 @@ class Cursor:
         if records is None:
             return None
         try:
-            if self._state.generation != self._generation or not (self._left or self._goes_on()):
+            if self._state.generation != self._generation:
                 self._records = None
                 return None
-            self._left -= 1
             for record in records:
                 offset: int = record.offset
                 self.finished, self.reached = self.reached, offset + 1
@@ -83,10 +66,6 @@ class Cursor:
         self._records = None
         self.finished = self.reached = max(self.reached, self._end)
         return None
-
-    def _goes_on(self) -> bool:
-        self._left = self._most
-        return self._now() < self._late_at
 
     def __iter__(self) -> Cursor:
         return self
@@ -100,7 +79,7 @@ class Cursor:
 
 def nowhere() -> Cursor:
     """The cursor of a reader that has not got anything yet."""
-    return Cursor(PartitionState(TopicPartition("", 0), None, 0), UNKNOWN, UNKNOWN, float)
+    return Cursor(PartitionState(TopicPartition("", 0), None, 0), UNKNOWN, UNKNOWN)
 
 
 class Reader:

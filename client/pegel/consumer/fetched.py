@@ -10,10 +10,13 @@ from pegel.consumer.subscription import PartitionState
 from pegel.protocol.messages.fetch import AbortedTransaction
 from pegel.protocol.record_batch import BatchHeader, CorruptBatchError, RecordColumns
 from pegel.protocol.record_batch.legacy import StoredReader, iter_stored, open_stored
-from pegel.protocol.record_batch.series import JOINED_BYTES, OPENING, find_last, read_series
-from pegel.protocol.record_batch.walk import Walk
+from pegel.protocol.record_batch.series import find_last, read_series
 from pegel.protocol.schema import Buffer
-from pegel.types import record_maker
+
+# No more batches are joined once they have been decompressed to so many bytes. Opening one counts
+# as ``_OPENING_BYTES`` more, which limits the time as well.
+_JOINED_BYTES = 1024 * 1024
+_OPENING_BYTES = 4096
 
 
 class Fetched:
@@ -22,14 +25,21 @@ class Fetched:
     Attributes:
         last: header of the last complete batch.
 
-    Raises (from the constructor, ``next_columns`` and ``next_walk``):
+    Raises (from the constructor and ``next_columns``):
         CorruptBatchError: the broker sent malformed data.
     """
 
     __slots__ = (
-        "_aborted", "_at", "_buffer", "_error", "_open", "_walk", "generation", "last", "size",
+        "_aborted",
+        "_at",
+        "_buffer",
+        "_error",
+        "_open",
+        "generation",
+        "last",
+        "size",
         "state",
-    )  # fmt: skip
+    )
 
     def __init__(
         self,
@@ -48,7 +58,6 @@ class Fetched:
         self._open: tuple[StoredReader, BatchHeader] | None = None  # partly returned
         self._error: CorruptBatchError | None = None  # behind the records returned last
         self._aborted = AbortedTransactions(aborted)
-        self._walk: Walk | None = None  # returned last
 
     @property
     def stale(self) -> bool:
@@ -65,7 +74,6 @@ class Fetched:
         """
         if self._error is not None:
             raise self._error
-        self._end_walk()
         while self._open is not None or self._find_batch():
             columns = self._read(most)
             if columns.offsets:
@@ -75,34 +83,6 @@ class Fetched:
                     self._error = error
                 return columns
         return None
-
-    def next_walk(self) -> Walk | None:
-        """The next records, one at a time; ``None`` if that takes ``next_columns``.
-
-        Advances the position by one record. The reader moves it behind the last one that it takes.
-        """
-        if self._error is not None or self._open is not None:
-            return None
-        state, walk = self.state, self._end_walk()
-        if walk is None:
-            _, header = next(iter_stored(self._buffer, self._at), (0, None))
-            if header is None:
-                return None
-            maker, epoch = record_maker(*state.topic_partition), header.partition_leader_epoch
-            walk = Walk(maker, self._buffer, self._at, state.position, epoch)
-        if not walk.begin():
-            return None
-        self._walk = walk
-        state.position, state.position_epoch = walk.offset, walk.epoch
-        return walk
-
-    def _end_walk(self) -> Walk | None:
-        """Skip the batches that the last walk has read; returns it if it can go on."""
-        walk, self._walk = self._walk, None
-        if walk is None or walk.offset != self.state.position:  # some are wanted again
-            return None
-        self._at = walk.position
-        return walk
 
     def _read(self, most: int) -> RecordColumns:
         """Records of the open batch; none if they are before the position."""
@@ -119,7 +99,7 @@ class Fetched:
 
     def _fill(self, columns: RecordColumns, wanted: int) -> None:
         """Add records of the same leader epoch: it is committed with the offset of any of them."""
-        state, room, epoch = self.state, JOINED_BYTES, self.state.position_epoch
+        state, room, epoch = self.state, _JOINED_BYTES, self.state.position_epoch
         while self._open is None and len(columns) < wanted and room > 0:
             self._at, state.position = read_series(
                 self._buffer,
@@ -131,7 +111,7 @@ class Fetched:
             )
             if len(columns) == wanted or (reader := self._find_batch(epoch)) is None:
                 return
-            room -= reader.size + OPENING
+            room -= reader.size + _OPENING_BYTES
             columns.extend(self._read(wanted - len(columns)))
 
     def _find_batch(self, epoch: int | None = None) -> StoredReader | None:

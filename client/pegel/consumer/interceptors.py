@@ -46,10 +46,9 @@ class _ShownProgress(Progress):
     def __init__(
         self,
         subscription: Subscription,
-        now: Callable[[], float],
         show: Callable[[ConsumerBatch[Any, Any]], None],
     ) -> None:
-        super().__init__(subscription, now)
+        super().__init__(subscription)
         self._show = show
 
     def _singly(self, batch: ConsumerBatch[Any, Any]) -> Iterator[ConsumerRecord[Any, Any]]:
@@ -71,10 +70,7 @@ class InterceptedConsumer(Consumer[K, V]):
                 raise TypeError(f"interceptors of a consumer are ConsumerInterceptors, not {one!r}")
             one.configure(info)
         super().__init__(*settings)
-        self._walks = False  # interceptors are shown columns
-        self._progress = _ShownProgress(
-            self._subscription, self._cluster.clock.monotonic, self._show
-        )
+        self._progress = _ShownProgress(self._subscription, self._show)
 
     async def read(self, timeout: float | None, reader: object) -> ConsumerBatch[K, V] | None:
         batch = await super().read(timeout, reader)

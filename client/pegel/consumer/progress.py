@@ -8,14 +8,13 @@ returned again.
 from __future__ import annotations
 
 import logging
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Iterator, Mapping
 from typing import Any, NamedTuple
 
 from pegel.consumer.cursor import Cursor, Reader, nowhere
 from pegel.consumer.fetched import columns_from
 from pegel.consumer.subscription import UNKNOWN, PartitionState, Subscription
 from pegel.errors import ConcurrentReadError
-from pegel.protocol.record_batch.walk import Walk
 from pegel.runtime.caller import calling_task, calling_thread
 from pegel.types import CommittedOffset, ConsumerBatch, ConsumerRecord, TopicPartition
 
@@ -25,10 +24,6 @@ _log = logging.getLogger("pegel.consumer")
 BY_HAND = None
 # So many loops in a row that get the same record first are hardly meant to.
 _TOO_MANY_LOOPS = 100
-# A loop over records goes on beyond ``max_records`` for so many seconds: asking for a batch takes
-# as long as reading hundreds of records. A ``max_records`` below ``_EXACT_BELOW`` is kept exactly.
-_AHEAD_SECONDS = 0.005
-_EXACT_BELOW = 1000
 
 
 class Mark(NamedTuple):
@@ -47,10 +42,10 @@ class Progress:
         in_transaction: what is read belongs to an open transaction.
     """
 
-    def __init__(self, subscription: Subscription, now: Callable[[], float]) -> None:
-        self._subscription, self._now = subscription, now
+    def __init__(self, subscription: Subscription) -> None:
+        self._subscription = subscription
         self._state: PartitionState | None = None
-        self._batch: ConsumerBatch | Walk | None = None
+        self._batch: ConsumerBatch | None = None
         self._first = self._epoch = UNKNOWN  # the batch's first offset, and its leader epoch
         self._at = nowhere()
         self._reader: object = BY_HAND
@@ -79,36 +74,23 @@ class Progress:
             reader.owner = me
             self._loop = reader
 
-    def hand(self, batch: ConsumerBatch | Walk, reader: object) -> None:
+    def hand(self, batch: ConsumerBatch, reader: object) -> None:
         """Give a whole batch to ``reader`` (a loop, or ``BY_HAND``)."""
-        source, first = (
-            (batch.maker, batch.offset - 1)
-            if isinstance(batch, Walk)
-            else (batch, batch.offsets[0])
-        )
-        state = self._subscription.states[TopicPartition(source.topic, source.partition)]
+        state = self._subscription.states[TopicPartition(batch.topic, batch.partition)]
         self._state, self._batch, self._reader = state, batch, reader
-        self._first, self._epoch = first, state.position_epoch
+        self._first, self._epoch = batch.offsets[0], state.position_epoch
         self._at.interrupt()
-        self._at = Cursor(state, self._first, state.position, self._now)
+        self._at = Cursor(state, self._first, state.position)
         self.busy = True
         mark = self._marks.get(state.topic_partition)
         if mark is None or (mark.generation != state.generation and not self.in_transaction):
             self._mark(state, self._first)
 
-    def open(self, batch: ConsumerBatch[Any, Any] | Walk, most: int) -> ConsumerRecord[Any, Any]:
-        """Read the batch just returned record by record; returns the first one.
-
-        Args:
-            most: the consumer's ``max_records``.
-        """
+    def open(self, batch: ConsumerBatch[Any, Any]) -> ConsumerRecord[Any, Any]:
+        """Read the batch just returned record by record; returns the first one."""
         if isinstance(self._reader, Reader):
             self._reader.records = self._at
-        if isinstance(batch, Walk):
-            self._at.limit(most, 0 if most < _EXACT_BELOW else _AHEAD_SECONDS)
-        first: ConsumerRecord[Any, Any] = self._at.open(
-            batch if isinstance(batch, Walk) else self._singly(batch)
-        )
+        first: ConsumerRecord[Any, Any] = self._at.open(self._singly(batch))
         return first
 
     def next_record(self, reader: object) -> ConsumerRecord[Any, Any] | None:
@@ -159,9 +141,6 @@ class Progress:
         self._at.interrupt()
         self.busy, self._batch = False, None
         if batch is None or state is None or not self._at.holds:
-            return None
-        if isinstance(batch, Walk):  # the rest is still where it came from
-            state.position = self._at.reached
             return None
         columns = columns_from(batch.columns, self._at.reached)
         if not columns.offsets:

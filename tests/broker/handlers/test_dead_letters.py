@@ -15,8 +15,9 @@ from pegel.protocol.messages import delete_records as dr
 from pegel.protocol.messages import incremental_alter_configs as c
 from pegel.protocol.messages import update_features as uf
 from pegel.protocol.record_batch.batch import iter_batches
+from pegel.protocol.record_batch.columns import Record
 from pegel.protocol.record_batch.compression import Codec
-from pegel.protocol.record_batch.decode import Record, decode_batch
+from pegel.protocol.record_batch.decode import decode_batch
 from pegel.protocol.record_batch.encode import encode_batch
 from pegel_broker.addons.queues.leader import archiver
 from pegel_broker.addons.queues.leader.groups import ShareGroups

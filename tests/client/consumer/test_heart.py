@@ -17,13 +17,13 @@ def _reading(subscription: Subscription, progress: Progress) -> Reader:
     batch = ConsumerBatch("t", 0, decode_batch(encode_batch([b"x"] * 5, timestamps=0)))
     reader = Reader()
     progress.hand(batch, reader)
-    progress.open(batch, 5)
+    progress.open(batch)
     return reader
 
 
 def test_a_reader_that_takes_single_records_is_not_overdue_until_it_stops() -> None:
     clock, subscription = HandClock(), Subscription(1)
-    progress = Progress(subscription, clock.monotonic)
+    progress = Progress(subscription)
     attendance = Attendance(10.0, clock, progress)
     for _ in _reading(subscription, progress).records:
         clock.now += 9.0
@@ -38,7 +38,7 @@ def test_a_reader_that_takes_single_records_is_not_overdue_until_it_stops() -> N
 
 def test_a_rebalance_gives_a_stuck_reader_no_more_time() -> None:
     clock, subscription = HandClock(), Subscription(1)
-    progress = Progress(subscription, clock.monotonic)
+    progress = Progress(subscription)
     attendance = Attendance(10.0, clock, progress)
     next(_reading(subscription, progress).records)
     assert not attendance.is_overdue()

@@ -136,9 +136,7 @@ def test_the_epoch_that_is_committed_belongs_to_the_position():
 
 
 @pytest.mark.parametrize("seed", range(3))
-@pytest.mark.parametrize("walks", [False, True], ids=["columns", "walks"])
-def test_a_reader_that_is_interrupted_again_and_again_gets_every_record(seed, walks, monkeypatch):
-    monkeypatch.setattr("pegel.consumer.consumer.IS_COMPILED", walks)
+def test_a_reader_that_is_interrupted_again_and_again_gets_every_record(seed):
     rng = random.Random(seed)
 
     async def main():

@@ -5,8 +5,9 @@ from __future__ import annotations
 import asyncio
 from collections.abc import AsyncIterator, Sequence
 
+from pegel.protocol.record_batch.columns import RecordColumns
 from pegel.protocol.record_batch.control import marker_of
-from pegel.protocol.record_batch.decode import RecordColumns, decode_batch
+from pegel.protocol.record_batch.decode import decode_batch
 from pegel.protocol.record_batch.series import read_series
 from pegel_broker.coordinator.runtime.effects import (
     Cumulative,

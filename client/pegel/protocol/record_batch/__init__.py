@@ -6,8 +6,9 @@ from pegel.protocol.record_batch.batch import (
     iter_batches,
     read_header,
 )
+from pegel.protocol.record_batch.columns import Record, RecordColumns
 from pegel.protocol.record_batch.compression import Codec, CorruptBatchError
-from pegel.protocol.record_batch.decode import Record, RecordColumns, decode_batch
+from pegel.protocol.record_batch.decode import decode_batch
 from pegel.protocol.record_batch.encode import encode_batch
 
 __all__ = [

@@ -7,8 +7,9 @@ from typing import NamedTuple
 
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.record_batch.batch import read_header, write_header
+from pegel.protocol.record_batch.columns import RecordColumns
 from pegel.protocol.record_batch.compression import Buffer, CorruptBatchError
-from pegel.protocol.record_batch.decode import RecordColumns, decode_batch
+from pegel.protocol.record_batch.decode import decode_batch
 from pegel.protocol.record_batch.encode import encode_batch
 
 _CONTROL = 0x20

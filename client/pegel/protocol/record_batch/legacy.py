@@ -26,12 +26,13 @@ from pegel.protocol.record_batch.batch import (
     corrupt,
     read_header,
 )
+from pegel.protocol.record_batch.columns import RecordColumns
 from pegel.protocol.record_batch.compression import (
     Buffer,
     Codec,
     decompress,
 )
-from pegel.protocol.record_batch.decode import DEFAULT_MAX_BYTES, BatchReader, RecordColumns
+from pegel.protocol.record_batch.decode import DEFAULT_MAX_BYTES, BatchReader
 
 # Offset, size, checksum, magic, attributes; followed by a timestamp in magic 1.
 _HEAD = struct.Struct(">qiIbb")

@@ -1,10 +1,10 @@
 """Decodes runs of records with the same layout column by column instead of one by one.
 
-Most batches contain records of the same size: keys and values have constant lengths, and there are
+Many batches contain records of the same size: keys and values have constant lengths, and there are
 no headers. Then everything except the content is at the same distance in each record, and a single
 strided slice (a loop in C) checks or reads it for all of them. A run ends where a length changes,
-or where the offset delta needs another byte (at 64 and 8192). Other records are left to the plain
-decoder.
+or where the offset delta needs another byte (at 64 and 8192). Other records are left to
+``read_records``.
 
 Nothing is assumed: every byte that is not part of a key, value or timestamp is compared.
 """
@@ -15,6 +15,8 @@ import functools
 import struct
 from typing import NamedTuple
 
+from pegel.protocol.record_batch.batch import BatchHeader
+from pegel.protocol.record_batch.columns import RecordColumns
 from pegel.protocol.record_batch.varint import decode as read_varint
 
 # A shorter run is not worth the check.
@@ -23,16 +25,6 @@ MIN_RUN = 16
 _TABLE_END = 65536
 _WIDTH_ENDS = (0, 64, 8192, _TABLE_END)
 _ZIGZAG = [(n >> 1) ^ -(n & 1) for n in range(256)]
-
-
-class Run(NamedTuple):
-    """Columns of consecutive records with the same layout; ``end`` is the position after them."""
-
-    end: int
-    deltas: range
-    timestamps: list[int]
-    keys: list[bytes | None]
-    values: list[bytes | None]
 
 
 class _Layout(NamedTuple):
@@ -49,37 +41,39 @@ class _Layout(NamedTuple):
     value_size: int
 
 
-def read_run(data: bytes, position: int, most: int, last_delta: int, base_time: int) -> Run | None:
-    """Read as many alike records as there are at ``position``; ``None`` if too few to matter.
+def read_run(
+    data: bytes, position: int, most: int, header: BatchHeader, columns: RecordColumns
+) -> int:
+    """Append up to ``most`` records with the same layout; returns the position after them.
 
-    Args:
-        most: the maximum number of records.
-        last_delta: the largest offset delta allowed in the batch.
-        base_time: of the batch, in milliseconds.
+    Appends none if there are fewer than ``MIN_RUN``, or if they are malformed.
     """
-    layout = _layout(data, position)
+    layout = _layout(data, position) if most >= MIN_RUN else None
     if layout is None:
-        return None
+        return position
+    last_delta = header.last_offset_delta
     first, _ = read_varint(data, position + layout.delta_at)
     if not 0 <= first <= last_delta or first >= _WIDTH_ENDS[-1]:
-        return None
+        return position
     if first < _WIDTH_ENDS[layout.delta_width - 1] or layout.delta_width >= len(_WIDTH_ENDS):
-        return None  # longer than necessary: valid, but no client writes this
+        return position  # longer than necessary: valid, but no client writes this
     end_delta = next(e for e in _WIDTH_ENDS if e > first)
     size = layout.size
     count = min(most, end_delta - first, last_delta - first + 1, (len(data) - position) // size)
     while count >= MIN_RUN and not _alike(data, position, first, count, layout):
         count //= 4
     if count < MIN_RUN:
-        return None
+        return position
     end = position + count * size
-    return Run(
-        end,
-        range(first, first + count),
-        _times(data, position + layout.time_at, end, layout, base_time, count),
-        _contents(data, position, end, size, layout.key_at, layout.key_size, count),
-        _contents(data, position, end, size, layout.value_at, layout.value_size, count),
+    offset, records = header.base_offset + first, memoryview(data)[position:end]
+    columns.offsets.extend(range(offset, offset + count))
+    columns.timestamps.extend(
+        _times(data, position + layout.time_at, end, layout, header.base_timestamp, count)
     )
+    columns.keys.extend(_contents(records, size, layout.key_at, layout.key_size))
+    columns.values.extend(_contents(records, size, layout.value_at, layout.value_size))
+    columns.headers.extend([()] * count)
+    return end
 
 
 def _layout(data: bytes, position: int) -> _Layout | None:
@@ -169,11 +163,10 @@ def _times(
     return [base_time + ((n >> 1) ^ -(n & 1)) for n in numbers]
 
 
-def _contents(
-    data: bytes, position: int, end: int, size: int, at: int, length: int, count: int
-) -> list[bytes | None]:
+def _contents(records: memoryview, size: int, at: int, length: int) -> list[bytes | None]:
+    """The ``length`` bytes at ``at`` of each record, which has ``size`` bytes."""
     if length < 0:
-        return [None] * count
+        return [None] * (len(records) // size)
     # A single loop in C; one slice per record would take twice as long.
     content = struct.Struct(f"{at}x{length}s{size - at - length}x")
-    return [found for (found,) in content.iter_unpack(memoryview(data)[position:end])]
+    return [found for (found,) in content.iter_unpack(records)]

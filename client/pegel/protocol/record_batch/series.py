@@ -1,13 +1,13 @@
-"""Decodes many small batches in one loop.
+"""Joins the records of many small batches in one set of columns.
 
-A producer that sends few records at a time writes batches of that size, and opening a batch in the
-general way takes as long as decoding a hundred records. This loop expects ordinary batches without
-compression, and stops before the first one that is not; the general way says what is wrong with it.
+A producer that sends few records at a time writes batches of that size, and creating a
+``BatchReader`` takes as long as decoding dozens of records. So the batches that follow one are
+passed to ``read_records`` directly, up to the first one that needs more: one that is compressed,
+has gaps, or is malformed.
 """
 
 from __future__ import annotations
 
-import struct
 from typing import Final
 
 from crc32c import crc32c
@@ -19,23 +19,12 @@ from pegel.protocol.record_batch.batch import (
     MAGIC_AT,
     read_header,
 )
-from pegel.protocol.record_batch.decode import RecordColumns
-from pegel.protocol.record_batch.plain import read_plain
-from pegel.protocol.record_batch.varied import read_varied
+from pegel.protocol.record_batch.columns import RecordColumns
+from pegel.protocol.record_batch.records import read_records
 
-# Base offset, length, leader epoch, magic, checksum, attributes, last offset delta, base timestamp,
-# and the number of records.
-_read_head: Final = struct.Struct(">qiibIhiq22xi").unpack_from
+# The checksum covers a batch from its attributes on.
 _CHECKED_FROM: Final = 21
-_SMALL: Final = 4096
-# Attributes of a batch.
-CODECS: Final = 0x07
 _TRANSACTIONAL: Final = 0x10
-_NONE: Final = (0, 0, 0, 0, 0)
-# No more batches are read in one go once they have been decompressed to so many bytes. Each counts
-# as ``OPENING`` more, which limits the time as well.
-JOINED_BYTES: Final = 1024 * 1024
-OPENING: Final = 4096
 
 
 def find_last(data: bytes) -> int:
@@ -50,36 +39,6 @@ def find_last(data: bytes) -> int:
     return last
 
 
-def check_ordinary(
-    data: bytes, position: int, offset: int, epoch: int, allowed: int, most: int = 2**31
-) -> tuple[int, int, int, int, int]:
-    """End, base offset, base timestamp, record count and attributes of the batch at ``position``.
-
-    All 0, unless it is complete and intact, has no gaps, and does not begin before ``offset``.
-
-    Args:
-        epoch: the leader epoch that it must have.
-        allowed, most: the attributes that it may have, and how many records.
-    """
-    header_size, overhead, known_magic = HEADER_SIZE, LENGTH_OVERHEAD, MAGIC
-    if len(data) - position < header_size:
-        return _NONE
-    head: tuple[int, int, int, int, int, int, int, int, int] = _read_head(data, position)
-    base, length, its_epoch, magic, crc, attributes, last_delta, time, count = head
-    end = position + length + overhead
-    if magic != known_magic or attributes | allowed != allowed or its_epoch != epoch:
-        return _NONE
-    if not 0 < count <= most or count != last_delta + 1 or base < offset:
-        return _NONE
-    if not position + header_size <= end <= len(data):
-        return _NONE
-    start = position + _CHECKED_FROM
-    # Copying a small batch takes less time than making a view of it.
-    if crc32c(data[start:end] if length < _SMALL else memoryview(data)[start:end]) != crc:
-        return _NONE
-    return end, base, time, count, attributes
-
-
 def read_series(
     data: bytes, position: int, offset: int, most: int, columns: RecordColumns, *, aborts: bool
 ) -> tuple[int, int]:
@@ -91,37 +50,28 @@ def read_series(
         offset: no batch may begin before it.
         aborts: batches of transactions may have been aborted, so stop before them.
     """
-    offsets, timestamps, keys = columns.offsets, columns.timestamps, columns.keys
-    values, headers = columns.values, columns.headers
     epoch, allowed = columns.header.partition_leader_epoch, 0 if aborts else _TRANSACTIONAL
-    while True:
-        end, base, time, count, _ = check_ordinary(data, position, offset, epoch, allowed, most)
-        if not count:
+    while len(data) - position >= HEADER_SIZE:
+        header = read_header(data, position)
+        count, end = header.record_count, position + header.batch_length + LENGTH_OVERHEAD
+        if (
+            header.magic != MAGIC
+            or header.attributes & ~allowed
+            or header.partition_leader_epoch != epoch
+            or header.base_offset < offset
+            or not 0 < count <= most
+            or count != header.last_offset_delta + 1
+            or not position + HEADER_SIZE <= end <= len(data)
+            or crc32c(data[position + _CHECKED_FROM : end]) != header.crc
+        ):
             break
-        before = len(values)
-        at = read_varied(data, position + HEADER_SIZE, count, 0, time, timestamps, keys, values)
-        found = len(values) - before
-        for each in range(base, base + found):
-            offsets.append(each)
-            headers.append(())
-        if found < count:
-            try:
-                at = read_plain(
-                    data,
-                    at,
-                    count - found,
-                    read_header(data, position),
-                    offsets,
-                    timestamps,
-                    keys,
-                    values,
-                    headers,
-                )
-            except (IndexError, ValueError):
-                at = -1
-        if at != end:
-            del offsets[before:], timestamps[before:], keys[before:]
-            del values[before:], headers[before:]
+        before = len(columns.offsets)
+        try:
+            is_whole = read_records(data, position + HEADER_SIZE, count, header, columns) == end
+        except (IndexError, OverflowError, ValueError):
+            is_whole = False
+        if not is_whole:  # a ``BatchReader`` will say what is wrong
+            columns.truncate(before)
             break
-        position, offset, most = end, base + count, most - count
+        position, offset, most = end, header.base_offset + count, most - count
     return position, offset

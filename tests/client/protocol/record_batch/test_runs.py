@@ -1,4 +1,4 @@
-"""Optimized decoding of records gives the same result as the plain decoder."""
+"""Decoding runs of records gives the same result as decoding them one by one."""
 
 from __future__ import annotations
 
@@ -12,13 +12,13 @@ from hypothesis import strategies as st
 from pegel.protocol.record_batch import CorruptBatchError, decode_batch, encode_batch
 from pegel.protocol.record_batch import decode as decoding
 from pegel.protocol.record_batch.batch import read_header
-from pegel.protocol.record_batch.decode import BatchReader, RecordColumns
+from pegel.protocol.record_batch.columns import RecordColumns
+from pegel.protocol.record_batch.decode import BatchReader
 
 
 def _plainly(data: bytes, monkeypatch: pytest.MonkeyPatch, *, check: bool = True) -> RecordColumns:
     with monkeypatch.context() as patch:
-        patch.setattr(decoding, "read_run", lambda *_: None)
-        patch.setattr(decoding, "read_varied", lambda _data, at, *_: at)
+        patch.setattr(decoding, "read_run", lambda _data, at, *_: at)
         return decode_batch(data, check=check)
 
 
@@ -103,7 +103,7 @@ def test_where_the_offset_delta_grows_by_a_byte(count: int) -> None:
 
 
 @pytest.mark.parametrize("sizes", [(4,), (0, 3, 1, 70)], ids=["alike", "varied"])
-def test_one_byte_changed_anywhere_is_read_as_by_the_plain_decoder(
+def test_one_byte_changed_anywhere_is_read_as_record_by_record(
     sizes: tuple[int, ...], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     rng = random.Random(1)

@@ -15,7 +15,7 @@ from dev.support.node import running_node
 from pegel.errors import PegelError
 from pegel.producer.producer import Producer
 from pegel.protocol import dead_letters as names
-from pegel.protocol.record_batch.decode import Record
+from pegel.protocol.record_batch.columns import Record
 from pegel.types import TopicPartition
 from pegel_tools.addons.queues.dead_letters import topic as module
 from pegel_tools.addons.queues.dead_letters.letter import Place, letter_of

@@ -20,7 +20,8 @@ from pegel.protocol.messages.restore_records import (
     RestoreRecordsRequest,
     RestoreRecordsResponse,
 )
-from pegel.protocol.record_batch.decode import RecordColumns, decode_batch
+from pegel.protocol.record_batch.columns import RecordColumns
+from pegel.protocol.record_batch.decode import decode_batch
 from pegel.types import TopicPartition
 from pegel_tools.addons.backups.batches import Batch, in_portions
 from pegel_tools.addons.backups.format import BackupError

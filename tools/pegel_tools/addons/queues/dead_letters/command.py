@@ -14,7 +14,7 @@ from pegel_tools.cli.options import cluster_options, connect, fail, json_option
 from pegel_tools.cli.output import echo, print_json, print_table, put_bytes, show_progress
 
 if TYPE_CHECKING:
-    from pegel.protocol.record_batch.decode import Record
+    from pegel.protocol.record_batch import Record
     from pegel_tools.addons.queues.dead_letters.letter import Letter, Place
     from pegel_tools.addons.queues.dead_letters.topic import DeadLetterTopic
 

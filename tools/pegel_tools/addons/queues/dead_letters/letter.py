@@ -8,8 +8,7 @@ from hashlib import blake2b
 from typing import NamedTuple
 
 from pegel.protocol import dead_letters as names
-from pegel.protocol.record_batch.decode import Record
-from pegel.protocol.record_batch.plain import RecordHeaders
+from pegel.protocol.record_batch.columns import Record, RecordHeaders
 from pegel.types import TopicPartition
 
 # A job that was sent back has one for each of its letters, with the letter's place.

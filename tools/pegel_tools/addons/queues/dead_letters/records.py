@@ -9,8 +9,9 @@ from pegel.cluster.cluster import Cluster
 from pegel.cluster.list_offsets import EARLIEST, LATEST, list_offsets
 from pegel.cluster.stored_batches import read_partitions
 from pegel.protocol.record_batch.batch import iter_batches
+from pegel.protocol.record_batch.columns import Record
 from pegel.protocol.record_batch.compression import Buffer
-from pegel.protocol.record_batch.decode import Record, decode_batch
+from pegel.protocol.record_batch.decode import decode_batch
 from pegel.types import TopicPartition
 from pegel_tools.addons.queues.dead_letters.letter import Place
 

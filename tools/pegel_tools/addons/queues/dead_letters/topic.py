@@ -21,7 +21,7 @@ from pegel.errors import (
 )
 from pegel.producer.batch import Delivery
 from pegel.producer.producer import Producer
-from pegel.protocol.record_batch.decode import Record
+from pegel.protocol.record_batch.columns import Record
 from pegel.types import TopicPartition
 from pegel_tools.addons.queues.dead_letters.letter import (
     SENT_BACK,

@@ -1,4 +1,4 @@
-"""Records that are created straight from a response are the same as those of its columns."""
+"""Reading record by record: no record is skipped or returned twice, however a reader goes on."""
 
 from __future__ import annotations
 
@@ -7,7 +7,6 @@ import copy
 import dataclasses
 import pickle
 import random
-from itertools import islice
 
 import pytest
 
@@ -15,86 +14,10 @@ from dev.support.fake_broker import FakeCluster
 from dev.support.seeds import quick_first
 from pegel import AsyncClient, ConsumerRecord
 from pegel.consumer.cursor import Cursor
-from pegel.consumer.fetched import Fetched
-from pegel.protocol.messages.fetch import AbortedTransaction
 from pegel.protocol.native import Forwarded
-from pegel.protocol.record_batch import Codec, CorruptBatchError, encode_batch, read_header
-from pegel.protocol.record_batch.batch import HEADER_SIZE, write_header
-from pegel.types import ConsumerBatch, record_maker
-from tests.client.consumer.test_small_batches import T0, random_log, state_at
-
-
-def read_all(data, start, rng=None, aborted=None):
-    """Each record with its epoch, and the error. With ``rng``, by walks that end anywhere."""
-    state = state_at(start)
-    records, walked = [], 0
-    try:
-        fetched = Fetched(state, data, aborted)
-        while True:
-            walk = fetched.next_walk() if rng and rng.random() < 0.9 else None
-            if walk is not None:
-                found = list(islice(walk, rng.choice([1, 2, 30, 1000])))
-                state.position = found.pop().offset if rng.random() < 0.2 else found[-1].offset + 1
-                walked += len(found)
-            elif (columns := fetched.next_columns(1)) is not None:
-                found = ConsumerBatch(*T0, columns)
-            else:
-                return records, None, walked
-            records += [(record, state.position_epoch) for record in found]
-    except CorruptBatchError as error:
-        return records, error.message, walked
-
-
-@pytest.mark.parametrize("seed", quick_first(range(40), 3))
-def test_walks_have_the_same_records_and_errors_as_columns(seed):
-    rng, walked = random.Random(seed), 0
-    for _ in range(40):
-        batches = random_log(rng)
-        if rng.random() < 0.5:
-            batch = rng.choice(batches)
-            header = read_header(batch)
-            at = rng.randrange(HEADER_SIZE, min(len(batch), HEADER_SIZE + 40))
-            batch[at] = rng.randrange(256)
-            if rng.random() < 0.8:  # as a faulty producer would write it
-                write_header(batch, 0, header)
-        data = b"".join(batches)
-        data = data[: len(data) - rng.choice([0, 0, 1, 30])]
-        start = read_header(batches[0]).base_offset + rng.randrange(3)
-        *found, some = read_all(data, start, rng)
-        assert tuple(found) == read_all(data, start)[:2]
-        walked += some
-    assert walked > 1000
-
-
-def test_transactions_are_left_to_columns():
-    data = b"".join(
-        encode_batch([b"x"], timestamps=0, base_offset=n, producer_id=n % 2, transactional=True)
-        for n in range(6)
-    )
-    aborted = [AbortedTransaction(producer_id=1, first_offset=1)]
-    records, _, walked = read_all(data, 0, random.Random(0), aborted)
-    assert not walked
-    assert [record.offset for record, _ in records] == [0, 2, 4]
-
-
-def test_a_walk_pauses_after_it_has_decompressed_much():
-    data = b"".join(
-        encode_batch([bytes(600_000)], timestamps=0, base_offset=n, codec=Codec.ZSTD)
-        for n in range(5)
-    )
-    assert len(list(Fetched(state_at(0), data, None).next_walk())) == 2
-
-
-@pytest.mark.parametrize(("seconds_each", "count"), [(0, 50), (0.03, 40), (1, 10)])
-def test_only_a_quick_reader_goes_on_beyond_max_records(seconds_each, count):
-    state, now = state_at(0), [0.0]
-    walk = Fetched(state, encode_batch([b""] * 50, timestamps=0), None).next_walk()
-    cursor = Cursor(state, 0, state.position, lambda: now[0])
-    cursor.limit(10, 1.0)
-    cursor.open(walk)
-    for _ in cursor:
-        now[0] += seconds_each
-    assert cursor.reached == count
+from pegel.protocol.record_batch import encode_batch
+from pegel.types import record_maker
+from tests.client.consumer.test_small_batches import T0, state_at
 
 
 def test_after_an_interrupt_no_record_is_skipped():
@@ -102,7 +25,7 @@ def test_after_an_interrupt_no_record_is_skipped():
         yield record_maker(*T0).make(0, 0, None, None, ())
         raise KeyboardInterrupt
 
-    cursor = Cursor(state_at(0), 0, 5, float)
+    cursor = Cursor(state_at(0), 0, 5)
     cursor.open(records())
     with pytest.raises(KeyboardInterrupt):
         cursor.take()
@@ -111,8 +34,7 @@ def test_after_an_interrupt_no_record_is_skipped():
 
 
 @pytest.mark.parametrize("seed", quick_first(range(20), 3))
-def test_readers_of_all_kinds_take_turns_and_get_each_record_once(seed, monkeypatch):
-    monkeypatch.setattr("pegel.consumer.consumer.IS_COMPILED", True)
+def test_readers_of_all_kinds_take_turns_and_get_each_record_once(seed):
     rng = random.Random(seed)
 
     async def read(consumer, ends):
@@ -149,8 +71,7 @@ def test_readers_of_all_kinds_take_turns_and_get_each_record_once(seed, monkeypa
     asyncio.run(main())
 
 
-def test_an_aborted_transaction_goes_back_from_any_record(monkeypatch):
-    monkeypatch.setattr("pegel.consumer.consumer.IS_COMPILED", True)
+def test_an_aborted_transaction_goes_back_from_any_record():
 
     async def main():
         async with FakeCluster() as cluster, AsyncClient(cluster.bootstrap) as client:
