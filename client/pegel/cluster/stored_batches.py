@@ -153,26 +153,37 @@ async def _fetch(
     committed: bool = True,
 ) -> tuple[dict[TopicPartition, PartitionData], PegelError | None]:
     """One response of a broker, or why there is none."""
-    topics: dict[str, FetchTopic] = {}
-    names: dict[UUID, str] = {}
-    for tp in partitions:
-        topic_id = cluster.metadata.view.topics[tp.topic].topic_id
-        names[topic_id] = tp.topic
-        topic = topics.setdefault(tp.topic, FetchTopic(topic=tp.topic, topic_id=topic_id))
-        topic.partitions.append(
-            FetchPartition(
-                partition=tp.partition,
-                fetch_offset=left[tp][0],
-                partition_max_bytes=_PARTITION_BYTES,
-            )
+    wanted = {
+        tp: FetchPartition(
+            partition=tp.partition, fetch_offset=left[tp][0], partition_max_bytes=_PARTITION_BYTES
         )
+        for tp in partitions
+    }
     request = FetchRequest(
         max_wait_ms=500,
         min_bytes=1,
         max_bytes=_RESPONSE_BYTES,
-        topics=list(topics.values()),
         isolation_level=_READ_COMMITTED if committed else _READ_UNCOMMITTED,
     )
+    return await fetch_from(cluster, leader, request, wanted, timeout)
+
+
+async def fetch_from(
+    cluster: Cluster,
+    leader: Endpoint,
+    request: FetchRequest,
+    partitions: Mapping[TopicPartition, FetchPartition],
+    timeout: float,
+) -> tuple[dict[TopicPartition, PartitionData], PegelError | None]:
+    """Add the partitions to the request, and return the response or why there is none."""
+    topics: dict[str, FetchTopic] = {}
+    names: dict[UUID, str] = {}
+    for tp, partition in partitions.items():
+        topic_id = cluster.metadata.view.topics[tp.topic].topic_id
+        names[topic_id] = tp.topic
+        topic = topics.setdefault(tp.topic, FetchTopic(topic=tp.topic, topic_id=topic_id))
+        topic.partitions.append(partition)
+    request.topics = list(topics.values())
     asking = cluster.pool.ask(
         leader,
         request,

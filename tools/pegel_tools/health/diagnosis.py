@@ -34,8 +34,8 @@ from pegel.errors import (
 from pegel.protocol.partitioning import partition_for
 from pegel.runtime.plurals import no_partition
 from pegel.types import TopicPartition
-from pegel_tools.addons.backups.topic_settings import FENCING_LOCK, RESTORE_LOCK
 from pegel_tools.addons.queues.explain import NOT_OFFERED, explain_share_group
+from pegel_tools.copying.settings import FENCING_LOCK, RESTORE_LOCK
 from pegel_tools.health.agreement import Settings
 from pegel_tools.health.explain import (
     Explanation,

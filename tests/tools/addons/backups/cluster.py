@@ -11,8 +11,8 @@ import pegel
 from dev.support.node import running_node
 from pegel.runtime import Clock
 from pegel_tools.addons.backups.create import Created, create
-from pegel_tools.addons.backups.pace import Progress
 from pegel_tools.addons.backups.stores import DirectoryStore
+from pegel_tools.copying.pace import Progress
 
 TIMEOUT = 120.0
 

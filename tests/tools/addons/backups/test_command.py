@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pegel
 from dev.support.node import NodeUnderTest, run
-from pegel_tools.addons.backups.pace import Pace
+from pegel_tools.copying.pace import Pace
 
 
 def test_the_commands(tmp_path: Path) -> None:

@@ -31,8 +31,8 @@ from pegel_tools.addons.backups.group_settings import (
 from pegel_tools.addons.backups.restore import restore
 from pegel_tools.addons.backups.snapshot import TopicNow, extents_of, topics_of
 from pegel_tools.addons.backups.stores import DirectoryStore
-from pegel_tools.addons.backups.topic_settings import FENCING_LOCK, RESTORE_LOCK
 from pegel_tools.addons.backups.verify import verify
+from pegel_tools.copying.settings import FENCING_LOCK, RESTORE_LOCK
 from pegel_tools.health.diagnosis import find_all_problems
 from pegel_tools.health.problem import Health
 from tests.tools.addons.backups.cluster import (

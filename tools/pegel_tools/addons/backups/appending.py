@@ -7,6 +7,7 @@ from bisect import bisect_left
 from collections.abc import Awaitable, Callable, Iterable, Iterator
 from typing import Protocol, TypeVar
 
+from pegel.batches import Batch
 from pegel.client import AsyncClient
 from pegel.cluster.cluster import Cluster
 from pegel.cluster.list_offsets import EARLIEST, LATEST, list_offsets
@@ -23,7 +24,7 @@ from pegel.protocol.messages.restore_records import (
 from pegel.protocol.record_batch.columns import RecordColumns
 from pegel.protocol.record_batch.decode import decode_batch
 from pegel.types import TopicPartition
-from pegel_tools.addons.backups.batches import Batch, in_portions
+from pegel_tools.addons.backups.batches import in_portions
 from pegel_tools.addons.backups.format import BackupError
 from pegel_tools.addons.backups.plan import CheckedPartition
 from pegel_tools.addons.backups.stored import StoredPartition

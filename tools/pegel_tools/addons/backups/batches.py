@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple
 
+from pegel.batches import Batch
 from pegel.consumer.aborted import AbortedTransactions
 from pegel.protocol.messages.fetch import AbortedTransaction
 from pegel.protocol.record_batch.batch import (
@@ -66,13 +67,6 @@ def seen_by_readers(
     if sum(map(len, found)) < len(records):  # a view would keep what was left out in memory
         found = [memoryview(b"".join(found))]
     return Seen([part for part in found if len(part)], position)
-
-
-class Batch(NamedTuple):
-    """One stored batch."""
-
-    header: BatchHeader
-    data: memoryview
 
 
 def split(stored: Buffer) -> Iterator[Batch]:

@@ -31,8 +31,8 @@ from pegel_tools.cli.value_types import PAST_TIME, RATE, Directory
 if TYPE_CHECKING:
     from pegel_tools.addons.backups.create import Created
     from pegel_tools.addons.backups.format import Moment
-    from pegel_tools.addons.backups.pace import Progress
     from pegel_tools.addons.backups.stores import Store
+    from pegel_tools.copying.pace import Progress
 
 T = TypeVar("T")
 

@@ -7,11 +7,11 @@ from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass, field
 from pathlib import Path
 
+from pegel.batches import Batch
 from pegel.protocol.record_batch.batch import HEADER_SIZE, check_batch, corrupt, read_header
 from pegel.protocol.record_batch.compression import CorruptBatchError
 from pegel.protocol.record_batch.control import read_marker
 from pegel.types import TopicPartition
-from pegel_tools.addons.backups.batches import Batch
 
 _FOLDER = re.compile(r"([a-zA-Z0-9._-]+)-(\d+)(\.[0-9a-f]{32}-stray)?")
 _SEGMENT = re.compile(r"\d{20}\.log")

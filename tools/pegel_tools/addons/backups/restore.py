@@ -24,7 +24,6 @@ from pegel_tools.addons.backups.access import restore_quotas, restore_rules, res
 from pegel_tools.addons.backups.appending import NewOffsets, SameOffsets, Target, Told, keep_offsets
 from pegel_tools.addons.backups.format import Moment
 from pegel_tools.addons.backups.group_settings import restore_settings_of_groups
-from pegel_tools.addons.backups.pace import Pace, Progress
 from pegel_tools.addons.backups.plan import (
     CheckedPartition,
     CheckedTopic,
@@ -41,6 +40,7 @@ from pegel_tools.addons.backups.stores import Store
 from pegel_tools.addons.backups.survey import refusals_of_brokers, survey_cluster
 from pegel_tools.addons.backups.topic_settings import Changes
 from pegel_tools.addons.backups.topics import open_topics, prepare_topics, trim
+from pegel_tools.copying.pace import Pace, Progress
 
 T = TypeVar("T")
 OnProgress = Callable[[Progress], None]

@@ -18,9 +18,9 @@ from pegel_tools.addons.backups.log_folders import (
     examine,
     find_folders,
 )
-from pegel_tools.addons.backups.pace import Progress
 from pegel_tools.addons.backups.stores import Store
 from pegel_tools.addons.backups.writing import DataWriter
+from pegel_tools.copying.pace import Progress
 
 # In place of a cluster id: `pegel backup create` must not continue this backup.
 CLUSTER_ID = "salvaged"

@@ -3,21 +3,17 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Awaitable, Callable, Collection, Iterable, Mapping
-from typing import NamedTuple, TypeVar
+from collections.abc import Collection, Iterable, Mapping
+from typing import NamedTuple
 
 from pegel.addons.queues.offsets import share_positions
 from pegel.admin.types import (
-    ConfigEntry,
-    ConfigResourceType,
-    ConfigSource,
     GroupListing,
     TopicDescription,
 )
 from pegel.client import AsyncClient
 from pegel.cluster.cluster import Cluster
 from pegel.cluster.list_offsets import EARLIEST, LATEST, list_offsets
-from pegel.cluster.request_splitting import in_portions
 from pegel.cluster.stored_batches import deleted_topics
 from pegel.errors import BrokerError, PegelError, TopicNotFoundError, UnsupportedVersionError
 from pegel.protocol.errors import ErrorCode
@@ -37,14 +33,9 @@ from pegel_tools.addons.backups.format import (
     QuotaBackup,
     RuleBackup,
 )
-from pegel_tools.addons.backups.topic_settings import TopicSettings
+from pegel_tools.copying.asking import each, settings_of
+from pegel_tools.copying.settings import TopicSettings
 
-T = TypeVar("T")
-R = TypeVar("R")
-
-_AT_ONCE = 50
-# Settings that name brokers; they only limit a reassignment.
-_OF_BROKERS = ".replication.throttled.replicas"
 _READ_COMMITTED = 1
 
 
@@ -64,40 +55,17 @@ class TopicNow(NamedTuple):
         return Present(str(self.description.topic_id), partitions, self.delete_retention_ms)
 
 
-async def each(items: Iterable[T], ask: Callable[[T], Awaitable[R]]) -> list[R]:
-    """The answers for all items, in their order; asks for a few at a time."""
-    found: list[R] = []
-    for portion in in_portions(items, _AT_ONCE):
-        found += await asyncio.gather(*map(ask, portion))
-    return found
-
-
 async def topics_of(
     client: AsyncClient, timeout: float, names: Collection[str] | None = None
 ) -> list[TopicNow]:
     """These topics, or all but Kafka's internal ones; one that is deleted meanwhile is left out."""
     listed = await client.admin.list_topics(timeout=timeout)
     described = [topic for topic in listed if names is None or topic.name in names]
-
-    async def ask(topic: TopicDescription) -> TopicNow | None:
-        try:
-            entries = await client.admin.describe_config(
-                ConfigResourceType.TOPIC, topic.name, timeout=timeout
-            )
-        except TopicNotFoundError:
-            return None
-        return _with_settings(topic, entries)
-
-    return [topic for topic in await each(described, ask) if topic is not None]
+    settings = await settings_of(client, (topic.name for topic in described), timeout)
+    return [_with_settings(t, settings[t.name]) for t in described if t.name in settings]
 
 
-def _with_settings(topic: TopicDescription, entries: Iterable[ConfigEntry]) -> TopicNow:
-    own: dict[str, str] = {}
-    inherited: dict[str, str] = {}
-    for entry in entries:
-        if entry.value is not None and not entry.name.endswith(_OF_BROKERS):
-            (own if entry.source is ConfigSource.TOPIC else inherited)[entry.name] = entry.value
-    settings = TopicSettings(own, inherited)
+def _with_settings(topic: TopicDescription, settings: TopicSettings) -> TopicNow:
     values = settings.in_effect
     retention = None
     if COMPACT in values.get("cleanup.policy", ""):

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 
+from pegel.batches import Batch
 from pegel.protocol.record_batch.batch import check_batch
 from pegel.protocol.record_batch.compression import CorruptBatchError
-from pegel_tools.addons.backups.batches import Batch, Cut, at_their_offsets, cut_at, split
+from pegel_tools.addons.backups.batches import Cut, at_their_offsets, cut_at, split
 from pegel_tools.addons.backups.choice import ChosenPartition, Part, Pieces
 from pegel_tools.addons.backups.format import BackupError, TopicBackup, batches_path
 from pegel_tools.addons.backups.stores import Store

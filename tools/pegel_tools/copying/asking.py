@@ -1,0 +1,45 @@
+"""Asks a cluster about many topics or groups, a few at a time."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Awaitable, Callable, Iterable
+from typing import TypeVar
+
+from pegel.admin.types import ConfigResourceType
+from pegel.client import AsyncClient
+from pegel.cluster.request_splitting import in_portions
+from pegel.errors import TopicNotFoundError
+from pegel_tools.copying.settings import TopicSettings
+
+T = TypeVar("T")
+R = TypeVar("R")
+
+_AT_ONCE = 50
+
+
+async def each(items: Iterable[T], ask: Callable[[T], Awaitable[R]]) -> list[R]:
+    """The answers for all items, in their order; asks for a few at a time."""
+    found: list[R] = []
+    for portion in in_portions(items, _AT_ONCE):
+        found += await asyncio.gather(*map(ask, portion))
+    return found
+
+
+async def settings_of(
+    client: AsyncClient, topics: Iterable[str], timeout: float | None = None
+) -> dict[str, TopicSettings]:
+    """By topic; one that is deleted meanwhile is left out."""
+
+    async def ask(name: str) -> TopicSettings | None:
+        try:
+            entries = await client.admin.describe_config(
+                ConfigResourceType.TOPIC, name, timeout=timeout
+            )
+        except TopicNotFoundError:
+            return None
+        return TopicSettings.of(entries)
+
+    names = list(topics)
+    found = zip(names, await each(names, ask), strict=True)
+    return {name: settings for name, settings in found if settings is not None}
