@@ -7,6 +7,7 @@ from dataclasses import dataclass
 
 from prometheus_client import CollectorRegistry, GCCollector, ProcessCollector
 
+import pegel_broker.node.installed  # noqa: F401 (add-ons declare metrics too)
 from pegel.metrics.clients import CLIENTS
 from pegel.metrics.declaration import HISTOGRAM, Metric
 from pegel_bench.report.declared import BENCH

@@ -11,7 +11,7 @@ from uuid import UUID
 
 import msgpack
 
-import pegel_broker.handlers  # noqa: F401 (registers them)
+import pegel_broker.node.installed  # noqa: F401 (registers all handlers)
 from dev.support.messages import make, versions_of
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.codec import encode_request, encode_response

@@ -106,7 +106,7 @@ class Session:
         self.session = BrokerSession(
             world,
             self.controller,
-            registration,
+            lambda: registration,
             interval,  # type: ignore[arg-type]
             lambda delta, _image: self.changes.append(delta),
             self.leases.append,

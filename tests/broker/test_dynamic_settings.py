@@ -20,12 +20,14 @@ from pegel.protocol.messages.incremental_alter_configs import (
     IncrementalAlterConfigsRequest,
     IncrementalAlterConfigsResponse,
 )
+from pegel_broker.addons.queues.service import Queues
 from pegel_broker.config.node_config import NodeConfig
 from pegel_broker.log.partition_log import PartitionLog
 from pegel_broker.log.stats import ApiStats
 from pegel_broker.network import listener as listener_module
 from pegel_broker.network.accounting import Slot
 from pegel_broker.network.listener import ClientListener
+from pegel_broker.node.broker_part import BrokerPart
 from pegel_broker.replication.manager import ReplicaManager
 from pegel_broker.security.tls import TlsContexts
 from pegel_controller.config import BROKER_CONFIGS, Effect
@@ -67,7 +69,7 @@ def _group_options(node: NodeUnderTest) -> object:
 def _dead_letter_settings(node: NodeUnderTest) -> object:
     """The writer reads them for each batch; ``test_dead_letters.py`` shows their effects."""
     assert node.node.broker is not None
-    writer = node.node.broker.share_groups._dead_letters
+    writer = node.node.broker.service(Queues).groups._dead_letters
     return [writer._setting(name) for name in SETTINGS if "deadletterqueue" in name]
 
 
@@ -82,7 +84,7 @@ def _initial_rebalance_delay(node: NodeUnderTest) -> float:
 
 
 def _tls(node: NodeUnderTest) -> TlsContexts:
-    return node.node.encryptions.at("").contexts
+    return node.node.context.tls.at("").contexts
 
 
 def _makes_connections_wait(node: NodeUnderTest) -> bool:
@@ -123,10 +125,19 @@ SETTINGS: dict[str, tuple[str, Callable[[NodeUnderTest], object]]] = {
     "group.consumer.assignment.interval.ms": ("7", _group_options),
     "group.initial.rebalance.delay.ms": ("7", _initial_rebalance_delay),
     "leader.replication.throttled.rate": ("7", lambda n: _replicas(n).leader_limit.rate),
-    "log.cleaner.backoff.ms": ("7", lambda n: n.node._compaction_interval()),
-    "log.cleaner.dedupe.buffer.size": ("7000", lambda n: n.node._compaction_memory()),
+    "log.cleaner.backoff.ms": (
+        "7",
+        lambda n: n.node.part(BrokerPart).maintenance.compaction_interval(),
+    ),
+    "log.cleaner.dedupe.buffer.size": (
+        "7000",
+        lambda n: n.node.part(BrokerPart).maintenance.compaction_memory(),
+    ),
     "log.cleaner.delete.retention.ms": ("7", lambda n: _log(n).config),
-    "log.cleaner.io.max.bytes.per.second": ("7.5", lambda n: n.node._compaction_limit()),
+    "log.cleaner.io.max.bytes.per.second": (
+        "7.5",
+        lambda n: n.node.part(BrokerPart).maintenance.compaction_limit(),
+    ),
     "log.cleaner.max.compaction.lag.ms": ("7", lambda n: _log(n).config),
     "log.cleaner.min.cleanable.ratio": ("0.7", lambda n: _log(n).config),
     "log.cleaner.min.compaction.lag.ms": ("7", lambda n: _log(n).config),
@@ -190,13 +201,13 @@ def test_a_running_node_applies_each_dynamic_setting() -> None:
             for name, (value, observe) in SETTINGS.items():
                 before = observe(node)
                 await _alter(client, name, SET, value)
-                await node.node.encryptions.at("").refresh()  # it checks every few seconds itself
+                await node.node.context.tls.at("").refresh()  # it checks every few seconds itself
                 assert observe(node) != before, name
                 if name == "min.insync.replicas":  # Kafka's rule: the cluster must keep a value
                     await _alter(client, name, SET, "1")
                 else:
                     await _alter(client, name, DELETE, None)
-                await node.node.encryptions.at("").refresh()
+                await node.node.context.tls.at("").refresh()
                 assert observe(node) == before, name
 
     asyncio.run(main())
@@ -207,8 +218,7 @@ def test_a_shorter_compaction_interval_applies_at_once() -> None:
         async with running_node(log_cleaner_backoff_ms=3_600_000) as node:
             client = await node.connect()
             checked = asyncio.Event()
-            assert node.node._cleaner is not None
-            node.node._cleaner.roll_overdue = checked.set  # type: ignore[method-assign]
+            node.node.part(BrokerPart).maintenance.cleaner.roll_overdue = checked.set  # type: ignore[method-assign]
             await _alter(client, "log.cleaner.backoff.ms", SET, "1")
             async with asyncio.timeout(60):
                 await checked.wait()

@@ -72,7 +72,7 @@ def test_existing_metadata_is_applied_at_once() -> None:
         session = BrokerSession(
             World(LoopClock(), RealNetwork(), MemoryDisk(), LoopDiskQueues(), Random(1)),
             controller,  # type: ignore[arg-type]
-            m.RegisterBrokerRequest(1, INCARNATION, "h", 1),
+            lambda: m.RegisterBrokerRequest(1, INCARNATION, "h", 1),
             0.01,
             lambda _delta, image: seen.append(image),
             lambda _until: None,
@@ -105,7 +105,7 @@ def test_metadata_counts_as_applied_once_its_replicas_exist() -> None:
         session = BrokerSession(
             World(LoopClock(), RealNetwork(), MemoryDisk(), LoopDiskQueues(), Random(1)),
             controller,  # type: ignore[arg-type]
-            m.RegisterBrokerRequest(1, INCARNATION, "h", 1),
+            lambda: m.RegisterBrokerRequest(1, INCARNATION, "h", 1),
             60.0,
             lambda _delta, _image: None,
             lambda _until: None,

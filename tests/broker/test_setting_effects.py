@@ -243,7 +243,7 @@ def test_a_node_passes_on_its_settings() -> None:
         assert node.controller is not None
         assert node.controller.controller.options.balance_interval == 7
         assert node.controller.controller.options.recovery_timeout == 8.0
-        assert node._cleaner is None
+        assert "compaction" not in {task.get_name() for task in asyncio.all_tasks()}
         assert node.logs is not None
         assert node.logs._reserve == 4_000
         assert node.session is not None

@@ -13,6 +13,7 @@ from typing import Any
 
 import pytest
 
+import pegel_broker.node.installed  # noqa: F401 (add-ons declare metrics too)
 from grafana.boards import BOARDS
 from grafana.generate import files
 from grafana.panels import Dashboard, Panel

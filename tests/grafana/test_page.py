@@ -17,6 +17,7 @@ from prometheus_client.openmetrics.parser import text_string_to_metric_families 
 from prometheus_client.parser import text_string_to_metric_families as read_text
 
 import pegel
+import pegel_broker.node.installed  # noqa: F401 (add-ons declare metrics too)
 from dev.support.processes import PATIENT, WAIT, until
 from grafana.document import document, fixed, growing
 from pegel.metrics.http import MAX_API_REQUESTS, MAX_CONNECTIONS

@@ -66,6 +66,7 @@ def test_every_alert_has_a_section_in_the_runbook_and_every_section_an_alert() -
 
 
 def test_alerts_metrics_and_settings_named_in_the_runbook_exist() -> None:
+    import pegel_broker.node.installed  # noqa: F401 (add-ons declare metrics too)
     from pegel.metrics.clients import CLIENTS
     from pegel_broker.monitoring.metrics.declared import BROKER
     from pegel_tools.exporter.declared import EXPORTER

@@ -68,17 +68,8 @@ NOT_YET_SEPARATED = {
     "tools/pegel_tools/health/diagnosis.py",
     # Servers:
     "broker/pegel_broker/config/node_config.py",
-    "broker/pegel_broker/coordinator/group/cleanup.py",
-    "broker/pegel_broker/coordinator/group/shard.py",
-    "broker/pegel_broker/coordinator/group_settings.py",
-    "broker/pegel_broker/coordinator/manager.py",
-    "broker/pegel_broker/handlers/__init__.py",
     "broker/pegel_broker/handlers/context.py",
-    "broker/pegel_broker/handlers/group_admin.py",
     "broker/pegel_broker/monitoring/http/access.py",
-    "broker/pegel_broker/monitoring/metrics/collector.py",
-    "broker/pegel_broker/monitoring/metrics/group_lag.py",
-    "broker/pegel_broker/monitoring/metrics/components.py",
 }
 DEPENDENCIES = {
     "aiokafka",

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from pegel.protocol import dead_letters
 from pegel_broker.coordinator.transaction import level as transactions
 from pegel_controller.metadata import MetadataImage
 from pegel_controller.metadata.features import GROUPS, SHARE_GROUPS, SUPPORTED, level_of
@@ -18,13 +17,3 @@ def abilities() -> tuple[tuple[str, int], ...]:
 def consumer_groups_offered(image: MetadataImage) -> bool:
     """Whether groups may use the protocol of KIP-848: every broker can coordinate them."""
     return level_of(image, GROUPS) > 0
-
-
-def share_groups_offered(image: MetadataImage) -> bool:
-    """Whether there may be share groups (KIP-932): every broker knows them."""
-    return level_of(image, SHARE_GROUPS) > 0
-
-
-def dead_letters_offered(image: MetadataImage) -> bool:
-    """Whether brokers write dead letters (KIP-1191): each knows the state of a job that waits."""
-    return level_of(image, SHARE_GROUPS) >= dead_letters.SHARE_VERSION

@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import NamedTuple
 
-from pegel_broker.addons.queues.group.options import ShareGroupOptions
 from pegel_broker.coordinator.group.consumer.options import ConsumerOptions
 from pegel_controller.config import Value, group_configs, group_overrides, value_now
 from pegel_controller.metadata import MetadataImage
@@ -16,10 +15,9 @@ _COMMON = ""
 
 
 class Settings(NamedTuple):
-    """Of one group, whichever kind it is of. ``own`` are the values of its configs."""
+    """The settings of one group, of any kind. ``own`` are the values of its group configs."""
 
     consumer: ConsumerOptions
-    share: ShareGroupOptions
     own: Mapping[str, Value]
     offset_metadata_max_bytes: int
     initial_rebalance_delay: float
@@ -45,9 +43,6 @@ class GroupSettings:
     def consumer(self, group_id: str) -> ConsumerOptions:
         return self.of(group_id).consumer
 
-    def share(self, group_id: str) -> ShareGroupOptions:
-        return self.of(group_id).share
-
     def offset_metadata_max_bytes(self) -> int:
         """The same for all groups."""
         return self.of(_COMMON).offset_metadata_max_bytes
@@ -55,6 +50,15 @@ class GroupSettings:
     def initial_rebalance_delay(self) -> float:
         """In seconds, the same for all groups."""
         return self.of(_COMMON).initial_rebalance_delay
+
+    def number(self, name: str) -> int:
+        """The current value of a broker config that is an integer."""
+        found = self._value(name)
+        assert isinstance(found, int)
+        return found
+
+    def _value(self, name: str) -> Value:
+        return value_now(self._image(), self._static, name, broker_id=self._broker_id)
 
     def of(self, group_id: str) -> Settings:
         image = self._image()
@@ -69,14 +73,7 @@ class GroupSettings:
         return found
 
     def _options(self, image: MetadataImage, group_id: str) -> Settings:
-        def value(name: str) -> Value:
-            return value_now(image, self._static, name, broker_id=self._broker_id)
-
-        def number(name: str) -> int:
-            found = value(name)
-            assert isinstance(found, int)
-            return found
-
+        value, number = self._value, self.number
         own = group_configs(image, group_overrides(image, group_id), self._static, self._broker_id)
         policy = value("group.consumer.migration.policy")
         assignors = value("group.consumer.assignors")
@@ -92,14 +89,8 @@ class GroupSettings:
             may_downgrade=policy in ("bidirectional", "downgrade"),
             max_classic_size=number("group.max.size"),
         )
-        share = ShareGroupOptions(
-            session_timeout_ms=int(own["share.session.timeout.ms"]),  # type: ignore[arg-type]
-            heartbeat_interval_ms=int(own["share.heartbeat.interval.ms"]),  # type: ignore[arg-type]
-            max_size=number("group.share.max.size"),
-        )
         return Settings(
             consumer,
-            share,
             own,
             offset_metadata_max_bytes=number("offset.metadata.max.bytes"),
             initial_rebalance_delay=number("group.initial.rebalance.delay.ms") / 1000,

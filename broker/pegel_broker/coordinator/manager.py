@@ -1,4 +1,4 @@
-"""The group and transaction coordinators of one broker, and where a key is coordinated."""
+"""The coordinators of one broker, and where a key is coordinated."""
 
 from __future__ import annotations
 
@@ -6,16 +6,16 @@ import asyncio
 import logging
 import math
 from collections import Counter
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
+from functools import partial
 from types import MappingProxyType
-from typing import Any
+from typing import Any, TypeVar
 from uuid import UUID
 
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.partitioning import partition_for
 from pegel.runtime import World
-from pegel_broker.addons.queues.state.records import SharePartitionKey
-from pegel_broker.addons.queues.state.shard import ShareStateShard
+from pegel_broker.coordinator.group.addon_groups import AddOnGroups, ShardState
 from pegel_broker.coordinator.group.counters import GroupCounters
 from pegel_broker.coordinator.group.modern.topics import Topics
 from pegel_broker.coordinator.group.options import GroupOptions
@@ -24,10 +24,10 @@ from pegel_broker.coordinator.group.shard import GroupShard
 from pegel_broker.coordinator.group_settings import GroupSettings
 from pegel_broker.coordinator.inter_broker_client import InterBrokerClient
 from pegel_broker.coordinator.producer_ids import ProducerIds
+from pegel_broker.coordinator.runtime.effects import Effects, StateMachine
 from pegel_broker.coordinator.runtime.kinds import (
     BY_TOPIC,
     GROUPS,
-    SHARE_STATES,
     TRANSACTIONS,
     CoordinatorKind,
 )
@@ -49,10 +49,15 @@ _log = logging.getLogger("pegel.broker")
 NO_PARTITION = -1
 
 
-class CoordinatorManager:
-    """Has one runtime for each kind of coordinator.
+Machine = TypeVar("Machine", bound=StateMachine)
+# Creates the groups of an add-on's kind for one partition of ``__consumer_offsets``.
+GroupKind = Callable[[GroupSettings, ShardState], AddOnGroups]
+# Names of the topics that have just been deleted, by id. None: any topic may have been deleted.
+DeletedTopics = Mapping[UUID, str] | None
 
-    To add a kind, create it in the constructor and add it to ``runtimes``.
+
+class CoordinatorManager:
+    """Has one runtime for each kind of coordinator, and keeps them in step with the metadata.
 
     Call everything on the event loop.
     """
@@ -67,35 +72,39 @@ class CoordinatorManager:
         producer_ids: ProducerIds,
         *,
         commit_timeout: float,
-        updates_per_snapshot: int = 500,
         static_configs: Mapping[str, str] = MappingProxyType({}),
         node_id: int = -1,
+        group_kinds: Sequence[GroupKind] = (),
     ) -> None:
+        self._clock = world.clock
+        self._replicas = replicas
+        self._producer_ids = producer_ids
+        self._preparing: asyncio.Task[None] | None = None
         self.image = MetadataImage()
-        self.group_settings = GroupSettings(lambda: self.image, static_configs, node_id)
+        self.runtimes: list[CoordinatorRuntime[Any]] = []
+        self._forget_topics: dict[str, Callable[[int, DeletedTopics], None]] = {}  # by own topic
+        settings = self.group_settings = GroupSettings(lambda: self.image, static_configs, node_id)
         self.group_counters = GroupCounters()
         self.topics = Topics()
-        self.groups = CoordinatorRuntime(
-            GROUPS.topic,
-            world.clock,
+        self.groups: CoordinatorRuntime[GroupShard] = self.add(
+            GROUPS,
             lambda _partition: GroupShard(
                 options,
                 world.random,
                 self.group_counters,
-                self.topics,
-                self.group_settings.consumer,
-                self.group_settings.share,
-                self.group_settings.offset_metadata_max_bytes,
-                self.group_settings.initial_rebalance_delay,
+                topics=self.topics,
+                consumer_options=settings.consumer,
+                offset_metadata_max_bytes=settings.offset_metadata_max_bytes,
+                initial_rebalance_delay=settings.initial_rebalance_delay,
+                addon_kinds=[partial(kind, settings) for kind in group_kinds],
                 is_standby=True,
             ),
             commit_timeout=commit_timeout,
-            on_loaded=self._forget_deleted_topics,
+            forget_topics=lambda shard, deleted: shard.forget_offsets(self._topic_id, deleted),
         )
         self.transaction_options = transactions
-        self.transactions = CoordinatorRuntime(
-            TRANSACTIONS.topic,
-            world.clock,
+        self.transactions: CoordinatorRuntime[TransactionShard] = self.add(
+            TRANSACTIONS,
             lambda partition: TransactionShard(
                 transactions,
                 self._take_id,
@@ -107,18 +116,36 @@ class CoordinatorManager:
             commit_timeout=math.inf,
         )
         self.markers = MarkerSender(peers, lambda: self.image, self.transactions)
-        self.share_states = CoordinatorRuntime(
-            SHARE_STATES.topic,
-            world.clock,
-            lambda _partition: ShareStateShard(lambda: updates_per_snapshot),
-            # Whoever asks gives up by itself; what is in the log may still be committed.
-            commit_timeout=math.inf,
-            on_loaded=self._forget_deleted_shares,
+
+    def add(
+        self,
+        kind: CoordinatorKind,
+        new_machine: Callable[[int], Machine],
+        *,
+        commit_timeout: float,
+        forget_topics: Callable[[Machine, DeletedTopics], Effects] | None = None,
+    ) -> CoordinatorRuntime[Machine]:
+        """Coordinate the partitions of ``kind.topic`` that this broker leads.
+
+        Call this while the broker is assembled, before it has any metadata.
+
+        Args:
+            new_machine: creates the state machine for a partition.
+            commit_timeout: seconds that a request waits for its write.
+            forget_topics: removes what a machine knows about deleted topics. A new coordinator
+                checks all topics: some may have been deleted while there was none.
+        """
+
+        def forget(partition: int, deleted: DeletedTopics = None) -> None:
+            if forget_topics is not None:
+                runtime.notify(partition, lambda machine, _now: forget_topics(machine, deleted))
+
+        runtime = CoordinatorRuntime(
+            kind.topic, self._clock, new_machine, commit_timeout=commit_timeout, on_loaded=forget
         )
-        self.runtimes = (self.groups, self.transactions, self.share_states)
-        self._replicas = replicas
-        self._producer_ids = producer_ids
-        self._preparing: asyncio.Task[None] | None = None
+        self.runtimes.append(runtime)
+        self._forget_topics[kind.topic] = forget
+        return runtime
 
     # -- metadata
 
@@ -135,10 +162,9 @@ class CoordinatorManager:
         self.markers.on_metadata()
         if delta.topics_deleted:
             deleted = {topic_id: topic.name for topic_id, topic in delta.topics_deleted.items()}
-            for partition in self.groups.partitions():
-                self._forget_deleted_topics(partition, deleted)
-            for partition in self.share_states.partitions():
-                self._forget_deleted_shares(partition, deleted)
+            for runtime in self.runtimes:
+                for partition in runtime.partitions():
+                    self._forget_topics[runtime.topic](partition, deleted)
 
     def _drop_partitions(self, runtime: CoordinatorRuntime[Any]) -> None:
         """Those that this broker no longer leads, and standbys whose replica is gone."""
@@ -168,24 +194,6 @@ class CoordinatorManager:
         standby.is_preferred = state.replicas[0] == self._replicas.node_id
         if isinstance(replica.core.state, Leader) and runtime.shard(partition) is None:
             runtime.load(partition, ReplicaLog(self._replicas, replica))
-
-    def _forget_deleted_topics(
-        self, partition: int, deleted: Mapping[UUID, str] | None = None
-    ) -> None:
-        """A new coordinator checks all topics: some may have been deleted while there was none."""
-        self.groups.notify(
-            partition, lambda shard, _now: shard.forget_offsets(self._topic_id, deleted)
-        )
-
-    def _forget_deleted_shares(
-        self, partition: int, deleted: Mapping[UUID, str] | None = None
-    ) -> None:
-        self.share_states.notify(
-            partition, lambda shard, _now: shard.forget_topics(self._topic_exists, deleted)
-        )
-
-    def _topic_exists(self, topic_id: UUID) -> bool:
-        return topic_id in self.image.topics_by_id
 
     def _topic_id(self, topic: str) -> UUID | None:
         state = self.image.topics_by_name.get(topic)
@@ -241,10 +249,6 @@ class CoordinatorManager:
             if broker is not None and not broker.fenced:
                 return ErrorCode.NONE, leader
         return ErrorCode.COORDINATOR_NOT_AVAILABLE, -1
-
-    def locate_share_state(self, key: SharePartitionKey) -> tuple[ErrorCode, int]:
-        """The broker that keeps the state of a share partition; -1 with an error."""
-        return self.locate(SHARE_STATES, key.name)
 
     async def close(self) -> None:
         """Pending requests are told to look for another coordinator."""

@@ -1,14 +1,5 @@
-"""Request handlers, one file per family of APIs; importing this package registers all of them."""
+"""The core's request handlers, one file per family of APIs. Importing this registers them."""
 
-from pegel_broker.addons.backups import restore
-from pegel_broker.addons.locks.handlers import shared_state, state_sessions, state_watch
-from pegel_broker.addons.queues.handlers import (
-    share_fetch,
-    share_groups,
-    share_offsets,
-    share_partitions,
-    share_state,
-)
 from pegel_broker.handlers import (
     acls,
     api_versions,
@@ -74,16 +65,7 @@ __all__ = [
     "quorum",
     "quotas",
     "reassignments",
-    "restore",
     "sasl",
-    "share_fetch",
-    "share_groups",
-    "share_offsets",
-    "share_partitions",
-    "share_state",
-    "shared_state",
-    "state_sessions",
-    "state_watch",
     "tokens",
     "topics",
     "transaction_offsets",

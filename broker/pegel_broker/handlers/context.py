@@ -3,16 +3,13 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Awaitable, Callable, Iterator, Mapping
-from dataclasses import dataclass, field
-from typing import NamedTuple, Protocol
+from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
+from dataclasses import InitVar, dataclass, field
+from typing import NamedTuple, Protocol, TypeVar, cast
 
 from pegel.protocol.schema import Message
 from pegel.runtime import World
 from pegel_broker.addons.locks.access import StateAccess
-from pegel_broker.addons.queues.leader.dead_letters import DeadLetterWriter
-from pegel_broker.addons.queues.leader.groups import ShareGroups
-from pegel_broker.addons.queues.leader.persister import Persister
 from pegel_broker.config.principal import ANONYMOUS
 from pegel_broker.coordinator.group.sessions import MemberConnections
 from pegel_broker.coordinator.inter_broker_client import InterBrokerClient
@@ -21,6 +18,7 @@ from pegel_broker.coordinator.producer_ids import ProducerIds
 from pegel_broker.coordinator.transaction_verification import TransactionVerification
 from pegel_broker.coordinator.transactional_produce import TransactionalProduce
 from pegel_broker.handlers.described import DescribedTopics
+from pegel_broker.handlers.services import BrokerService
 from pegel_broker.quota.clients import ClientQuotas
 from pegel_broker.quota.rate import Windows
 from pegel_broker.replication.leader.fetch_session import FetchSessionCache
@@ -34,6 +32,8 @@ from pegel_controller.metadata.wire import Wire
 
 # Seconds; long enough for clients to learn about the new leaders first.
 LISTED_AFTER_FENCED = 5.0
+
+Service = TypeVar("Service", bound=BrokerService)
 
 
 class Controllers(Protocol):
@@ -77,29 +77,28 @@ class Broker:
     described: DescribedTopics = field(default_factory=DescribedTopics)
     # Set when the image changes.
     changed: asyncio.Event = field(default_factory=asyncio.Event)
+    # Create the state of add-ons, as the last step of the construction.
+    new_services: InitVar[Sequence[Callable[[Broker], BrokerService]]] = ()
     member_connections: MemberConnections = field(init=False)
     # Verifies transactions, and holds the batches that are waiting for that.
     verification: TransactionVerification = field(init=False)
     transactional_produce: TransactionalProduce = field(init=False)
-    share_groups: ShareGroups = field(init=False)
+    services: dict[type[BrokerService], BrokerService] = field(init=False)
     # Locks, elections and small values of programs.
     state: StateAccess = field(init=False)
 
-    def __post_init__(self) -> None:
+    def __post_init__(self, new_services: Sequence[Callable[[Broker], BrokerService]]) -> None:
         self.state = StateAccess(self.controllers, self.world.clock)
         self.member_connections = MemberConnections(self.world.clock)
         self.verification = TransactionVerification(self.coordinators, self.peers)
         self.transactional_produce = TransactionalProduce(
             self.world.clock, self.replicas, self.verification
         )
-        self.share_groups = ShareGroups(
-            self.replicas,
-            Persister(self.coordinators, self.peers),
-            DeadLetterWriter(
-                self.node_id, self.static_configs, self.replicas, self.peers, self.controllers.call
-            ),
-            lambda group_id: self.coordinators.group_settings.of(group_id).own,
-        )
+        self.services = {type(service): service for service in (new(self) for new in new_services)}
+
+    def service(self, kind: type[Service]) -> Service:
+        """The state of an add-on, by its class."""
+        return cast("Service", self.services[kind])
 
     def on_metadata(self, delta: MetadataDelta, image: MetadataImage) -> None:
         """Use this image for all requests from now on."""
@@ -108,12 +107,28 @@ class Broker:
             self.authorizer.follow(image)
         self.quotas.set_limits(kept(image))
         self.state.on_metadata(image)
+        for service in self.services.values():
+            service.on_metadata(image)
         self.changed.set()
         for broker_id, change in delta.brokers_changed.items():
             if change.old and change.new and change.new.fenced and not change.old.fenced:
                 self.fenced_at[broker_id] = self.world.clock.monotonic()
             elif change.new is None or not change.new.fenced:
                 self.fenced_at.pop(broker_id, None)
+
+    def on_disconnected(self, peer: str) -> None:
+        """The connection of the client at this host:port has closed."""
+        for service in self.services.values():
+            service.on_disconnected(peer)
+        self.member_connections.on_disconnected(peer)
+
+    async def close(self) -> None:
+        """Stop the coordinators and the add-ons. Requests that wait for them get an error."""
+        await self.coordinators.close()
+        await self.verification.close()
+        for service in self.services.values():
+            await service.close()
+        await self.state.close()
 
     def value_now(self, name: str, listener: str = "") -> Value:
         """This node's current value of a broker config; ``listener`` may have its own."""

@@ -20,13 +20,12 @@ from pegel.protocol.messages.describe_groups import (
     DescribeGroupsResponse,
 )
 from pegel.protocol.messages.list_groups import ListedGroup, ListGroupsRequest, ListGroupsResponse
-from pegel_broker.addons.queues.handlers.share_offsets import delete_share_group
 from pegel_broker.coordinator.group.classic.group import ClassicGroup
 from pegel_broker.coordinator.group.classic.states import State
 from pegel_broker.coordinator.group.registry import Group, state_of, type_of
 from pegel_broker.handlers.context import Broker, Request
 from pegel_broker.handlers.group_membership import ask_group
-from pegel_broker.handlers.registry import handles
+from pegel_broker.handlers.registry import delete_addon_group, handles
 from pegel_broker.handlers.values import ALL_GROUP_OPERATIONS, OPERATIONS_NOT_ASKED
 
 SAYS_THAT_A_GROUP_IS_MISSING = 6  # from this version of DescribeGroups on (KIP-1043)
@@ -141,10 +140,10 @@ async def delete_groups(request: Request) -> DeleteGroupsResponse:
     message, broker = request.message, request.broker
     assert isinstance(message, DeleteGroupsRequest)
     names = list(dict.fromkeys(message.groups_names))
-    shares = {group_id: await delete_share_group(broker, group_id) for group_id in names}
+    by_addons = {group_id: await delete_addon_group(broker, group_id) for group_id in names}
     found: list[asyncio.Future[Any] | ErrorCode] = []
     begun = 0
-    for group_id, error in shares.items():
+    for group_id, error in by_addons.items():
         if error is not None:
             found.append(error)
             continue

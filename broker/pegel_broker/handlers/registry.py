@@ -2,15 +2,20 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Awaitable, Callable, Mapping
 
 from pegel.protocol.api_keys import APIS, ApiInfo, ApiKey
+from pegel.protocol.errors import ErrorCode
 from pegel.protocol.schema import Message
 from pegel_broker.config.principal import BROKER
 from pegel_broker.handlers.context import Broker, Handler, Request
 
+# Deletes the group with this id; returns None if the group is not of its kind.
+GroupDeleter = Callable[[Broker, str], Awaitable[ErrorCode | None]]
+
 _handlers: dict[int, Handler] = {}
 _advertised: dict[int, ApiInfo] = {}
+_group_deleters: list[GroupDeleter] = []
 
 
 def handles(api_key: ApiKey) -> Callable[[Handler], Handler]:
@@ -27,6 +32,20 @@ def handles(api_key: ApiKey) -> Callable[[Handler], Handler]:
 
 def handlers() -> Mapping[int, Handler]:
     return _handlers
+
+
+def deletes_groups(deleter: GroupDeleter) -> GroupDeleter:
+    """Register what DeleteGroups does with the groups of an add-on, which may have other state."""
+    _group_deleters.append(deleter)
+    return deleter
+
+
+async def delete_addon_group(broker: Broker, group_id: str) -> ErrorCode | None:
+    """Delete the group if it is of an add-on's kind; otherwise return None."""
+    for deleter in _group_deleters:
+        if (error := await deleter(broker, group_id)) is not None:
+            return error
+    return None
 
 
 async def answer_here(broker: Broker, message: Message) -> Message:

@@ -74,7 +74,7 @@ class BrokerSession:
         self,
         world: World,
         channel: ControllerChannel,
-        registration: m.RegisterBrokerRequest,
+        registration: Callable[[], m.RegisterBrokerRequest],
         interval: float,
         on_metadata: Callable[[MetadataDelta, MetadataImage], None],
         on_lease: Callable[[float], None],
@@ -90,6 +90,8 @@ class BrokerSession:
         unreachable: Callable[[], tuple[int, ...]] = lambda: (),
         disk_timeout: float = DISK_STALL_MAX,
         is_loading: Callable[[], bool] = lambda: False,
+        on_failed: Callable[[str], None] = lambda _reason: None,
+        on_silence: Callable[[], None] = lambda: None,
     ) -> None:
         self.image = MetadataImage()
         self.broker_epoch = -1
@@ -98,7 +100,7 @@ class BrokerSession:
         self.caught_up = asyncio.Event()
         self._world = world
         self._channel = channel
-        self._registration = registration
+        self._get_registration = registration
         self._interval = interval
         self._on_metadata = on_metadata
         self._on_lease = on_lease
@@ -133,10 +135,15 @@ class BrokerSession:
         self._wakeup = BroadcastEvent()  # ends the wait for the next heartbeat
         self._tasks: list[asyncio.Task[None]] = []
         self._heartbeat_timeout = HEARTBEAT_TIMEOUT
-        self.on_failed: Callable[[str], None] = lambda _reason: None
+        self.on_failed = on_failed
         # Called again and again while no controller responds.
-        self.on_silence: Callable[[], None] = lambda: None
+        self.on_silence = on_silence
         self._silence: asyncio.TimerHandle  # while a heartbeat waits for its response
+
+    @property
+    def _registration(self) -> m.RegisterBrokerRequest:
+        """Not needed before ``start``: a broker knows its ports only once it listens."""
+        return self._get_registration()
 
     @property
     def incarnation(self) -> uuid.UUID:

@@ -196,8 +196,7 @@ class ClientConnection(FrameProtocol):
             self._raw_step.cancel()
         if self._muted is not None:
             self._muted.cancel()
-        self._broker.share_groups.on_disconnected(self.peer)
-        self._broker.member_connections.on_disconnected(self.peer)
+        self._broker.on_disconnected(self.peer)
 
     def on_oversized(self, size: int) -> None:
         known = self.session is None or self.session.user is not None

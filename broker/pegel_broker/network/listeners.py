@@ -50,12 +50,14 @@ def call(rules: str, certificate: bytes) -> str:
     return named(name)
 
 
-def addresses_told(listeners: Sequence[ListenerConfig], bound: Sequence[Address]) -> list[Address]:
+def advertised_addresses(
+    listeners: Sequence[ListenerConfig], bound: Sequence[Address]
+) -> list[Address]:
     """The advertised address of each listener.
 
     A listener on all interfaces without an advertised address uses the host name, as in Kafka.
     """
-    told = []
+    advertised = []
     for listener, (bound_host, bound_port) in zip(listeners, bound, strict=True):
         host, port = listener.advertise or (bound_host, bound_port)
         if listener.advertise is None and is_everywhere(host):
@@ -66,5 +68,5 @@ def addresses_told(listeners: Sequence[ListenerConfig], bound: Sequence[Address]
                 host,
                 bound_port,
             )
-        told.append((host, port or bound_port))
-    return told
+        advertised.append((host, port or bound_port))
+    return advertised

@@ -7,8 +7,6 @@ import logging
 from collections.abc import Callable, Mapping
 from uuid import UUID
 
-from pegel.runtime.log_events import Event
-from pegel_broker.monitoring.metrics.process_stats import ProcessStats
 from pegel_controller.metadata import MetadataImage
 from pegel_controller.rpc import messages as m
 from pegel_controller.rpc.channel import ControllerChannel
@@ -18,15 +16,6 @@ _log = logging.getLogger("pegel.broker")
 
 REPORT_TIMEOUT = 5.0
 RETRY_INTERVAL = 0.100
-
-
-def on_metadata_log_failed(
-    process_stats: ProcessStats, fail: Callable[[str], None], data_dir: str, error: Exception
-) -> None:
-    """Without its metadata log a node stops, as without any log directory."""
-    process_stats.raft_offline = True
-    _log.error(Event("log_directory_offline", dir=f"{data_dir}/raft", reason=error))
-    fail(f"the metadata log failed: {error}")
 
 
 class OfflineReport:

@@ -21,8 +21,9 @@ from pegel.runtime.version import current_version
 from pegel_broker.config.node_config import NodeConfig
 from pegel_broker.log.open_files import OpenFiles, largest_file, raise_limit
 from pegel_broker.monitoring.http.views import why_not_in_sync, why_not_ready
+from pegel_broker.node.errors import NodeError
 from pegel_broker.node.garbage import Collector
-from pegel_broker.node.node import Node, NodeError
+from pegel_broker.node.node import Node
 from pegel_broker.node.service_manager import ServiceManager
 
 _log = logging.getLogger("pegel.node")

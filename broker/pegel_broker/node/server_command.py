@@ -22,6 +22,7 @@ if TYPE_CHECKING:
 def _list_metrics(context: click.Context, _option: click.Parameter, wanted: bool) -> None:
     if not wanted:
         return
+    import pegel_broker.node.installed  # noqa: F401 (add-ons declare metrics too)
     from pegel_broker.monitoring.metrics.declared import BROKER
 
     for metric in BROKER:

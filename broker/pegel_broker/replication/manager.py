@@ -79,6 +79,7 @@ class ReplicaManager:
         alter_partition: Callable[[AlterPartitionRequest], Awaitable[AlterPartitionResponse]],
         broker_epoch: Callable[[], int],
         on_offline: Callable[[], None] | None = None,
+        pending_replicas: PendingReplicas | None = None,
     ) -> None:
         clock = self.clock = world.clock
         self.node_id = node_id
@@ -93,7 +94,9 @@ class ReplicaManager:
         partitions = self._partitions = LocalReplicas(metadata)
         lease = self._lease = Lease()
         purgatory = self.purgatory = Purgatory()
-        pending_replicas = self.pending_replicas = PendingReplicas()
+        if pending_replicas is None:
+            pending_replicas = PendingReplicas()
+        self.pending_replicas = pending_replicas
         isr = self._isr = AlterPartitionManager(
             clock,
             metadata,

@@ -75,7 +75,8 @@ class Catalogue:
         self._group = ""
 
     def __iter__(self) -> Iterator[Metric]:
-        return iter(self._metrics.values())
+        groups = list(dict.fromkeys(metric.group for metric in self._metrics.values()))
+        return iter(sorted(self._metrics.values(), key=lambda metric: groups.index(metric.group)))
 
     def __len__(self) -> int:
         return len(self._metrics)
@@ -85,7 +86,7 @@ class Catalogue:
         return self._metrics[name]
 
     def begin(self, group: str) -> None:
-        """Metrics declared from now on belong to ``group``."""
+        """Metrics declared from now on belong to ``group``, which may have some already."""
         self._group = group
 
     def counter(self, name: str, text: str, *labels: str) -> Metric:

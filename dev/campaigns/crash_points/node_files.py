@@ -10,8 +10,6 @@ from __future__ import annotations
 import tempfile
 from collections.abc import Iterator
 from pathlib import Path
-from types import SimpleNamespace
-from typing import cast
 
 import click
 
@@ -22,7 +20,7 @@ from pegel_broker.local_cluster.layout import FILE as LAYOUT
 from pegel_broker.local_cluster.layout import load, plan
 from pegel_broker.membership.known_controllers import FILE as CONTROLLERS
 from pegel_broker.membership.known_controllers import read_controllers, write_controllers
-from pegel_broker.node.node import BOOT_ID_FILE, BOOT_ID_PATH, Node
+from pegel_broker.node.storage_part import BOOT_ID_FILE, BOOT_ID_PATH, read_boot_id
 
 DIRECTORY = "/node"
 _BOOT = b"0b7f6f3e-5a1c-4c6e-9d64-3a1f0c2b8e11"
@@ -53,10 +51,7 @@ def boot_id_damaged() -> Tally:
             for path, content in ((BOOT_ID_PATH, now), (f"{DIRECTORY}/{BOOT_ID_FILE}", data)):
                 disk.make_directories(path.rpartition("/")[0])
                 disk.write_file(path, content)
-            node = SimpleNamespace(
-                world=SimpleNamespace(disk=disk), config=SimpleNamespace(data_dir=DIRECTORY)
-            )
-            found = Node._boot_id(cast(Node, node))
+            found = read_boot_id(disk, f"{DIRECTORY}/{BOOT_ID_FILE}")
             require(found == (now.decode(), True), f"{BOOT_ID_FILE} at {point}: {found}")
             tally.take("page cache not trusted")
     return tally

@@ -15,7 +15,7 @@ from typing import Any
 from dev.simulation.cluster.kernel import Scheduler, SimLoop
 from dev.support.memory_disk import MemoryDisk, MemoryNode
 from pegel.runtime.disk import DiskResult
-from pegel_broker.node.node import BOOT_ID_PATH
+from pegel_broker.node.storage_part import BOOT_ID_PATH
 
 SECTOR = 512
 

@@ -13,7 +13,8 @@ from dev.simulation.cluster.kernel import Scheduler, SimLoop
 from dev.simulation.cluster.network import Network
 from pegel.runtime import World
 from pegel_broker.config.node_config import NodeConfig
-from pegel_broker.node.node import Node, NodeError
+from pegel_broker.node.errors import NodeError
+from pegel_broker.node.node import Node
 
 WALL_START_MS = 1_800_000_000_000
 RESTART_PAUSE = 0.5

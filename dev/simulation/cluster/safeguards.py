@@ -821,8 +821,8 @@ _TABLE: list[tuple[str, str, str, str]] = [
     ),
     (
         "a broker that belongs to a cluster does not form another one",
-        "pegel_broker.node.node:Node._start_controller",
-        "may_form=not self._belongs",
+        "pegel_broker.node.controller_part:ControllerPart.__init__",
+        "may_form=not directory.has_joined",
         "may_form=True",
     ),
     (

@@ -12,7 +12,7 @@ from hypothesis import strategies as st
 from pegel_broker.config import properties_file
 from pegel_broker.config.node_config import NodeConfig, NodeConfigError
 from pegel_broker.config.server_properties import node_config
-from pegel_broker.network.listeners import addresses_told
+from pegel_broker.network.listeners import advertised_addresses
 from pegel_controller.config import value_now
 from pegel_controller.metadata import MetadataImage
 
@@ -244,9 +244,9 @@ def test_a_single_listener_rejects_another_inter_broker_protocol() -> None:
 @pytest.mark.parametrize("listen", ["0.0.0.0:9092", ":9092", "[::]:9092"])
 def test_a_node_that_listens_on_all_addresses_advertises_its_host_name(listen: str) -> None:
     config = _read("node.id=1\ndata.dir=/d\ncontrollers=1@a:1\n", listeners=listen)
-    ((host, port),) = addresses_told(config.listeners, [config.listen])
+    ((host, port),) = advertised_addresses(config.listeners, [config.listen])
     assert (host, port) == (platform.node(), 9092)
-    (told,) = addresses_told(
+    (told,) = advertised_addresses(
         _read(
             "node.id=1\ndata.dir=/d\ncontrollers=1@a:1\n",
             listeners=listen,
@@ -263,7 +263,7 @@ def test_an_advertised_host_without_a_port_gets_that_of_its_listener() -> None:
         listeners="0.0.0.0:9192",
         advertised_listeners="broker-1",
     )
-    assert addresses_told(config.listeners, [config.listen]) == [("broker-1", 9192)]
+    assert advertised_addresses(config.listeners, [config.listen]) == [("broker-1", 9192)]
 
 
 def test_a_wildcard_address_is_never_advertised() -> None:

@@ -7,6 +7,7 @@ import pytest
 from pegel_broker.addons.queues.group.options import ShareGroupOptions
 from pegel_broker.addons.queues.leader.options import EARLIEST, LATEST, ShareOptions
 from pegel_broker.addons.queues.leader.partition import ShareLimits
+from pegel_broker.addons.queues.service import share_group_options
 from pegel_broker.coordinator.group.consumer.options import ConsumerOptions
 from pegel_broker.coordinator.group_settings import GroupSettings
 from pegel_broker.coordinator.manager import internal_topic
@@ -86,9 +87,10 @@ def test_settings_of_brokers_apply_to_share_groups() -> None:
             "group.share.record.lock.duration.ms": "20000",
             "group.share.partition.max.record.locks": "300",
         }
-    ).of("another")
-    assert found.share == ShareGroupOptions(50_000, 6_000, 7)
-    assert ShareOptions.of(found.own) == ShareOptions(ShareLimits(3, 20.0, 300), LATEST)
+    )
+    assert share_group_options(found, "another") == ShareGroupOptions(50_000, 6_000, 7)
+    own = found.of("another").own
+    assert ShareOptions.of(own) == ShareOptions(ShareLimits(3, 20.0, 300), LATEST)
 
 
 @pytest.mark.parametrize("name", LIMITS)

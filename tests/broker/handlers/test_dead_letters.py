@@ -22,6 +22,7 @@ from pegel.protocol.record_batch.encode import encode_batch
 from pegel_broker.addons.queues.leader import archiver
 from pegel_broker.addons.queues.leader.groups import ShareGroups
 from pegel_broker.addons.queues.leader.persister import Persister
+from pegel_broker.addons.queues.service import Queues
 from pegel_controller.metadata.image import RESOURCE_GROUP, RESOURCE_TOPIC
 from tests.broker.handlers.test_share_fetch import (
     ACCEPT,
@@ -51,7 +52,7 @@ async def until(condition: Callable[[], object]) -> None:
 
 def shares(node: NodeUnderTest) -> ShareGroups:
     assert node.node.broker is not None
-    return node.node.broker.share_groups
+    return node.node.broker.service(Queues).groups
 
 
 async def configure(node: NodeUnderTest, kind: int, name: str, settings: dict[str, str]) -> str:

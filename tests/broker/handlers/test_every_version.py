@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-import pegel_broker.handlers  # noqa: F401 (registers them)
+import pegel_broker.node.installed  # noqa: F401 (registers all handlers)
 from dev.support.node import NodeUnderTest, run
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.codec import decode_response

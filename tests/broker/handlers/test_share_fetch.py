@@ -16,6 +16,7 @@ from pegel.protocol.messages.incremental_alter_configs import (
 )
 from pegel.protocol.record_batch.batch import iter_batches
 from pegel.protocol.record_batch.decode import decode_batch
+from pegel_broker.addons.queues.service import Queues
 from pegel_controller.metadata.group_configs import groups_with_configs
 from pegel_controller.metadata.image import RESOURCE_GROUP
 
@@ -125,9 +126,9 @@ def test_members_share_a_partition() -> None:
         one, two = await hired(node, "one", "two")
         first = asyncio.create_task(one.take(most=2))
         await one.client._writer.drain()
-        while not node.node.broker.share_groups.leaders():  # type: ignore[union-attr]
+        while not node.node.broker.service(Queues).groups.leaders():  # type: ignore[union-attr]
             await asyncio.sleep(0)
-        while node.node.broker.share_groups.leaders()[0].core is None:  # type: ignore[union-attr]
+        while node.node.broker.service(Queues).groups.leaders()[0].core is None:  # type: ignore[union-attr]
             await asyncio.sleep(0)
         await jobs(node, b"a", b"b", b"c", b"d")
         assert await first == [(0, 1, 1)]
@@ -171,7 +172,7 @@ async def with_two_partitions(node: NodeUnderTest, jobs: int) -> RawClient:
     client, broker = await node.connect(), node.node.broker
     assert broker is not None
     assert await partitions(node, client, 0) == []
-    while not all(leader.core for leader in broker.share_groups.leaders()):
+    while not all(leader.core for leader in broker.service(Queues).groups.leaders()):
         await asyncio.sleep(0)
     for number in range(2):
         for _ in range(jobs):
@@ -192,7 +193,7 @@ def test_members_that_never_wait_get_jobs() -> None:
             taken += [p.partition_index for t in response.responses for p in t.partitions]
             if taken:
                 break
-            (leader,) = broker.share_groups.leaders()
+            (leader,) = broker.service(Queues).groups.leaders()
             while not leader.is_idle:  # it reads the state
                 await asyncio.sleep(0)
             if number == 1:
@@ -239,13 +240,13 @@ def test_a_new_group_begins_in_all_partitions_at_once() -> None:
         assert broker is not None
         (worker,) = await hired(node, "two")
         await worker.fetch()
-        while not all(leader.core for leader in broker.share_groups.leaders()):
+        while not all(leader.core for leader in broker.service(Queues).groups.leaders()):
             await asyncio.sleep(0)
         await jobs(node, b"a")
         client = await node.connect()
         assert await partitions(node, client, 0, most=1, wait_ms=60_000) == [0]
-        assert len(broker.share_groups.leaders()) == 2
-        while not all(leader.core for leader in broker.share_groups.leaders()):
+        assert len(broker.service(Queues).groups.leaders()) == 2
+        while not all(leader.core for leader in broker.service(Queues).groups.leaders()):
             await asyncio.sleep(0)
         await produce(client, "jobs", records(b"b"), partition=1)
         assert await partitions(node, client, 1) == [1]
@@ -284,13 +285,13 @@ def test_the_state_is_written_whole_after_some_changes() -> None:
         await worker.fetch()
         broker = node.node.broker
         assert broker is not None
-        while not all(leader.core for leader in broker.share_groups.leaders()):
+        while not all(leader.core for leader in broker.service(Queues).groups.leaders()):
             await asyncio.sleep(0)
         await jobs(node, *[b"job"] * 5)
         assert await worker.take() == [(0, 4, 1)]
         for offset in range(5):
             assert await worker.say(offset, offset, ACCEPT) == 0
-        states = broker.coordinators.share_states
+        states = broker.service(Queues).states
         known = [k for p in states.partitions() for k in states.machine(p)._known.values()]
         assert [state.snapshot_epoch >= 2 for state in known] == [True]
 

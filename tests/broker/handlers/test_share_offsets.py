@@ -22,6 +22,7 @@ from pegel.protocol.messages.share_group_heartbeat import (
     ShareGroupHeartbeatResponse,
 )
 from pegel_broker.addons.queues.leader.persister import Persister
+from pegel_broker.addons.queues.service import Queues
 from pegel_broker.addons.queues.state.records import SharePartitionKey
 from pegel_broker.coordinator.runtime.kinds import SHARE_STATES
 from pegel_broker.replication.manager import ReplicaManager
@@ -212,7 +213,7 @@ def test_a_worker_that_stayed_too_long_does_not_keep_the_old_progress(deletes: b
 async def offsets_of_the_persister(node: NodeUnderTest) -> int:
     assert node.node.broker is not None
     key = SharePartitionKey("workers", node.topic_id("jobs"), 0)
-    return (await node.node.broker.share_groups.persister.summary(key)).start
+    return (await node.node.broker.service(Queues).groups.persister.summary(key)).start
 
 
 def test_other_requests_for_offsets() -> None:

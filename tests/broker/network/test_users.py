@@ -133,7 +133,7 @@ def test_an_invalid_file_of_users_stops_the_node(users: str, why: str) -> None:
             pass
 
     async def main() -> None:
-        from pegel_broker.node.node import NodeError
+        from pegel_broker.node.errors import NodeError
 
         task = asyncio.ensure_future(body())
         with pytest.raises((NodeError, TimeoutError)) as raised:

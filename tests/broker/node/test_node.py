@@ -4,15 +4,16 @@ from __future__ import annotations
 
 import asyncio
 from types import SimpleNamespace
-from typing import cast
+from typing import Any, cast
 
 import pytest
 
 from dev.support.memory_disk import MemoryDisk
 from dev.support.node import NodeUnderTest, run
 from pegel_broker.membership.known_controllers import read_controllers
-from pegel_broker.node import node as node_module
-from pegel_broker.node.node import BOOT_ID_FILE, BOOT_ID_PATH, Node
+from pegel_broker.node import data_directory
+from pegel_broker.node.log_maintenance import LogMaintenance
+from pegel_broker.node.storage_part import BOOT_ID_FILE, BOOT_ID_PATH, read_boot_id
 from pegel_broker.replication.partition.pending_replicas import FEW
 
 TIMEOUT = 20.0
@@ -81,7 +82,7 @@ def test_failing_to_save_the_list_of_controllers_stops_nothing(
             raise OSError(28, "No space left on device", "/node/controllers.json")
 
         with monkeypatch.context() as patched:
-            patched.setattr(node_module, "write_controllers", full)
+            patched.setattr(data_directory, "write_controllers", full)
             node._on_controllers(joined)
         assert "/node/controllers.json: No space left on device" in caplog.text
         node._on_controllers(joined)
@@ -97,13 +98,14 @@ def test_no_records_are_deleted_before_the_topics_settings_are_known() -> None:
     async def main() -> None:
         looked = asyncio.Event()
         caught_up = asyncio.Event()
-        node = SimpleNamespace(
-            logs=SimpleNamespace(retention=lambda _now: looked.set()),
-            session=SimpleNamespace(caught_up=caught_up),
+        logs = SimpleNamespace(retention=lambda _now: looked.set())
+        replicas = SimpleNamespace(logs=logs, are_all_in_sync=None, topic_stats={})
+        context: Any = SimpleNamespace(
             config=SimpleNamespace(number_at_start=lambda _key: 0),
             world=SimpleNamespace(clock=SimpleNamespace(wall_ms=lambda: 0)),
         )
-        retention = asyncio.ensure_future(Node._apply_retention(cast(Node, node)))
+        maintenance = LogMaintenance(context, cast(Any, SimpleNamespace(replicas=replicas)))
+        retention = asyncio.ensure_future(maintenance._apply_retention(caught_up))
         for _ in range(20):
             await asyncio.sleep(0)
         assert not looked.is_set()
@@ -134,6 +136,4 @@ def test_a_host_without_a_boot_id_may_have_lost_its_page_cache(
         if content is not None:
             disk.make_directories(path.rpartition("/")[0])
             disk.write_file(path, content.encode())
-    world = SimpleNamespace(disk=disk)
-    node = cast(Node, SimpleNamespace(world=world, config=SimpleNamespace(data_dir="/data")))
-    assert Node._boot_id(node) == expected
+    assert read_boot_id(disk, f"/data/{BOOT_ID_FILE}") == expected

@@ -15,7 +15,6 @@ from dev.campaigns.crash_points.__main__ import CAMPAIGNS
 from dev.campaigns.crash_points.tally import POINTS, CrashPointError, Tally
 from dev.simulation.cluster.safeguards import SAFEGUARDS, without
 from pegel.runtime.disk import RealDisk
-from pegel_broker.node.node import Node
 from pegel_controller.raft import wal as raft_wal
 from pegel_controller.raft import wal_format
 
@@ -124,7 +123,7 @@ def test_what_a_save_leaves_after_a_crash_is_true(seed: int) -> None:
 
 
 def test_ignoring_the_boot_id_is_detected(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(Node, "_boot_id", lambda _node: (node_files._BOOT.decode(), False))
+    monkeypatch.setattr(node_files, "read_boot_id", lambda *_: (node_files._BOOT.decode(), False))
     with pytest.raises(CrashPointError, match="boot-id at 0"):
         node_files.boot_id_damaged()
 
@@ -149,7 +148,7 @@ def test_a_small_file_that_is_not_synced_is_detected(
 def test_a_violation_can_be_repeated_with_one_command(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    monkeypatch.setattr(Node, "_boot_id", lambda _node: (node_files._BOOT.decode(), True))
+    monkeypatch.setattr(node_files, "read_boot_id", lambda *_: (node_files._BOOT.decode(), True))
     monkeypatch.setattr(sys, "argv", ["crash_points", "--only", "files of a node"])
     assert command.main() == 1
     told = capsys.readouterr().out

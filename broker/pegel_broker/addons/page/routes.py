@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import random
-from collections.abc import Callable, Collection
+from collections.abc import Collection
 from functools import cache
 
 from pegel.addons.schemas.reader import Schemas
@@ -12,7 +12,7 @@ from pegel.client import AsyncClient
 from pegel.config import ClientOptions
 from pegel.errors import PegelError
 from pegel.metrics.listener import ListenerCounters
-from pegel.runtime import Clock, World
+from pegel.runtime import Clock
 from pegel.runtime.parsing.addresses import write_address
 from pegel.runtime.version import current_version
 from pegel.security.credentials import Credentials
@@ -22,10 +22,10 @@ from pegel_broker.config.node_config import (
     REGISTRY_USER,
     NodeConfig,
 )
+from pegel_broker.extension.addon import SiteContext
 from pegel_broker.monitoring.http.access import access_of, may_show_groups
 from pegel_broker.monitoring.metrics.components import NodeComponents
 from pegel_broker.security.sasl.sasl import BrokerCredentials
-from pegel_broker.security.tls import NodeNetworks
 from pegel_controller.metadata import MetadataImage
 from pegel_tools.addons.page.answers import answers
 from pegel_tools.addons.page.guard import Access
@@ -33,11 +33,8 @@ from pegel_tools.addons.page.live import Live
 from pegel_tools.addons.page.site import PageSite
 
 
-def new_page(
-    world: World, networks: NodeNetworks, components: Callable[[], NodeComponents]
-) -> PageSite:
-    """``components`` returns the node's current components."""
-    config = components().config
+def new_page(node: SiteContext) -> PageSite:
+    world, config, networks, components = node.world, node.config, node.networks, node.components
 
     def is_encrypted(host: str, port: int) -> bool:
         brokers = _image(components()).brokers.values()

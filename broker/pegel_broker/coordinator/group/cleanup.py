@@ -9,7 +9,6 @@ from typing import NamedTuple
 from uuid import UUID
 
 from pegel.protocol.schema import NULL_UUID
-from pegel_broker.addons.queues.group.group import ShareGroup
 from pegel_broker.coordinator.group.classic.states import State
 from pegel_broker.coordinator.group.counters import GroupCounters
 from pegel_broker.coordinator.group.modern.changes import CommitOrder, deletion
@@ -17,7 +16,7 @@ from pegel_broker.coordinator.group.modern.group import ModernGroup
 from pegel_broker.coordinator.group.offsets import CommittedOffset
 from pegel_broker.coordinator.group.options import GroupOptions
 from pegel_broker.coordinator.group.records import group_record, offset_record
-from pegel_broker.coordinator.group.registry import Group, Groups, exists, is_empty
+from pegel_broker.coordinator.group.registry import Group, Groups, exists, is_empty, is_of_addon
 from pegel_broker.coordinator.group.timer_keys import TimerKey, TimerKind
 from pegel_broker.coordinator.runtime import steps
 from pegel_broker.coordinator.runtime.effects import Effects, Moment, Record
@@ -223,7 +222,7 @@ class Cleanup:
 
     def _expire_group(self, group: Group, step: CleanupStep, effects: Effects) -> bool:
         """Delete the group if it has neither members nor offsets. Returns whether it did."""
-        if not exists(group) or not is_empty(group) or isinstance(group, ShareGroup):
+        if not exists(group) or not is_empty(group) or is_of_addon(group):
             return False
         if len(group.offsets) or group.offsets.has_open:
             return False

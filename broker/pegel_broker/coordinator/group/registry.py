@@ -17,7 +17,7 @@ Group = ClassicGroup | ModernGroup[Any]
 
 
 # As in ListGroups.
-CLASSIC = "classic"
+CLASSIC, CONSUMER = "classic", "consumer"
 
 
 def type_of(group: Group) -> str:
@@ -33,6 +33,11 @@ def exists(group: Group | None) -> bool:
     if isinstance(group, ModernGroup):
         return not group.is_deleted
     return group is not None and group.state is not State.DEAD
+
+
+def is_of_addon(group: Group | None) -> bool:
+    """Whether it exists, and is of a kind that an add-on brings (``addon_groups.py``)."""
+    return isinstance(group, ModernGroup) and not group.is_deleted and group.group_type != CONSUMER
 
 
 def is_empty(group: Group) -> bool:

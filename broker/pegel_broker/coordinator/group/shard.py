@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass
 from random import Random
+from typing import TypeVar
 from uuid import UUID
 
 from pegel.protocol.errors import ErrorCode
@@ -14,9 +15,7 @@ from pegel.protocol.messages.leave_group import MemberIdentity
 from pegel.protocol.messages.offset_commit import OffsetCommitRequest
 from pegel.protocol.messages.sync_group import SyncGroupRequest, SyncGroupResponse
 from pegel.protocol.messages.txn_offset_commit import TxnOffsetCommitRequest
-from pegel_broker.addons.queues.group.group import ShareGroup
-from pegel_broker.addons.queues.group.groups import ShareGroupMembers
-from pegel_broker.addons.queues.group.options import ShareGroupOptions
+from pegel_broker.coordinator.group.addon_groups import AddOnGroups, ShardState
 from pegel_broker.coordinator.group.caller import Caller
 from pegel_broker.coordinator.group.classic import requests
 from pegel_broker.coordinator.group.classic.group import ClassicGroup
@@ -53,7 +52,7 @@ from pegel_broker.coordinator.group.records import (
     offset_record,
     read_record,
 )
-from pegel_broker.coordinator.group.registry import Group, Groups, exists, is_empty
+from pegel_broker.coordinator.group.registry import Group, Groups, exists, is_empty, is_of_addon
 from pegel_broker.coordinator.group.sessions import Session
 from pegel_broker.coordinator.group.timer_keys import TimerKey, TimerKind
 from pegel_broker.coordinator.runtime.effects import (
@@ -71,6 +70,8 @@ from pegel_broker.coordinator.runtime.timers import Timers
 
 # Per batch.
 MAX_TOMBSTONES = 1_000
+
+Kind = TypeVar("Kind", bound=AddOnGroups)
 
 
 @dataclass(frozen=True, slots=True)
@@ -104,12 +105,12 @@ class GroupShard:
         options: GroupOptions,
         random: Random,
         counters: GroupCounters,
+        *,
         topics: Topics | None = None,
         consumer_options: Callable[[str], ConsumerOptions] = lambda _group_id: ConsumerOptions(),
-        share_options: Callable[[str], ShareGroupOptions] = lambda _group_id: ShareGroupOptions(),
         offset_metadata_max_bytes: Callable[[], int] = lambda: 4_096,
         initial_rebalance_delay: Callable[[], float] = lambda: 3.0,
-        *,
+        addon_kinds: Sequence[Callable[[ShardState], AddOnGroups]] = (),
         is_standby: bool = False,
     ) -> None:
         self.options = options
@@ -122,9 +123,8 @@ class GroupShard:
         self._timers: Timers[TimerKey] = Timers()
         self._order = CommitOrder()
         topics = topics or Topics()
-        self.shares = ShareGroupMembers(
-            self.groups, self._order, topics, share_options, self._timers, counters
-        )
+        shared = ShardState(self.groups, self._order, topics, self._timers, counters)
+        self._addons = {kind.group_class: kind for kind in (new(shared) for new in addon_kinds)}
         self.consumers = ConsumerGroups(
             self.groups,
             self._order,
@@ -142,6 +142,10 @@ class GroupShard:
         self._open: dict[int, dict[str, None]] = {}
 
     # -- groups
+
+    def of_kind(self, kind: type[Kind]) -> Kind:
+        """The groups that an add-on has in this partition, for its request handlers."""
+        return next(found for found in self._addons.values() if isinstance(found, kind))
 
     def _make(self, group_id: str) -> Group:
         """The group with this name; a new classic one if there is none."""
@@ -188,7 +192,8 @@ class GroupShard:
         found = read_record(record)
         if found is None:
             if not self.consumers.replay(record):
-                self.shares.replay(record)
+                for kind in self._addons.values():
+                    kind.replay(record)
         elif isinstance(found, OffsetRecord):
             if found.value is not None:
                 self._cleanup.on_commit_ended(record)
@@ -265,8 +270,8 @@ class GroupShard:
                 group.restore(now, effects)
             elif isinstance(group, ConsumerGroup):
                 self.consumers.on_loaded(now, group)
-            elif isinstance(group, ShareGroup):
-                self.shares.on_loaded(now, group)
+            else:
+                self._addons[type(group)].on_loaded(now, group)
             self._forget_if_vacant(now, group)
         self._cleanup.schedule_retention(now)
         return effects
@@ -371,7 +376,8 @@ class GroupShard:
                 self._forget_if_vacant(now, group)
         for group_id, due in ahead.items():
             self.consumers.on_due(now, group_id, due, effects)
-            self.shares.on_due(now, group_id, [member_id for _, member_id in due], effects)
+            for addon in self._addons.values():
+                addon.on_due(now, group_id, [member_id for _, member_id in due], effects)
         return effects
 
     def on_unload(self) -> Effects:
@@ -402,7 +408,7 @@ class GroupShard:
             error = ErrorCode.UNKNOWN_MEMBER_ID
         elif group is None and self.groups.is_full:
             error = ErrorCode.GROUP_MAX_SIZE_REACHED
-        elif self.shares.get(request.group_id) is not None:
+        elif is_of_addon(group):
             error = ErrorCode.INCONSISTENT_GROUP_PROTOCOL
         if error:
             effects.reply(handle, join_refused(error, request.member_id, caller.version))
@@ -472,8 +478,7 @@ class GroupShard:
         elif isinstance(group, ConsumerGroup):
             timing = self.consumers.timing(group)
         else:
-            assert isinstance(group, ShareGroup)
-            timing = self.shares.timing(group)
+            timing = dict(self._addons[type(group)].timing(group))
         found = {}
         for member_id, of_member in timing.items():
             key = TimerKey(TimerKind.MEMBER, group.group_id, member_id)
@@ -494,13 +499,13 @@ class GroupShard:
     ) -> Effects:
         """Responds with a tuple of one ErrorCode for each of ``offsets``.
 
-        As in Kafka, the group with the empty name can have offsets too, but no members. To share
-        groups such offsets mean nothing.
+        As in Kafka, the group with the empty name can have offsets too, but no members. Groups of
+        add-ons have no offsets.
         """
         group = self.groups.get(request.group_id)
         if is_too_long(request.group_id):
             error = ErrorCode.INVALID_GROUP_ID
-        elif self.shares.get(request.group_id) is not None:
+        elif is_of_addon(group):
             error = ErrorCode.GROUP_ID_NOT_FOUND
         elif isinstance(group, ConsumerGroup):
             error = may_commit(
@@ -527,7 +532,7 @@ class GroupShard:
         group = self.groups.get(request.group_id)
         if not request.group_id or is_too_long(request.group_id):
             error = ErrorCode.INVALID_GROUP_ID
-        elif self.shares.get(request.group_id) is not None:
+        elif is_of_addon(group):
             error = ErrorCode.GROUP_ID_NOT_FOUND
         elif isinstance(group, ConsumerGroup):
             error = may_commit_in_transaction(
@@ -607,7 +612,7 @@ class GroupShard:
         """Responds with a tuple of one ErrorCode per partition, or with one for the group."""
         effects = Effects()
         group = self.groups.get(group_id)
-        if not exists(group) or isinstance(group, ShareGroup):
+        if not exists(group) or is_of_addon(group):
             effects.reply(handle, ErrorCode.GROUP_ID_NOT_FOUND)
             return effects
         assert group is not None

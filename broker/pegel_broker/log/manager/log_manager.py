@@ -50,6 +50,7 @@ class LogManager:
         *,
         files: OpenFiles = UNLIMITED_FILES,
         reserve: int = AUTOMATIC,
+        on_directory_offline: Callable[[str, str], None] | None = None,
     ) -> None:
         """``config`` applies to the logs found at startup until ``update_config`` sets their own.
 
@@ -59,7 +60,7 @@ class LogManager:
         """
         assert directories, "a broker needs a log directory"
         self.config = LogConfig.from_values() if config is None else config
-        self.on_directory_offline: Callable[[str, str], None] | None = None
+        self.on_directory_offline = on_directory_offline
         self._world = world
         self._files = files
         self._reserve = reserve

@@ -1,20 +1,16 @@
-"""The HTTP listener of a node: which page is at which path, and how it is created."""
+"""The core's HTTP routes: which page is at which path, and how the metrics page is written."""
 
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from importlib import import_module
 from typing import TYPE_CHECKING
 
-from pegel.metrics.authenticator import HttpAuthenticator
-from pegel.metrics.http import HttpRequest, HttpServer, Page, Route
-from pegel.metrics.listener import ListenerCounters
-from pegel.metrics.site import Site
-from pegel.runtime import World
+from pegel.metrics.http import HttpRequest, Page, Route
 from pegel.runtime.clock import Clock, give_way
 from pegel_broker.monitoring.http import views
-from pegel_broker.monitoring.metrics.collector import NodeCollector
+from pegel_broker.monitoring.metrics.collector import NodeCollector, Readings
 from pegel_broker.monitoring.metrics.components import NodeComponents
 from pegel_broker.monitoring.metrics.process_stats import ProcessStats
 
@@ -42,13 +38,14 @@ _ANSWER_SECONDS = 0.2
 
 
 def routes(
-    components: Callable[[], NodeComponents],
+    components: Callable[[], NodeComponents], further: Sequence[Readings] = ()
 ) -> tuple[Mapping[str, Route], Mapping[str, Route]]:
     """Routes by path: those answered on the event loop, and those written on a thread.
 
-    ``components`` returns the node's current components when a page is requested.
+    ``components`` returns the node's current components when a page is requested. ``further``:
+    the metrics of add-ons.
     """
-    metrics = _MetricsPage(components)
+    metrics = _MetricsPage(components, further)
     quick: dict[str, Route] = {
         "/healthz": lambda _request: views.health(components()),
         "/readyz": lambda request: views.readiness(
@@ -64,32 +61,6 @@ def routes(
         "/metrics": metrics.write,
     }
     return quick, slow
-
-
-def new_server(
-    world: World,
-    counters: ListenerCounters,
-    components: Callable[[], NodeComponents],
-    authenticator: HttpAuthenticator | None = None,
-    site: Site | None = None,
-    api: Site | None = None,
-) -> HttpServer:
-    """With ``authenticator``, all except probes must authenticate.
-
-    ``site`` is the live page, ``api`` the interface for programs.
-    """
-    quick, slow = routes(components)
-    return HttpServer(
-        world.network,
-        world.new_disk_queue,
-        quick,
-        slow,
-        counters,
-        authenticator,
-        OPEN_PATHS,
-        site,
-        api,
-    )
 
 
 async def last_page(process_stats: ProcessStats, clock: Clock, hurried: Callable[[], bool]) -> None:
@@ -108,9 +79,11 @@ async def last_page(process_stats: ProcessStats, clock: Clock, hurried: Callable
 class _MetricsPage:
     """Imports its libraries on the first scrape, so that the node starts faster."""
 
-    def __init__(self, components: Callable[[], NodeComponents]) -> None:
+    def __init__(
+        self, components: Callable[[], NodeComponents], further: Sequence[Readings]
+    ) -> None:
         self._components = components
-        self._collector = NodeCollector(components, give_way)
+        self._collector = NodeCollector(components, give_way, further)
         self._writer: Writer | None = None
 
     def write(self, request: HttpRequest) -> Page:

@@ -18,14 +18,11 @@ from pegel.protocol.errors import ErrorCode
 from pegel.protocol.shared_state import LAST_BACKUP
 from pegel.runtime.version import current_version
 from pegel.security.acl.rules import Resource
-from pegel_broker.addons.queues.leader.groups import ShareGroups
-from pegel_broker.addons.queues.leader.partition import Acknowledge
 from pegel_broker.log.directory.log_directory import LogDirectory
 from pegel_broker.log.stats import ApiStats
 from pegel_broker.monitoring.metrics import declared as d
 from pegel_broker.monitoring.metrics import partitions
 from pegel_broker.monitoring.metrics.components import NodeComponents
-from pegel_broker.monitoring.metrics.group_lag import MAX_SERIES
 from pegel_broker.monitoring.metrics.process_stats import ProcessStats
 from pegel_broker.network.listener import ClientListener
 from pegel_controller.metadata import MetadataImage
@@ -39,6 +36,8 @@ IMAGE_SLICE = 2_000
 # Series for each group and topic.
 _SERIES_PER_LAG = 5
 STARTING, RECOVERING, RUNNING, FENCED, LEAVING = 1, 2, 3, 4, 6
+
+Readings = Callable[[NodeComponents], Iterable[Reading]]
 
 
 def one(metric: Metric, value: float | Histogram) -> Reading:
@@ -57,10 +56,17 @@ class NodeCollector:
     """All metrics of a node.
 
     ``components`` returns the current components; ``pause`` lets other threads run.
+    ``further``: the metrics of add-ons.
     """
 
-    def __init__(self, components: Callable[[], NodeComponents], pause: Callable[[], None]) -> None:
+    def __init__(
+        self,
+        components: Callable[[], NodeComponents],
+        pause: Callable[[], None],
+        further: Sequence[Readings] = (),
+    ) -> None:
         self._components = components
+        self._further = further
         self._pause = pause
         self._partitions = partitions.PartitionReadings(pause)
         self._image: MetadataImage | None = None
@@ -87,8 +93,8 @@ class NodeCollector:
         yield from self._disks(node)
         if node.coordinators is not None:  # this thread may run while the broker is assembled
             yield from _groups(node)
-        if node.share_groups is not None:
-            yield from _share_groups(node.share_groups)
+        for readings in self._further:
+            yield from readings(node)
         if node.controller is not None:
             yield from _raft(node.controller)
             yield from self._controller(node.controller)
@@ -319,21 +325,6 @@ def _groups(node: NodeComponents) -> Iterator[Reading]:
         (d.group_catch_up, [(key, lag.catch_up) for key, lag in lags.items()]),
     ):
         yield metric, [(key, seconds) for key, seconds in values if seconds is not None]
-
-
-def _share_groups(shares: ShareGroups) -> Iterator[Reading]:
-    counters = shares.counters
-    busiest = shares.in_flight().most_common(MAX_SERIES)
-    yield d.share_in_flight, [((group,), count) for group, count in busiest]
-    said = [(kind.name.lower(), counters.acknowledged[kind]) for kind in Acknowledge]
-    yield by_label(d.share_acknowledged, said)
-    repeated = counters.redelivered
-    delivered = zip(d.DELIVERIES, (counters.acquired - repeated, repeated), strict=True)
-    yield by_label(d.share_delivered, list(delivered))
-    yield one(d.share_lock_timeouts, counters.lock_timeouts)
-    yield one(d.share_given_up, counters.exhausted)
-    yield one(d.share_dead_letters, counters.dead_letters)
-    yield one(d.share_archiving, shares.archiving())
 
 
 def _raft(controller: ControllerNode) -> Iterator[Reading]:

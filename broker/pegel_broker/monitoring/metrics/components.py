@@ -8,9 +8,9 @@ from pegel.metrics.authenticator import HttpAuthenticator
 from pegel.metrics.listener import ListenerCounters
 from pegel.runtime.clock import Clock
 from pegel.security.x509 import Certificate
-from pegel_broker.addons.queues.leader.groups import ShareGroups
 from pegel_broker.config.node_config import NodeConfig
 from pegel_broker.coordinator.manager import CoordinatorManager
+from pegel_broker.handlers.context import Broker
 from pegel_broker.log.manager.log_manager import LogManager
 from pegel_broker.membership.broker_lifecycle import BrokerSession
 from pegel_broker.membership.obstacles import obstacle
@@ -40,9 +40,9 @@ class NodeComponents:
     controller: ControllerNode | None
     channel: ControllerChannel | None
     logs: LogManager | None
+    broker: Broker | None
     replicas: ReplicaManager | None
     coordinators: CoordinatorManager | None
-    share_groups: ShareGroups | None
     listener: ClientListener | None
     session: BrokerSession | None
     group_lag: GroupLag | None

@@ -34,8 +34,6 @@ GROUP_STATES = (
     "Stable",
     "Dead",
 )
-ACKNOWLEDGEMENTS = ("gap", "accept", "release", "reject", "renew")
-DELIVERIES = ("first", "repeated")
 DELETE_REASONS = ("retention_time", "retention_size", "log_start")
 
 LABELS = {
@@ -259,38 +257,6 @@ group_rebalance_duration = BROKER.histogram(
     "group_rebalance_duration_seconds",
     "From the first change of membership to the new assignment.",
     REBALANCE_SECONDS,
-)
-share_in_flight = BROKER.gauge(
-    "share_group_in_flight_records",
-    "Records that members of a share group have received and not completed; exported by the "
-    "leaders of the partitions.",
-    "group",
-)
-share_acknowledged = BROKER.counter(
-    "share_group_acknowledged_records_total",
-    f"Records acknowledged by members of share groups: {', '.join(ACKNOWLEDGEMENTS)}.",
-    "type",
-)
-share_delivered = BROKER.counter(
-    "share_group_delivered_records_total",
-    f"Records delivered to members of share groups: {', '.join(DELIVERIES)}.",
-    "type",
-)
-share_lock_timeouts = BROKER.counter(
-    "share_group_lock_timeouts_total",
-    "Records that a member neither completed nor released in time.",
-)
-share_given_up = BROKER.counter(
-    "share_group_given_up_records_total",
-    "Records that no member completed within the delivery limit.",
-)
-share_dead_letters = BROKER.counter(
-    "share_group_dead_letters_total",
-    "Dead letters that this broker has written for share groups.",
-)
-share_archiving = BROKER.gauge(
-    "share_group_archiving_records",
-    "Records that were given up or rejected, and wait until their dead letters can be written.",
 )
 group_lag = BROKER.gauge(
     "group_lag_records",

@@ -3,8 +3,8 @@
 Every few seconds, the committed offsets are compared with the log start offset and high watermark
 of their partitions. These come from local replicas that lead or are in sync, otherwise from the
 leaders. The lag is computed as in ``pegel exporter`` (``pegel_tools.exporter.lag``); if no
-local replica has a record, its timestamp is requested from the leader. The progress of share groups
-comes from the coordinator of their state.
+local replica has a record, its timestamp is requested from the leader. Groups that commit no
+offsets get theirs from a ``GroupProgress``.
 """
 
 from __future__ import annotations
@@ -13,8 +13,9 @@ import asyncio
 import logging
 import random
 from bisect import insort
-from collections.abc import Collection, Iterator, Mapping
-from typing import NamedTuple
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from typing import NamedTuple, Protocol
+from uuid import UUID
 
 from pegel.cluster.list_offsets import EARLIEST, LATEST
 from pegel.cluster.network.pool import ConnectionPool, Endpoint
@@ -22,9 +23,6 @@ from pegel.config import ClientOptions
 from pegel.errors import PegelError
 from pegel.runtime import World
 from pegel.types import TopicPartition
-from pegel_broker.addons.queues.group.group import ShareGroup
-from pegel_broker.addons.queues.leader.persister import Persister
-from pegel_broker.addons.queues.state.records import SharePartitionKey
 from pegel_broker.coordinator.group.registry import Group
 from pegel_broker.coordinator.inter_broker_client import CONNECT_TIMEOUT
 from pegel_broker.coordinator.manager import CoordinatorManager
@@ -56,7 +54,7 @@ MAX_SERIES = 1_000
 # Records per pass whose timestamps are requested from other brokers. This is needed only for
 # records older than the first pass; each response contains a whole batch.
 MAX_TIMESTAMPS = 20
-# Partitions of share groups whose progress is requested at once.
+# Partitions about which a ``GroupProgress`` is asked at once.
 _ASKED_TOGETHER = 50
 # The event loop handles other work after this many offsets.
 _SLICE = 500
@@ -91,6 +89,20 @@ class Progress(NamedTuple):
     lag_max: int
 
 
+class GroupProgress(Protocol):
+    """How far the groups of an add-on have got."""
+
+    def topics(self, group: Group) -> Mapping[UUID, tuple[str, Collection[int]]]:
+        """Name and partitions of the topics that it works on; none if it is of another kind."""
+        ...
+
+    async def offsets(
+        self, group_id: str, topic_id: UUID, partitions: Sequence[int]
+    ) -> dict[int, int] | None:
+        """What corresponds to committed offsets, by partition; None if that is not known now."""
+        ...
+
+
 class GroupLag:
     """Computes the lag repeatedly; pages show the latest result without waiting.
 
@@ -102,7 +114,7 @@ class GroupLag:
         world: World,
         replicas: ReplicaManager,
         coordinators: CoordinatorManager,
-        persister: Persister | None = None,
+        further: Sequence[GroupProgress] = (),
     ) -> None:
         self.lags: dict[Key, Lag] = {}  # replaced as a whole, so readers can keep it
         self.progress: dict[Key, Progress] = {}  # likewise, and for the same keys
@@ -111,7 +123,7 @@ class GroupLag:
         self._world = world
         self._replicas = replicas
         self._coordinators = coordinators
-        self._persister = persister
+        self._further = further
         self._clock = LagClock()
         self._pool: ConnectionPool | None = None
         self._questions: LeaderQuestions | None = None
@@ -157,7 +169,8 @@ class GroupLag:
             self._secret, self._questions = secret, None
         committed = await self._committed()
         self._cost = _OFFSET_COST * sum(map(len, committed.values()))
-        await self._add_share_groups(committed)
+        for source in self._further:
+            await self._add_progress(source, committed)
         lowest: dict[TopicPartition, int] = {}  # over all groups
         for (_, topic), partitions in committed.items():
             for number, offset in partitions.items():
@@ -221,40 +234,35 @@ class GroupLag:
         self.dropped = others + len(found) - len(shown)
         return {key: found[key] for key in shown}
 
-    async def _add_share_groups(self, committed: dict[Key, dict[int, int]]) -> None:
-        """With the offsets that they would have committed if they had worked in order.
-
-        So one slow job does not look like a group that stands still.
-        """
-        asked: dict[Key, list[SharePartitionKey]] = {}
-        for group in self.groups() if self._persister is not None else ():
+    async def _add_progress(
+        self, source: GroupProgress, committed: dict[Key, dict[int, int]]
+    ) -> None:
+        """Add the groups of an add-on, as if they had committed offsets."""
+        asked: dict[Key, tuple[UUID, list[int]]] = {}
+        for group in self.groups():
             await self._give_way(1)
-            states = group.state_partitions if isinstance(group, ShareGroup) else {}
-            for topic_id, (name, numbers) in states.items():
+            for topic_id, (name, numbers) in source.topics(group).items():
                 if topic_id in self._replicas.image.topics_by_id:  # its name may be in use again
-                    asked[group.group_id, name] = [
-                        SharePartitionKey(group.group_id, topic_id, n) for n in sorted(numbers)
-                    ]
+                    asked[group.group_id, name] = topic_id, sorted(numbers)
         shown = sorted(asked)[: MAX_SERIES - len(committed)]
         self.dropped += len(asked) - len(shown)
         for key in shown:
-            found = await self._progress(asked[key])
+            found = await self._offsets_from(source, key[0], *asked[key])
             if found:
                 committed[key] = found
 
-    async def _progress(self, asked: list[SharePartitionKey]) -> dict[int, int]:
+    async def _offsets_from(
+        self, source: GroupProgress, group_id: str, topic_id: UUID, partitions: list[int]
+    ) -> dict[int, int]:
         """By partition; empty if a part of it is unknown."""
-        assert self._persister is not None
-        found = {}
-        for first in range(0, len(asked), _ASKED_TOGETHER):
-            together = asked[first : first + _ASKED_TOGETHER]
+        found: dict[int, int] = {}
+        for first in range(0, len(partitions), _ASKED_TOGETHER):
+            together = partitions[first : first + _ASKED_TOGETHER]
             self._cost += _QUESTION_COST * len(together)
-            summaries = await asyncio.gather(*map(self._persister.summary, together))
-            if any(summary.error for summary in summaries):
+            offsets = await source.offsets(group_id, topic_id, together)
+            if offsets is None:
                 return {}
-            for key, summary in zip(together, summaries, strict=True):
-                if summary.start >= 0:
-                    found[key.partition] = summary.start + max(0, summary.completed)
+            found |= offsets
         return found
 
     def _lag_of(self, key: Key, unread: Collection[Unread], *, complete: bool) -> Lag | None:

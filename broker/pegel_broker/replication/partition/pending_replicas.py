@@ -22,22 +22,33 @@ ROLES_FOR_ONE = 8
 REST = 0.005
 
 
+def _raise(error: Exception) -> None:
+    raise error
+
+
 class PendingReplicas:
     """Pending replicas by topic id and partition.
 
     Until a replica's turn comes, the broker responds as if it had not heard of the change: it does
     not know a new topic, and follows a leader that is gone.
+
+    Args:
+        on_all_here: called when nothing is pending any more; CreateTopics waits for that.
+        on_failed: called when a change could not be applied. The metadata is then only partly
+            applied, and this broker must stop.
     """
 
-    def __init__(self) -> None:
+    def __init__(
+        self,
+        *,
+        on_all_here: Callable[[], None] = lambda: None,
+        on_failed: Callable[[Exception], None] = _raise,
+    ) -> None:
         # Popping from the front of a dict gets slower each time; OrderedDict does not have that
         # problem.
         self._waiting: OrderedDict[tuple[UUID, int], None] = OrderedDict()
-        # Called when nothing is pending any more: CreateTopics waits for it.
-        self.on_all_here: Callable[[], None] = lambda: None
-        # Called when a change could not be applied. The metadata is then only partly applied, and
-        # this broker must stop.
-        self.on_failed: Callable[[Exception], None] = _raise
+        self._on_all_here = on_all_here
+        self.on_failed = on_failed
         self._afterwards: dict[Callable[[], None], None] = {}
 
     def pending(self) -> bool:
@@ -69,7 +80,7 @@ class PendingReplicas:
 
     def all_here(self) -> None:
         """Nothing is pending any more."""
-        self.on_all_here()
+        self._on_all_here()
         calls, self._afterwards = self._afterwards, {}
         for call in calls:
             call()
@@ -77,7 +88,3 @@ class PendingReplicas:
     def clear(self) -> None:
         self._waiting.clear()
         self._afterwards.clear()
-
-
-def _raise(error: Exception) -> None:
-    raise error

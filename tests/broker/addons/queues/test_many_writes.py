@@ -21,7 +21,7 @@ class Brokers:
     def __init__(self) -> None:
         self.requests = 0
 
-    def locate_share_state(self, _key: SharePartitionKey) -> tuple[ErrorCode, int]:
+    def locate(self, _kind: object, _key: str) -> tuple[ErrorCode, int]:
         return ErrorCode.NONE, 1
 
     async def ask(self, _node: int, message: w.WriteShareGroupStateRequest, _timeout: float):

@@ -23,6 +23,8 @@ from pegel.protocol.messages.sync_group import (
 )
 from pegel.protocol.messages.txn_offset_commit import TxnOffsetCommitRequest
 from pegel.protocol.schema import NULL_UUID
+from pegel_broker.addons.queues.group.groups import ShareGroupMembers
+from pegel_broker.addons.queues.group.options import ShareGroupOptions
 from pegel_broker.coordinator.group.caller import Caller
 from pegel_broker.coordinator.group.consumer.options import ConsumerOptions
 from pegel_broker.coordinator.group.counters import GroupCounters
@@ -79,8 +81,9 @@ class Coordinator:
             self.options,
             Random(self.seed),
             self.counters,
-            self.topics,
-            lambda _: self.consumers,
+            topics=self.topics,
+            consumer_options=lambda _: self.consumers,
+            addon_kinds=[lambda shard: ShareGroupMembers(shard, lambda _: ShareGroupOptions())],
             initial_rebalance_delay=lambda: self.initial_rebalance_delay,
         )
 

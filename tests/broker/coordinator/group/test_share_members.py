@@ -15,6 +15,7 @@ from pegel.protocol.messages.share_group_heartbeat import (
     ShareGroupHeartbeatResponse,
 )
 from pegel_broker.addons.queues.group import groups
+from pegel_broker.addons.queues.group.groups import ShareGroupMembers
 from pegel_broker.addons.queues.group.options import ShareGroupOptions
 from pegel_broker.coordinator.group.assignors.shared import assign_shared, place_for_one_more
 from pegel_broker.coordinator.group.assignors.spec import Numbered, Subscriber
@@ -88,7 +89,7 @@ def beat(
         group_id=GROUP, member_id=member, member_epoch=epoch, subscribed_topic_names=topics
     )
     caller = Caller("client", "/127.0.0.1", 1)
-    shares = cluster.shard.shares
+    shares = cluster.shard.of_kind(ShareGroupMembers)
     cluster.perform(shares.heartbeat(cluster.moment, request, caller, call, initialized))
     assert isinstance(call.answer, ShareGroupHeartbeatResponse)
     return call.answer
@@ -106,7 +107,7 @@ def test_a_new_coordinator_knows_the_members_and_where_they_work() -> None:
     assert len(given(beat(cluster, "b", 0, ["topic"]))) == 2
     after = cluster.fail_over()
     assert isinstance(after, Cluster)
-    group = after.shard.shares.get(GROUP)
+    group = after.shard.of_kind(ShareGroupMembers).get(GROUP)
     assert group is not None
     assert (sorted(group.members), group.state) == (["a", "b"], "Stable")
     assert group.state_partitions == {topic_id("topic"): ("topic", frozenset(range(4)))}
@@ -141,7 +142,7 @@ def test_new_partitions_find_their_members() -> None:
     cluster.set_topics(topic=5, later=1)
     response = beat(cluster, "a", epoch)
     assert len(given(response)) == 5  # without the one that was added
-    shares = cluster.shard.shares
+    shares = cluster.shard.of_kind(ShareGroupMembers)
     added = shares.added_partitions(shares.get(GROUP))  # type: ignore[arg-type]
     assert added == [(topic_id("topic"), 4)]
     assert len(given(beat(cluster, "a", response.member_epoch, initialized=added))) == 6
@@ -167,7 +168,9 @@ def test_a_classic_consumer_leaves_a_share_group_alone() -> None:
 def test_a_name_that_does_not_fit_into_a_record_leaves_nothing_behind() -> None:
     cluster = Cluster()
     call, place = Call(), (topic_id("topic"), 0)
-    cluster.perform(cluster.shard.shares.change_states("x" * 40_000, call, added=[place]))
+    cluster.perform(
+        cluster.shard.of_kind(ShareGroupMembers).change_states("x" * 40_000, call, added=[place])
+    )
     assert call.answer is ErrorCode.INVALID_GROUP_ID
     assert not cluster.shard.groups
 
@@ -181,7 +184,11 @@ def test_a_member_that_the_log_could_not_remove_is_removed_later(leaves: bool) -
     if leaves:
         request = ShareGroupHeartbeatRequest(group_id=GROUP, member_id="a", member_epoch=-1)
         caller = Caller("client", "/127.0.0.1", 1)
-        cluster.perform(cluster.shard.shares.heartbeat(cluster.moment, request, caller, Call()))
+        cluster.perform(
+            cluster.shard.of_kind(ShareGroupMembers).heartbeat(
+                cluster.moment, request, caller, Call()
+            )
+        )
     else:
         cluster.advance(45)
     cluster.refuse()
@@ -202,7 +209,7 @@ def test_one_more_worker_leaves_the_others_where_they_are(monkeypatch: pytest.Mo
     assert Counter(p for part in joined for p in part) == {0: 3, 1: 3, 2: 3}
     monkeypatch.undo()
     assert given(beat(cluster, "new", 0, ["topic", "other"])) == [0]
-    group = cluster.shard.shares.get(GROUP)
+    group = cluster.shard.of_kind(ShareGroupMembers).get(GROUP)
     assert group is not None
     assert group.state_partitions == {
         topic_id("topic"): ("topic", frozenset({0, 1, 2})),

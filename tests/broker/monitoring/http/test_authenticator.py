@@ -15,7 +15,7 @@ import pegel
 from dev.support.certificates import ALICE, AUTHORITY, NODE, STRANGER
 from dev.support.node import NodeUnderTest, run, running_node
 from pegel_broker.config.node_config import NodeConfig, NodeConfigError
-from pegel_broker.node.node import NodeError
+from pegel_broker.node.errors import NodeError
 from pegel_controller.config.broker_keys import STANDARD_AUTHORIZER
 from pegel_controller.rpc.credential_messages import AlterCredentialsRequest, CredentialChange
 
@@ -51,7 +51,7 @@ def test_users_of_the_cluster_can_log_in_and_probes_need_not() -> None:
             assert await status(node, path, basic("alice:wrong")) == 401
             assert await status(node, path, basic("__broker:x")) == 401
             assert await status(node, path, basic("alice:secret")) == 200
-        visits = node.node.authenticator
+        visits = node.node.components().authenticator
         assert visits is not None
         assert (visits.successful, visits.failed) == (3, 6)
         gone = tuple(CredentialChange("alice", mechanism) for mechanism in (1, 2))

@@ -12,6 +12,7 @@ from urllib.parse import urljoin
 import pytest
 
 from dev.support.node import NodeUnderTest, produce, records, run
+from pegel_broker.node.http_part import HttpPart
 from pegel_controller.metadata import MetadataImage
 from pegel_tools.addons.page import live
 
@@ -95,7 +96,7 @@ def test_browsers_get_the_page_and_programs_get_json() -> None:
 def test_all_visitors_see_the_water_rise_and_nothing_is_read_without_visitors() -> None:
     async def main(node: NodeUnderTest) -> None:
         await node.create("t")
-        page = node.node._page
+        page = node.node.part(HttpPart).page
         assert page is not None
         async with watching(node) as one, watching(node) as other:
             for watcher in (one, other):
@@ -121,7 +122,7 @@ def test_all_tabs_share_one_source_of_events(monkeypatch: pytest.MonkeyPatch) ->
 
     async def main(node: NodeUnderTest) -> None:
         await node.create("t")
-        page = node.node._page
+        page = node.node.part(HttpPart).page
         assert page is not None
 
         async def poll(after: int) -> Any:

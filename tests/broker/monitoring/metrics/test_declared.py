@@ -6,6 +6,7 @@ from pathlib import Path
 
 from click.testing import CliRunner
 
+import pegel_broker.node.installed  # noqa: F401 (add-ons declare metrics too)
 from grafana.document import document
 from pegel_broker.local_cluster import layout
 from pegel_broker.monitoring.metrics import declared as d

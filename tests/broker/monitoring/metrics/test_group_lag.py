@@ -17,6 +17,7 @@ from pegel.protocol.errors import ErrorCode
 from pegel.protocol.record_batch import encode_batch
 from pegel_broker.addons.queues.group.group import ShareGroup
 from pegel_broker.addons.queues.leader.persister import Persister, Summary
+from pegel_broker.addons.queues.metrics import ShareGroupProgress
 from pegel_broker.addons.queues.state.records import SharePartitionKey
 from pegel_broker.coordinator.group.offsets import CommittedOffset, OffsetTable
 from pegel_broker.coordinator.manager import CoordinatorManager
@@ -68,7 +69,10 @@ async def _coordinator(
     coordinators: Any = SimpleNamespace(groups=runtime)
     world = replace(member.world, clock=LaterClock())
     lag = GroupLag(
-        world, member.manager, cast(CoordinatorManager, coordinators), cast(Persister, persister)
+        world,
+        member.manager,
+        cast(CoordinatorManager, coordinators),
+        [ShareGroupProgress(cast(Persister, persister))],
     )
     try:
         yield lag

@@ -20,8 +20,8 @@ from pegel_broker.config.node_config import ROLE_CONTROLLER, NodeConfig
 from pegel_broker.log import LogManager
 from pegel_broker.monitoring.metrics import process_stats
 from pegel_broker.monitoring.metrics.collector import NodeCollector
+from pegel_broker.node.controller_part import ControllerPart
 from pegel_broker.node.node import Node
-from pegel_broker.node.offline_replicas import on_metadata_log_failed
 
 
 def test_a_stopping_node_does_not_use_a_closed_disk_queue(
@@ -42,7 +42,7 @@ def test_a_stopping_node_does_not_use_a_closed_disk_queue(
     async def main() -> None:
         asyncio.get_running_loop().set_exception_handler(lambda _loop, what: errors.append(what))
         async with running_node() as under_test:
-            under_test.node.process_stats.start()
+            under_test.node.context.process_stats.start()
 
     asyncio.run(main())
     assert not errors
@@ -104,7 +104,7 @@ def test_a_controller_only_node_reports_its_disk(
                 "pegel_log_dir_total_bytes": {"/node/raft": 100},
                 "pegel_log_dir_offline": {"/node/raft": 0.0},
             }
-            on_metadata_log_failed(node.process_stats, node._fail, "/node", OSError("broken"))
+            node.part(ControllerPart).on_metadata_log_failed(OSError("broken"))
             assert page()["pegel_log_dir_offline"] == {"/node/raft": 1.0}
         finally:
             node.hurried = True  # its last page is never requested
@@ -115,7 +115,7 @@ def test_a_controller_only_node_reports_its_disk(
 
 def test_metrics_can_be_read_while_the_broker_is_assembled() -> None:
     async def main(node: NodeUnderTest) -> None:
-        parts = replace(node.node.components(), coordinators=None, listener=None, share_groups=None)
+        parts = replace(node.node.components(), coordinators=None, listener=None, broker=None)
         names = {metric.name for metric, _ in NodeCollector(lambda: parts, lambda: None).readings()}
         assert "pegel_build_info" in names
 

@@ -22,12 +22,12 @@ from pegel.protocol.messages.share_group_heartbeat import (
 from pegel_broker.addons.queues.group import records as r
 from pegel_broker.addons.queues.group.group import ShareGroup, ShareMember, States
 from pegel_broker.addons.queues.group.options import ShareGroupOptions
+from pegel_broker.coordinator.group.addon_groups import ShardState
 from pegel_broker.coordinator.group.assignors.shared import assign_shared, place_for_one_more
 from pegel_broker.coordinator.group.assignors.spec import Partitions
 from pegel_broker.coordinator.group.caller import Caller
 from pegel_broker.coordinator.group.classic.group import ClassicGroup
-from pegel_broker.coordinator.group.counters import GroupCounters
-from pegel_broker.coordinator.group.modern.changes import Changes, CommitOrder, Reply
+from pegel_broker.coordinator.group.modern.changes import Changes, Reply
 from pegel_broker.coordinator.group.modern.group import ModernGroup
 from pegel_broker.coordinator.group.modern.records import target_value
 from pegel_broker.coordinator.group.modern.refusal import (
@@ -36,35 +36,26 @@ from pegel_broker.coordinator.group.modern.refusal import (
     why_not_committed,
 )
 from pegel_broker.coordinator.group.modern.target import changed_parts, next_target
-from pegel_broker.coordinator.group.modern.topics import Topics
 from pegel_broker.coordinator.group.offsets import OffsetTable
-from pegel_broker.coordinator.group.registry import Groups
 from pegel_broker.coordinator.group.timer_keys import TimerKey, TimerKind
 from pegel_broker.coordinator.runtime.effects import Effects, Handle, Moment, Record
 from pegel_broker.coordinator.runtime.record_codec import is_too_long
-from pegel_broker.coordinator.runtime.timers import Timers
 
 JOINS, LEAVES = 0, -1
 
 
 class ShareGroupMembers:
-    """``options`` returns the settings of a group, ``order`` is that of all groups of the shard."""
+    """The share groups of one partition. ``options`` returns the settings of a group."""
 
-    def __init__(
-        self,
-        groups: Groups,
-        order: CommitOrder,
-        topics: Topics,
-        options: Callable[[str], ShareGroupOptions],
-        timers: Timers[TimerKey],
-        counters: GroupCounters,
-    ) -> None:
-        self._groups = groups
-        self._order = order
-        self._topics = topics
+    group_class = ShareGroup
+
+    def __init__(self, shard: ShardState, options: Callable[[str], ShareGroupOptions]) -> None:
+        self._groups = shard.groups
+        self._order = shard.order
+        self._topics = shard.topics
         self._options = options
-        self._timers = timers
-        self._counters = counters
+        self._timers = shard.timers
+        self._counters = shard.counters
         # Groups that nobody may join now, and who has closed each.
         self._closed: dict[str, Handle] = {}
 

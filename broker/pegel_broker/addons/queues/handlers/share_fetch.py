@@ -14,6 +14,7 @@ from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages import share_acknowledge as a
 from pegel.protocol.messages import share_fetch as f
 from pegel.security.acl.rules import Operation, Resource
+from pegel_broker.addons.queues.feature import share_groups_offered
 from pegel_broker.addons.queues.handlers.share_groups import NOT_OFFERED, prepare_persister
 from pegel_broker.addons.queues.leader.fetch import Delivery
 from pegel_broker.addons.queues.leader.partition import (
@@ -22,8 +23,8 @@ from pegel_broker.addons.queues.leader.partition import (
     Acknowledgement,
 )
 from pegel_broker.addons.queues.leader.sessions import FINAL, FIRST, Owner, Place, ShareSessionError
+from pegel_broker.addons.queues.service import Queues
 from pegel_broker.addons.queues.state.records import SharePartitionKey
-from pegel_broker.coordinator.abilities import share_groups_offered
 from pegel_broker.handlers.context import Request
 from pegel_broker.handlers.registry import handles
 from pegel_broker.handlers.values import leader_endpoints
@@ -49,7 +50,7 @@ async def share_fetch(request: Request) -> f.ShareFetchResponse:
     assert isinstance(message, f.ShareFetchRequest)
     if not share_groups_offered(broker.image):
         return f.ShareFetchResponse(error_code=_OFF, error_message=NOT_OFFERED)
-    groups = broker.share_groups
+    groups = broker.service(Queues).groups
     owner = message.group_id or "", message.member_id or ""
     epoch = message.share_session_epoch
     await prepare_persister(broker)
@@ -125,7 +126,7 @@ def _follow(request: Request, owner: Owner, epoch: int) -> None:
     """Raises ShareSessionError."""
     if not all(owner):
         raise ShareSessionError(ErrorCode.INVALID_REQUEST)
-    groups = request.broker.share_groups
+    groups = request.broker.service(Queues).groups
     if epoch == FIRST:
         most = request.broker.number_now("group.share.max.share.sessions")
         ended = groups.sessions.open(owner, request.peer, most)
@@ -136,7 +137,7 @@ def _follow(request: Request, owner: Owner, epoch: int) -> None:
 
 
 def _close(request: Request, owner: Owner) -> None:
-    groups = request.broker.share_groups
+    groups = request.broker.service(Queues).groups
     ended = groups.sessions.close(owner)
     if ended is not None:
         groups.release(ended)
@@ -203,7 +204,7 @@ def _acknowledge(
             )
             continue
         try:
-            found[place] = request.broker.share_groups.acknowledge(
+            found[place] = request.broker.service(Queues).groups.acknowledge(
                 SharePartitionKey(owner[0], *place), owner[1], said[place]
             )
         except AcknowledgeError as error:
@@ -226,7 +227,7 @@ async def _settled(found: Mapping[Place, _Outcome | asyncio.Future[ErrorCode]]) 
 
 
 def _lock_ms(request: Request, owner: Owner) -> int:
-    return round(request.broker.share_groups.options(owner[0]).limits.lock_seconds * 1000)
+    return round(request.broker.service(Queues).groups.options(owner[0]).limits.lock_seconds * 1000)
 
 
 def _leader(request: Request, place: Place, leaders: set[int]) -> f.LeaderIdAndEpoch:

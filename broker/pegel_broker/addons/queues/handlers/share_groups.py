@@ -21,10 +21,11 @@ from pegel.protocol.messages.share_group_heartbeat import (
     ShareGroupHeartbeatResponse,
 )
 from pegel.protocol.schema import Message
+from pegel_broker.addons.queues.feature import share_groups_offered
 from pegel_broker.addons.queues.group.group import ShareGroup, ShareMember
-from pegel_broker.addons.queues.group.groups import JOINS
+from pegel_broker.addons.queues.group.groups import JOINS, ShareGroupMembers
+from pegel_broker.addons.queues.service import Queues
 from pegel_broker.addons.queues.state.records import SharePartitionKey
-from pegel_broker.coordinator.abilities import share_groups_offered
 from pegel_broker.coordinator.runtime.kinds import SHARE_STATES
 from pegel_broker.handlers.context import Answer, Broker, Request
 from pegel_broker.handlers.find_coordinator import ensure_topic
@@ -61,14 +62,14 @@ def _added_partitions(broker: Broker, group_id: str) -> list[tuple[UUID, int]]:
     if not isinstance(group, ShareGroup):
         return []
     shard = broker.coordinators.groups.machine(broker.coordinators.group_partition(group_id))
-    return shard.shares.added_partitions(group)
+    return shard.of_kind(ShareGroupMembers).added_partitions(group)
 
 
 async def _initialize_then_beat(
     request: Request, message: ShareGroupHeartbeatRequest, added: Sequence[tuple[UUID, int]]
 ) -> Message:
     await prepare_persister(request.broker)
-    persister = request.broker.share_groups.persister
+    persister = request.broker.service(Queues).groups.persister
     tasks = {
         place: persister.initialize_added(SharePartitionKey(message.group_id, *place))
         for place in added
@@ -88,7 +89,7 @@ def _beat(
     found = ask_group(
         request.broker,
         message.group_id,
-        lambda shard, now, handle: shard.shares.heartbeat(
+        lambda shard, now, handle: shard.of_kind(ShareGroupMembers).heartbeat(
             now, message, caller, handle, initialized
         ),
     )

@@ -17,16 +17,18 @@ from pegel.protocol.messages import alter_share_group_offsets as a
 from pegel.protocol.messages import delete_share_group_offsets as d
 from pegel.protocol.messages import describe_share_group_offsets as s
 from pegel.protocol.messages import list_offsets as lo
+from pegel_broker.addons.queues.feature import share_groups_offered
 from pegel_broker.addons.queues.group.group import ShareGroup
+from pegel_broker.addons.queues.group.groups import ShareGroupMembers
 from pegel_broker.addons.queues.handlers.share_groups import NOT_OFFERED, prepare_persister
 from pegel_broker.addons.queues.leader.persister import Summary
+from pegel_broker.addons.queues.service import Queues
 from pegel_broker.addons.queues.state.records import SharePartitionKey
-from pegel_broker.coordinator.abilities import share_groups_offered
 from pegel_broker.coordinator.group.shard import GroupShard
 from pegel_broker.coordinator.runtime.effects import Effects, Moment
 from pegel_broker.handlers.context import Broker, Request
 from pegel_broker.handlers.group_membership import Operation, ask_group, modern_group
-from pegel_broker.handlers.registry import handles
+from pegel_broker.handlers.registry import deletes_groups, handles
 
 T = TypeVar("T")
 _LATEST = -1
@@ -90,7 +92,7 @@ async def _topic(
         ]
         return told
     told.topic_id = topic.topic_id
-    persister = broker.share_groups.persister
+    persister = broker.service(Queues).groups.persister
     summaries = await _all(
         persister.summary(SharePartitionKey(group_id, topic.topic_id, number)) for number in numbers
     )
@@ -152,14 +154,14 @@ async def _while_closed(
 
     def close(shard: GroupShard, _now: Moment, handle: asyncio.Future[Any]) -> Effects:
         closed.append((shard, handle))
-        return shard.shares.close(group_id, handle)
+        return shard.of_kind(ShareGroupMembers).close(group_id, handle)
 
     try:
         return await _ask(broker, group_id, close) or await change()
     finally:
         # Also if this broker may not act as the coordinator now: it may again in a moment.
         for shard, handle in closed:
-            shard.shares.reopen(group_id, handle)
+            shard.of_kind(ShareGroupMembers).reopen(group_id, handle)
 
 
 def _refusal(broker: Broker, group_id: str) -> ErrorCode:
@@ -206,7 +208,9 @@ async def _alter(
         if image.partition(topic.topic_name, p.partition_index) is not None
     ]
     error = await _ask(
-        broker, group_id, lambda x, _now, h: x.shares.change_states(group_id, h, added=places)
+        broker,
+        group_id,
+        lambda x, _now, h: x.of_kind(ShareGroupMembers).change_states(group_id, h, added=places),
     )
     if error:
         return error
@@ -217,7 +221,9 @@ async def _alter(
             key = SharePartitionKey(
                 group_id, image.topics_by_name[topic].topic_id, asked.partition_index
             )
-            failed = await broker.share_groups.persister.initialize(key, asked.start_offset)
+            failed = await broker.service(Queues).groups.persister.initialize(
+                key, asked.start_offset
+            )
         return a.AlterShareGroupOffsetsResponsePartition(
             partition_index=asked.partition_index,
             error_code=failed,
@@ -271,10 +277,13 @@ async def _delete(
         told.error_code = failed
         response.responses.append(told)
     return await _ask(
-        broker, group_id, lambda x, _now, h: x.shares.change_states(group_id, h, removed=deleted)
+        broker,
+        group_id,
+        lambda x, _now, h: x.of_kind(ShareGroupMembers).change_states(group_id, h, removed=deleted),
     )
 
 
+@deletes_groups
 async def delete_share_group(broker: Broker, group_id: str) -> ErrorCode | None:
     """Forget where it was, then the group. None: it is of another kind, and nothing is done."""
     if not isinstance(modern_group(broker, group_id, ShareGroup), ShareGroup):
@@ -302,7 +311,9 @@ async def _delete_states(broker: Broker, group: ShareGroup, topic_id: UUID) -> E
     """Returns an error if some are left."""
     numbers = group.state_partitions[topic_id][1] if topic_id in group.state_partitions else ()
     errors = await _all(
-        broker.share_groups.persister.delete(SharePartitionKey(group.group_id, topic_id, number))
+        broker.service(Queues).groups.persister.delete(
+            SharePartitionKey(group.group_id, topic_id, number)
+        )
         for number in sorted(numbers)
     )
     return next(filter(None, errors), ErrorCode.NONE)

@@ -13,6 +13,7 @@ from pegel.protocol.messages.describe_share_partitions import (
     SharePartition,
     ShareTopic,
 )
+from pegel_broker.addons.queues.service import Queues
 from pegel_broker.addons.queues.state.records import SharePartitionKey
 from pegel_broker.handlers.context import Broker, Request
 from pegel_broker.handlers.registry import handles
@@ -40,12 +41,12 @@ async def _topic(broker: Broker, group_id: str, name: str) -> ShareTopic:
         for number, state in enumerate(topic.partitions)
         if state.leader == broker.node_id
     ]
-    await asyncio.gather(*map(broker.share_groups.check_failures, keys))
+    await asyncio.gather(*map(broker.service(Queues).groups.check_failures, keys))
     return ShareTopic(topic_name=name, partitions=[_partition(broker, key) for key in keys])
 
 
 def _partition(broker: Broker, key: SharePartitionKey) -> SharePartition:
-    found = broker.share_groups.progress(key)
+    found = broker.service(Queues).groups.progress(key)
     now = broker.world.clock.monotonic()
     failing_offset, failed_deliveries = found.most_failed
     return SharePartition(
@@ -63,7 +64,7 @@ def _partition(broker: Broker, key: SharePartitionKey) -> SharePartition:
         max_deliveries=found.limits.max_deliveries,
         held_back=found.held_back,
         skipped=found.failures.skipped,
-        dead_letter_topic=broker.share_groups.options(key.group_id).dead_letters.topic,
+        dead_letter_topic=broker.service(Queues).groups.options(key.group_id).dead_letters.topic,
         archiving=found.archiving,
         archiving_problem=found.archiving_problem,
         holders=[

@@ -18,6 +18,7 @@ from pegel.protocol.messages import read_share_group_state as r
 from pegel.protocol.messages import read_share_group_state_summary as s
 from pegel.protocol.messages import write_share_group_state as w
 from pegel.protocol.schema import Message
+from pegel_broker.addons.queues.service import Queues
 from pegel_broker.addons.queues.state.records import (
     SharePartitionKey,
     ShareStateBatch,
@@ -63,7 +64,7 @@ def _ask(
 ) -> asyncio.Future[Answer]:
     coordinators = broker.coordinators
     handle: asyncio.Future[Answer] = asyncio.get_running_loop().create_future()
-    error = coordinators.share_states.call(
+    error = broker.service(Queues).states.call(
         coordinators.partition_of(SHARE_STATES, key.name),
         lambda shard, now: operation(shard, now, key, asked, handle),
     )

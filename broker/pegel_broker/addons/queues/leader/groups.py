@@ -9,6 +9,7 @@ from functools import partial
 from typing import NamedTuple
 
 from pegel.protocol.errors import ErrorCode
+from pegel_broker.addons.queues.feature import dead_letters_offered
 from pegel_broker.addons.queues.leader.dead_letters import DeadLetterWriter
 from pegel_broker.addons.queues.leader.fetch import Delivery, ShareFetch
 from pegel_broker.addons.queues.leader.leader import ShareLeader
@@ -24,7 +25,6 @@ from pegel_broker.addons.queues.leader.partition import (
 from pegel_broker.addons.queues.leader.persister import Persister
 from pegel_broker.addons.queues.leader.sessions import Ended, Place, ShareSessions
 from pegel_broker.addons.queues.state.records import SharePartitionKey
-from pegel_broker.coordinator.abilities import dead_letters_offered
 from pegel_broker.replication.manager import ReplicaManager
 from pegel_broker.replication.partition.partition import Leader
 from pegel_broker.replication.partition.replica import LocalReplica

@@ -31,6 +31,7 @@ from pegel_broker.addons.queues.state.records import SharePartitionKey
 from pegel_broker.addons.queues.state.runs import StateBatch
 from pegel_broker.coordinator.inter_broker_client import InterBrokerClient
 from pegel_broker.coordinator.manager import CoordinatorManager
+from pegel_broker.coordinator.runtime.kinds import SHARE_STATES
 
 _log = logging.getLogger("pegel.broker")
 
@@ -180,7 +181,7 @@ class Persister:
         return ErrorCode(response.results[0].partitions[0].error_code)
 
     async def _ask(self, key: SharePartitionKey, request: Message) -> Message | ErrorCode:
-        error, node = self._coordinators.locate_share_state(key)
+        error, node = self._coordinators.locate(SHARE_STATES, key.name)
         if error:
             return error
         try:
@@ -219,7 +220,7 @@ class Persister:
         writes, self._writes = self._writes, []
         together: dict[tuple[int, str], list[_Write]] = {}
         for write in writes:
-            error, node = self._coordinators.locate_share_state(write.key)
+            error, node = self._coordinators.locate(SHARE_STATES, write.key.name)
             if error:
                 write.done.set_result(error)
             else:

@@ -1,0 +1,18 @@
+"""Locks and shared state, as a node sees them: request handlers, and etcd's interface over HTTP."""
+
+from __future__ import annotations
+
+from functools import lru_cache, partial
+
+from pegel_broker.addons.locks.etcd.gateway import EtcdGateway
+from pegel_broker.addons.locks.handlers import shared_state, state_sessions, state_watch
+from pegel_broker.extension.addon import AddOn, SiteContext
+from pegel_broker.monitoring.http.access import state_refusal
+
+
+def _new_gateway(node: SiteContext) -> EtcdGateway:
+    refusal = lru_cache(partial(state_refusal, node.config))  # these configs never change
+    return EtcdGateway(lambda: node.components().listener, refusal)
+
+
+LOCKS = AddOn(handlers=[shared_state, state_sessions, state_watch], api=_new_gateway)

@@ -1,0 +1,55 @@
+"""How an add-on brings a further kind of group into the group coordinator.
+
+Such groups share names, timers and the log with classic and consumer groups. They have requests of
+their own, commit no offsets, and do not expire. Without the add-on, their records are skipped, and
+stay in the log.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from typing import Any, Protocol
+
+from pegel_broker.coordinator.group.counters import GroupCounters
+from pegel_broker.coordinator.group.modern.changes import CommitOrder
+from pegel_broker.coordinator.group.modern.group import ModernGroup
+from pegel_broker.coordinator.group.modern.topics import Topics
+from pegel_broker.coordinator.group.registry import Groups
+from pegel_broker.coordinator.group.timer_keys import TimerKey
+from pegel_broker.coordinator.runtime.effects import Effects, Moment, Record
+from pegel_broker.coordinator.runtime.timers import Timers
+
+
+@dataclass(frozen=True, slots=True)
+class ShardState:
+    """What the groups of all kinds in one partition of ``__consumer_offsets`` share."""
+
+    groups: Groups
+    order: CommitOrder
+    topics: Topics
+    timers: Timers[TimerKey]
+    counters: GroupCounters
+
+
+class AddOnGroups(Protocol):
+    """The groups of an add-on's kind in one partition. They are instances of ``group_class``."""
+
+    @property
+    def group_class(self) -> type[ModernGroup[Any]]: ...
+
+    def replay(self, record: Record) -> bool:
+        """Returns whether it is a record of such a group. Raises RecordError."""
+        ...
+
+    def on_loaded(self, now: Moment, group: Any) -> None:
+        """This broker has become the group's coordinator."""
+        ...
+
+    def on_due(self, now: Moment, group_id: str, members: Sequence[str], effects: Effects) -> None:
+        """The timers of these members have expired. The group may be of another kind."""
+        ...
+
+    def timing(self, group: Any) -> Mapping[str, tuple[int, int]]:
+        """Session timeout and heartbeat interval in ms, by member id."""
+        ...

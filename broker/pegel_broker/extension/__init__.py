@@ -1,0 +1,1 @@
+"""How add-ons plug into a node."""

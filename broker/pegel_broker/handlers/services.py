@@ -1,0 +1,18 @@
+"""The state that an add-on keeps on a broker, and the events that the broker tells it about."""
+
+from __future__ import annotations
+
+from pegel_controller.metadata import MetadataImage
+
+
+class BrokerService:
+    """Base class for the state of an add-on. Its methods do nothing; override those you need."""
+
+    def on_metadata(self, image: MetadataImage) -> None:
+        """Requests see this image from now on. The replicas have not applied it yet."""
+
+    def on_disconnected(self, peer: str) -> None:
+        """The connection of the client at this host:port has closed."""
+
+    async def close(self) -> None:
+        """The broker stops. Its coordinators are closed already, its replicas are not."""

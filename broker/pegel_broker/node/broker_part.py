@@ -1,0 +1,431 @@
+"""The broker of a node: assembles replicas, coordinators, listeners and the session, and runs them.
+
+Several components need each other, such as the replicas and the session. The one that is created
+first gets a method of ``BrokerPart``, or a lambda, which looks the other up when it is called.
+"""
+
+from __future__ import annotations
+
+import logging
+import uuid
+from collections.abc import Callable
+from functools import cached_property, partial
+
+from pegel.protocol.schema import Message
+from pegel.runtime import World
+from pegel.runtime.log_events import Event
+from pegel.runtime.parsing.addresses import write_address
+from pegel.runtime.ticks import TICK
+from pegel_broker.config.node_config import LOOPBACK_HOSTS, ListenerConfig, NodeConfigError
+from pegel_broker.coordinator.abilities import abilities
+from pegel_broker.coordinator.group.options import GroupOptions
+from pegel_broker.coordinator.inter_broker_client import InterBrokerClient
+from pegel_broker.coordinator.manager import CoordinatorManager
+from pegel_broker.coordinator.producer_ids import ProducerIds
+from pegel_broker.coordinator.transaction.options import TransactionOptions
+from pegel_broker.handlers.context import Broker
+from pegel_broker.handlers.registry import answer_here
+from pegel_broker.log.open_files import advise_on_connections
+from pegel_broker.membership import past_incarnations
+from pegel_broker.membership.broker_lifecycle import BrokerSession
+from pegel_broker.membership.link_checks import LinkChecks
+from pegel_broker.membership.reachability import Reachability
+from pegel_broker.monitoring.metrics.group_lag import GroupLag
+from pegel_broker.network.authentication import new_sasl_server, prepare_users
+from pegel_broker.network.listener import ClientListener, ListenerOptions
+from pegel_broker.network.listeners import advertised_addresses, caller, new_endpoint
+from pegel_broker.node.context import NodeContext
+from pegel_broker.node.data_directory import DataDirectory
+from pegel_broker.node.first_start_settings import tell_ignored
+from pegel_broker.node.listening import OPEN_TO_ALL, Address, binding, warn_unencrypted
+from pegel_broker.node.log_maintenance import LogMaintenance
+from pegel_broker.node.offline_replicas import OfflineReport
+from pegel_broker.node.storage_part import StoragePart
+from pegel_broker.quota.clients import ClientQuotas
+from pegel_broker.quota.rate import Windows
+from pegel_broker.replication.leader.fetch_session import FetchSessionCache
+from pegel_broker.replication.manager import ReplicaManager, ReplicationOptions
+from pegel_broker.replication.partition.pending_replicas import PendingReplicas
+from pegel_broker.security.authorizer import new_authorizer
+from pegel_controller.metadata import MetadataDelta, MetadataImage
+from pegel_controller.metadata.log_id import log_id_of
+from pegel_controller.node.controller_addresses import Controllers
+from pegel_controller.node.node import ControllerNode
+from pegel_controller.rpc import messages as m
+from pegel_controller.rpc.channel import ControllerChannel
+from pegel_controller.rpc.framing import RpcRefusedError
+
+_log = logging.getLogger("pegel.broker")
+
+# How long a node that is stopping waits for the controller to move its leaders away. The controller
+# may be gone as well.
+CONTROLLED_SHUTDOWN_TIMEOUT = 1.0
+# Seconds to wait for acknowledgements of earlier writes when handing over a partition: a heartbeat
+# must not take longer than the lease allows.
+HAND_OVER_TIMEOUT = 0.25
+RPC_TIMEOUT = 5.0
+
+
+class BrokerPart:
+    """Everything of a broker above its logs, which must be open.
+
+    Args:
+        controller: the one in this process, if there is one.
+        http_port: of this node's HTTP listener; -1 if it has none.
+        on_controllers: called with the controllers that joined or left.
+    """
+
+    def __init__(
+        self,
+        context: NodeContext,
+        *,
+        directory: DataDirectory,
+        storage: StoragePart,
+        channel: ControllerChannel,
+        controller: ControllerNode | None,
+        http_port: int,
+        on_controllers: Callable[[Controllers], None],
+    ) -> None:
+        self._context = context
+        self._config = config = context.config
+        self._directory = directory
+        self._storage = storage
+        self._channel = channel
+        self._controller = controller
+        self._http_port = http_port
+        self._on_controllers = on_controllers
+        world = self._world_at(config.listeners[0])
+        self.offline: OfflineReport = OfflineReport(
+            config.node_id, channel, self._broker_epoch, lambda: self.replicas.offline
+        )
+        self.replicas: ReplicaManager = self._new_replicas(world)
+        self.peers = InterBrokerClient(
+            world, config.node_id, lambda: self.replicas.image, self._answer_here
+        )
+        self._link_checks = LinkChecks(self.peers.ask, self._brokers_to_check, world.clock)
+        self._reachability = Reachability()
+        self.broker: Broker = self._new_broker(world)
+        self.listener: ClientListener = self._new_listener(world)
+        self._advertised: list[Address] = []  # for each listener, once it is bound
+        self.session: BrokerSession = self._new_session()
+        self.maintenance = LogMaintenance(context, self.broker)
+        self.group_lag = GroupLag(
+            world,
+            self.replicas,
+            self.broker.coordinators,
+            [addon.group_progress(self.broker) for addon in context.addons if addon.group_progress],
+        )
+        if controller is not None:
+            controller.on_suspicion = self.broker.state.small_reads.pause
+
+    # -- assembly
+
+    def _world_at(self, listener: ListenerConfig) -> World:
+        """The node's world, with the network of this listener."""
+        return self._context.networks.of_broker(
+            listener.name,
+            self._is_encrypted,
+            lambda: self.listener.counters,
+            encrypted=listener.encrypted,
+        )
+
+    def _new_replicas(self, world: World) -> ReplicaManager:
+        config, number = self._config, self._config.number_at_start
+        return ReplicaManager(
+            world,
+            config.node_id,
+            self._storage.logs,
+            ReplicationOptions(
+                lag_time_max=number("replica.lag.time.max.ms") / 1000,
+                silence_max=1.25 * number("broker.session.timeout.ms") / 1000,
+                fetch_wait_max_ms=number("replica.fetch.wait.max.ms"),
+                fetch_max_bytes=number("replica.fetch.max.bytes"),
+                fetch_response_max_bytes=number("replica.fetch.response.max.bytes"),
+                answer_max_bytes=number("fetch.max.bytes"),
+                static_configs=config.settings,
+            ),
+            alter_partition=self._alter_partition,
+            broker_epoch=self._broker_epoch,
+            on_offline=self.offline.wake,
+            pending_replicas=PendingReplicas(
+                on_all_here=self.wake_session, on_failed=self._on_metadata_not_applied
+            ),
+        )
+
+    def _new_broker(self, world: World) -> Broker:
+        config, number = self._config, self._config.number_at_start
+        addons = self._context.addons
+        producer_ids = ProducerIds(self._allocate_producer_ids)
+        coordinators = CoordinatorManager(
+            world,
+            self.replicas,
+            options=GroupOptions.from_numbers(number),
+            transactions=TransactionOptions.from_numbers(number),
+            peers=self.peers,
+            producer_ids=producer_ids,
+            commit_timeout=number("offsets.commit.timeout.ms") / 1000,
+            static_configs=config.settings,
+            node_id=config.node_id,
+            group_kinds=[addon.group_kind for addon in addons if addon.group_kind],
+        )
+        return Broker(
+            world=world,
+            node_id=config.node_id,
+            image=MetadataImage(),
+            replicas=self.replicas,
+            controllers=self._channel,
+            fetch_sessions=FetchSessionCache(
+                world.random, number("max.incremental.fetch.session.cache.slots")
+            ),
+            producer_ids=producer_ids,
+            static_configs=config.settings,
+            coordinators=coordinators,
+            peers=self.peers,
+            listener=config.listeners[0].name,
+            authorizer=new_authorizer(config.value_at_start, world.clock.monotonic),
+            quotas=ClientQuotas(
+                Windows(number("quota.window.num"), number("quota.window.size.seconds"))
+            ),
+            new_services=[addon.service for addon in addons if addon.service],
+        )
+
+    def _new_listener(self, world: World) -> ClientListener:
+        config, files, broker = self._config, self._context.files, self.broker
+        if advice := advise_on_connections(files, broker.number_now("max.connections")):
+            _log.warning(advice)
+        return ClientListener(
+            world,
+            broker,
+            ListenerOptions.from_numbers(config.number_at_start, files.connections),
+            new_sasl_server(config, world, broker, self._context.issuers),
+            name=broker.listener,
+            called=caller(config, broker.listener),
+        )
+
+    def _new_session(self) -> BrokerSession:
+        replicas, logs, controller = self.replicas, self._storage.logs, self._controller
+        number = self._config.number_at_start
+        return BrokerSession(
+            self._context.world,
+            self._channel,
+            registration=lambda: self._registration,
+            interval=number("broker.heartbeat.interval.ms") / 1000,
+            on_metadata=self._on_metadata,
+            on_lease=replicas.on_lease,
+            on_lost=replicas.resign,
+            on_hand_over=replicas.hand_over,
+            disk_stalled=logs.stalled_seconds,
+            holds_back=self.offline.pending,
+            arriving=replicas.pending_replicas.pending,
+            log_ends=replicas.log_ends,
+            disk_full=lambda: logs.is_full,
+            acknowledge=partial(replicas.acknowledge, timeout=HAND_OVER_TIMEOUT),
+            image_at=controller.image_at if controller else lambda _index, _term: None,
+            unreachable=self._unreachable,
+            disk_timeout=number("broker.disk.timeout.ms") / 1000,
+            is_loading=self.broker.coordinators.is_loading,
+            on_failed=self._context.fail,
+            on_silence=self._on_silence,
+        )
+
+    # -- start
+
+    async def start(self) -> list[Address]:
+        """Listen and register, and return the bound address of each client listener.
+
+        Clients are served once the broker has caught up with the metadata. Raises NodeError.
+        """
+        config, spawn = self._config, self._context.spawn
+        spawn(self.offline.run(), "offline-report")
+        bound = [await self._listen(listener) for listener in config.listeners]
+        self._advertised += advertised_addresses(config.listeners, bound)
+        log_path = self._directory.log_path
+        self.broker.static_configs = config.described(bound, self._advertised, log_path)
+        self.session.start()
+        spawn(self._become_ready(bound[0]), "ready")
+        self.maintenance.start(self.session.caught_up)
+        spawn(self._link_checks.run(), "link-checks")
+        if config.http is not None:  # otherwise nobody could read the result
+            spawn(self.group_lag.run(), "group-lag")
+        return bound
+
+    async def _listen(self, listener: ListenerConfig) -> Address:
+        if listener.name == self.broker.listener:
+            listen = self.listener.start
+        else:
+            world, issuers = self._world_at(listener), self._context.issuers
+            endpoint = new_endpoint(self._config, listener, world, self.broker, issuers)
+            listen = partial(self.listener.open, endpoint)
+        if listener.address[0] not in LOOPBACK_HOSTS:
+            self._warn_if_unsafe(listener)
+        with binding(listener.address):
+            return await listen(*listener.address)
+
+    def _warn_if_unsafe(self, listener: ListenerConfig) -> None:
+        needs_certificate = (
+            listener.encrypted
+            and self.broker.value_now("ssl.client.auth", listener.name) == "required"
+        )
+        if not needs_certificate and not listener.protocol.startswith("SASL_"):
+            _log.warning("listening on %s %s", write_address(*listener.address), OPEN_TO_ALL)
+        elif not listener.encrypted:
+            warn_unencrypted(listener.address)
+
+    @cached_property
+    def _registration(self) -> m.RegisterBrokerRequest:
+        """Created when the session first needs it, because it contains the bound ports."""
+        config, world, logs = self._config, self._context.world, self._storage.logs
+        incarnation = uuid.UUID(int=world.random.getrandbits(128), version=4)
+        known = past_incarnations.on_start(world.disk, self._directory.log_path, incarnation)
+        host, port = self._advertised[0]
+        return m.RegisterBrokerRequest(
+            broker_id=config.node_id,
+            incarnation=incarnation,
+            host=host,
+            port=port,
+            rack=config.rack,
+            boot_id=self._storage.boot_id,
+            clean_shutdown=logs.was_clean and logs.last_broker_epoch >= 0,
+            cluster_id=self._storage.cluster_id,
+            log_dirs=tuple(sorted(logs.directory_ids.values())),
+            advertised_http_port=self._http_port,
+            features=abilities(),
+            encrypted=config.encrypts_clients,
+            listeners=tuple(
+                (listener.name, *address)
+                for listener, address in zip(config.listeners, self._advertised, strict=True)
+            ),
+            known_incarnations=known,
+        )
+
+    async def _become_ready(self, address: Address) -> None:
+        config, world, session = self._config, self._context.world, self.session
+        await session.caught_up.wait()
+        past_incarnations.on_registered(world.disk, self._directory.log_path, session.incarnation)
+        voters = self._controller.status().voters if self._controller else ()
+        tell_ignored(config, self.broker.image, voters)
+        try:
+            await prepare_users(config, world, self.broker)
+        except NodeConfigError as error:
+            self._context.fail(str(error))
+            return
+        self.listener.begin_serving()
+        await session.unfenced.wait()
+        if config.further and not self.broker.image.brokers[config.node_id].listeners:
+            _log.warning(
+                "the active controller runs a release with one listener per broker: "
+                "clients of other listeners are sent to that one. Restart this node once all "
+                "nodes run its release"
+            )
+        _log.info(Event("serves", listener=write_address(*address)))
+        self._context.ready.set()
+
+    # -- stop
+
+    async def close(self, *, controlled: bool) -> int:
+        """Stop serving; ``controlled`` moves leaders away first.
+
+        Returns the epoch of the registration under which the logs were written last, or -1.
+        """
+        self.replicas.retire()
+        if controlled and not self.session.fenced:
+            await self.replicas.acknowledge_all(HAND_OVER_TIMEOUT)
+            moved = await self.session.shut_down(CONTROLLED_SHUTDOWN_TIMEOUT)
+            _log.info(
+                "leadership handed over" if moved else "the controller did not answer in time"
+            )
+        broker_epoch = self.session.broker_epoch
+        self.listener.stop_accepting()
+        await self.broker.close()
+        await self.peers.close()
+        await self.replicas.close()
+        await self.listener.close()
+        await self.session.close()
+        self.maintenance.cleaner.close()
+        return broker_epoch
+
+    # -- events
+
+    def wake_session(self) -> None:
+        """Send the next heartbeat now."""
+        self.session.wake()
+
+    def _on_metadata(self, delta: MetadataDelta, image: MetadataImage) -> None:
+        before = self.broker.image
+        self.broker.on_metadata(delta, image)
+        if image.state is not before.state and image.is_same_but_state(before):
+            self.replicas.on_shared_state(image)
+            return
+        if (
+            before.credentials is not image.credentials
+            or before.secret_renewal != image.secret_renewal
+            or before.inter_broker_secret != image.inter_broker_secret
+        ):
+            self.listener.dismiss()
+        self._directory.save_log_id(log_id_of(image))
+        self._on_controllers(image.controllers)
+        self._directory.save_departures(delta, image.index)
+        self.replicas.apply(delta, image)
+        self.offline.on_metadata(image)
+        self.peers.on_metadata(delta)
+        self.broker.coordinators.apply(delta, image)
+        if delta.configs_changed:
+            self.maintenance.cleaner.on_configs_changed()
+
+    def _on_metadata_not_applied(self, error: Exception) -> None:
+        self.session.on_untaken(error)
+
+    def _on_silence(self) -> None:
+        """No controller responds. Once others must be leading, disconnect the producers.
+
+        This broker cannot know who the new leaders are. Clients that only get errors would keep
+        asking this broker, because they prefer existing connections.
+        """
+        number = self._config.number_at_start
+        session_timeout = number("broker.session.timeout.ms") / 1000
+        # The session started together with the lease, and the controller notices its end up to one
+        # tick later.
+        over_after = session_timeout - number("broker.lease.ms") / 1000 + TICK
+        if self.replicas.lease_lapsed_for(self._context.world.clock.monotonic()) > over_after:
+            self.listener.send_writers_away(session_timeout)
+
+    # -- what the components ask each other
+
+    def _broker_epoch(self) -> int:
+        return self.session.broker_epoch
+
+    def _is_encrypted(self, host: str, port: int) -> bool:
+        """Whether the broker that registered this address uses TLS there."""
+        brokers = self.replicas.image.brokers.values()
+        return any(b.encrypted for b in brokers if (b.host, b.port) == (host, port))
+
+    def _unreachable(self) -> tuple[int, ...]:
+        now = self._context.world.clock.monotonic()
+        unanswered = self.replicas.unanswered(now)
+        if self._controller is not None:
+            unanswered |= self._controller.unreachable()
+        unanswered |= self._link_checks.unanswered
+        return self._reachability.unreachable(now, unanswered)
+
+    def _brokers_to_check(self) -> list[int]:
+        """Live brokers to which this node's controller has no connection of its own."""
+        controllers = self._controller.controllers if self._controller else ()
+        checked = {self._config.node_id, *controllers}
+        brokers = self.replicas.image.brokers
+        return [i for i, broker in brokers.items() if not broker.fenced and i not in checked]
+
+    async def _answer_here(self, message: Message) -> Message:
+        return await answer_here(self.broker, message)
+
+    async def _alter_partition(self, request: m.AlterPartitionRequest) -> m.AlterPartitionResponse:
+        response = await self._channel.call("alter_partition", request, RPC_TIMEOUT)
+        assert isinstance(response, m.AlterPartitionResponse)
+        return response
+
+    async def _allocate_producer_ids(self) -> tuple[int, int]:
+        request = m.AllocateProducerIdsRequest(self._config.node_id, self.session.broker_epoch)
+        response = await self._channel.call("allocate_producer_ids", request, RPC_TIMEOUT)
+        assert isinstance(response, m.AllocateProducerIdsResponse)
+        if response.error:
+            raise RpcRefusedError(response.error, "no producer ids")
+        return response.first_producer_id, response.count

@@ -1,0 +1,128 @@
+"""The controller of a node: its options, and the checks when it starts."""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Callable
+
+from pegel.runtime.log_events import Event
+from pegel.runtime.parsing.addresses import write_address
+from pegel_broker.config.node_config import LOOPBACK_HOSTS, NodeConfig
+from pegel_broker.node.context import NodeContext
+from pegel_broker.node.data_directory import DataDirectory
+from pegel_broker.node.errors import NodeError
+from pegel_broker.node.listening import OPEN_TO_ALL, Address, binding
+from pegel_controller.control.options import ControllerOptions
+from pegel_controller.node.controller_addresses import Controllers
+from pegel_controller.node.node import ControllerNode
+from pegel_controller.rpc.proof import NodeSecrets
+
+_log = logging.getLogger("pegel.broker")
+
+
+class ControllerPart:
+    """Runs a ``ControllerNode``. ``on_controllers`` is called with those that joined or left."""
+
+    def __init__(
+        self,
+        context: NodeContext,
+        directory: DataDirectory,
+        *,
+        secrets: NodeSecrets | None,
+        on_controllers: Callable[[Controllers], None],
+    ) -> None:
+        self._context = context
+        self._directory = directory
+        self._secrets = secrets
+        config = context.config
+        self.controller = ControllerNode(
+            context.networks.between_controllers(encrypted=config.encrypts_controllers),
+            config.node_id,
+            directory.raft_path,
+            config.controllers,
+            cluster_id=directory.cluster_id,
+            options=_options(config),
+            address=config.controller_listen,
+            known=directory.controllers,
+            on_controllers=on_controllers,
+            on_fatal=self.on_metadata_log_failed,
+            strangers_max=context.files.strangers,
+            secrets=secrets,
+            may_form=not directory.has_joined,
+            log_id=directory.log_id,
+        )
+
+    async def start(self) -> Address:
+        """Recover the metadata log, listen, and return the address.
+
+        Raises:
+            NodeError: the address is in use, or the metadata log is lost.
+            RaftError: the metadata log cannot be opened.
+        """
+        address = self.controller.controllers[self._context.config.node_id]
+        if address[0] not in LOOPBACK_HOSTS and not self._authenticates_nodes():
+            _log.warning(
+                "the controller listens on %s %s; let only the other nodes reach it",
+                write_address(*address),
+                OPEN_TO_ALL,
+            )
+        with binding(address):
+            await self.controller.start()
+        if self._directory.has_joined and not self.controller.has_log:
+            self._on_lost_log()
+        self._context.process_stats.watch_raft(self._directory.raft_path)
+        return address
+
+    async def become_ready(self) -> None:
+        """A node without a broker is ready as soon as the controllers have a leader."""
+        await self.controller.leader_known.wait()
+        self._context.ready.set()
+
+    async def close(self) -> None:
+        await self.controller.close()
+
+    def _authenticates_nodes(self) -> bool:
+        config = self._context.config
+        return (self._secrets is not None and self._secrets.required) or (
+            config.encrypts_controllers
+            and config.value_at_start("listener.name.controller.ssl.client.auth") == "required"
+        )
+
+    def _on_lost_log(self) -> None:
+        """The metadata log is gone. This controller must not start an empty one.
+
+        It would know none of the topics whose records are on this node.
+
+        Raises:
+            NodeError: no other controller has the log.
+        """
+        lost = f"the metadata log of this node, {self._directory.raft_path}, is missing"
+        if set(self.controller.controllers) == {self._context.config.node_id}:
+            raise NodeError(
+                f"{lost}, and no other controller has one: restore it from a backup, or start a "
+                "new cluster in another directory (--data-dir)"
+            )
+        _log.warning(
+            "%s: the controller has no vote until it has copied the log from the others. If too "
+            "few of them are left to elect a leader, restore the log from a backup",
+            lost,
+        )
+
+    def on_metadata_log_failed(self, error: Exception) -> None:
+        """Without its metadata log a node stops, as without any log directory."""
+        self._context.process_stats.raft_offline = True
+        _log.error(Event("log_directory_offline", dir=self._directory.raft_path, reason=error))
+        self._context.fail(f"the metadata log failed: {error}")
+
+
+def _options(config: NodeConfig) -> ControllerOptions:
+    number = config.number_at_start
+    return ControllerOptions(
+        lease=number("broker.lease.ms") / 1000,
+        session_timeout=number("broker.session.timeout.ms") / 1000,
+        recovery_timeout=number("unclean.recovery.timeout.ms") / 1000,
+        balance_interval=number("leader.imbalance.check.interval.seconds"),
+        static_configs=config.settings,
+        mutation_span=number("controller.quota.window.num")
+        * number("controller.quota.window.size.seconds"),
+    )

@@ -1,0 +1,129 @@
+"""A node's data directory: its lock, and the small files that say which cluster it belongs to."""
+
+from __future__ import annotations
+
+import logging
+import uuid
+
+from pegel.runtime import World
+from pegel.runtime.disk import LockedError
+from pegel_broker.config.node_config import NodeConfig
+from pegel_broker.log.checkpoint_files import (
+    META_PROPERTIES_FILE,
+    CheckpointError,
+    decode_properties,
+    encode_uuid,
+)
+from pegel_broker.membership.known_controllers import read_controllers, write_controllers
+from pegel_broker.membership.log_id_file import has_joined, read_log_id, write_log_id
+from pegel_broker.membership.removed_brokers_file import (
+    read_departures,
+    with_news,
+    write_departures,
+)
+from pegel_broker.node.errors import NodeError
+from pegel_broker.node.os_error_hints import advise
+from pegel_controller.metadata import MetadataDelta
+from pegel_controller.node.controller_addresses import Controllers
+
+_log = logging.getLogger("pegel.broker")
+
+LOCK_FILE = "node.lock"
+
+
+class DataDirectory:
+    """Locked from its construction until ``close``.
+
+    Attributes:
+        cluster_id: from the directory, or else from the configuration; empty if neither has one.
+        has_joined: whether the directory belonged to a cluster before this start.
+        log_id: of the metadata log that the broker's records belong to; empty if it is not known.
+        controllers: those that joined or left since the node was configured.
+
+    Raises:
+        NodeError: the directory is in use, or belongs to another node or cluster.
+    """
+
+    def __init__(self, world: World, config: NodeConfig) -> None:
+        self._world = world
+        self._config = config
+        self.path = config.data_dir
+        self.log_path = f"{self.path}/log"
+        self.raft_path = f"{self.path}/raft"
+        disk = world.disk
+        disk.make_directories(self.path)
+        try:
+            self._lock = disk.lock(f"{self.path}/{LOCK_FILE}")
+        except LockedError as error:
+            raise NodeError(
+                f"the data directory {self.path} is used by {error.advice}, or use another "
+                "directory (--data-dir)"
+            ) from None
+        try:
+            self.cluster_id = self._read_cluster_id()
+            self.has_joined = has_joined(disk, self.log_path)
+            self.log_id = read_log_id(disk, self.log_path)
+            self.controllers: Controllers = read_controllers(disk, self.path)
+            self._departures = read_departures(disk, self.path)
+        except BaseException:
+            self.close()
+            raise
+
+    def close(self) -> None:
+        self._lock.close()
+
+    def _read_cluster_id(self) -> str:
+        config, disk = self._config, self._world.disk
+        path = f"{self.log_path}/{META_PROPERTIES_FILE}"
+        if not disk.exists(path):
+            return config.cluster_id
+        try:
+            meta = decode_properties(disk.read_file(path))
+        except CheckpointError as error:
+            raise NodeError(f"{path}: {error}; {self._how_to_restore_identity()}") from error
+        found, node_id = meta.get("cluster.id", ""), meta.get("node.id", "")
+        if config.cluster_id and found != config.cluster_id:
+            raise NodeError(
+                f"{self.path} belongs to cluster {found}, not to {config.cluster_id}: "
+                "use another data directory"
+            )
+        if node_id != str(config.node_id):
+            raise NodeError(f"{self.path} belongs to node {node_id}, not {config.node_id}")
+        return found
+
+    def _how_to_restore_identity(self) -> str:
+        config = self._config
+        cluster = config.cluster_id or "ID (`pegel cluster describe` on another node shows it)"
+        directory = encode_uuid(uuid.UUID(int=self._world.random.getrandbits(128), version=4))
+        return (
+            "restore it from a backup, or create it again with a line for each of: version=1 "
+            f"cluster.id={cluster} node.id={config.node_id} directory.id={directory}"
+        )
+
+    def save_log_id(self, log_id: str) -> None:
+        """Only the first id is saved: it never changes."""
+        if log_id and not self.log_id:
+            try:
+                write_log_id(self._world.disk, self.log_path, log_id)
+                self.log_id = log_id
+            except OSError as error:  # retried with the next metadata change
+                _log.error("cannot save the id of the metadata log: %s", advise(error))
+
+    def save_controllers(self, controllers: Controllers) -> None:
+        """Remember which controllers joined and left: configuration files may be outdated."""
+        try:
+            write_controllers(self._world.disk, self.path, controllers)
+            self.controllers = controllers
+        except OSError as error:  # retried with the next metadata change
+            _log.error("cannot save the list of controllers: %s", advise(error))
+
+    def save_departures(self, delta: MetadataDelta, index: int) -> None:
+        """Remember which brokers were removed, so that `pegel up` does not start them again."""
+        departures = with_news(self._departures, delta, index)
+        if departures is self._departures:
+            return
+        self._departures = departures
+        try:
+            write_departures(self._world.disk, self.path, departures)
+        except OSError as error:  # other nodes have it as well
+            _log.error("cannot save the list of removed brokers: %s", advise(error))
