@@ -21,7 +21,7 @@ from pegel.runtime.disk import Lock
 from pegel.runtime.free_ports import Ports
 from pegel.runtime.plurals import span
 from pegel_broker.addons.page.faults.host import PageHost
-from pegel_broker.addons.page.faults.orders import Act, Order, Reply
+from pegel_broker.extension.cluster_page import Act, Order, Reply
 from pegel_broker.local_cluster import ready_message
 from pegel_broker.local_cluster.directory_lock import (
     NODE_LOCK,

@@ -19,10 +19,10 @@ from pegel.metrics.authenticator import AccessDeniedError, RequestCredentials
 from pegel.runtime.disk import RealDisk
 from pegel.runtime.network import RealNetwork
 from pegel.security.credentials import Scram256
-from pegel_broker.addons.page.faults.orders import Act, Order
 from pegel_broker.addons.page.faults.owner import Owner
 from pegel_broker.addons.page.faults.story import tell_story
 from pegel_broker.config.node_config import NodeConfig
+from pegel_broker.extension.cluster_page import Act, Order
 from pegel_broker.local_cluster.supervisor import Child, Supervisor
 from pegel_broker.membership.removed_brokers_file import LastKnown, write_departures
 from pegel_broker.node.isolation import IS_POSSIBLE, SeverableNetwork

@@ -15,9 +15,9 @@ from pegel.protocol.messages.share_group_heartbeat import (
     ShareGroupHeartbeatResponse,
 )
 from pegel_broker.addons.queues.group import groups
+from pegel_broker.addons.queues.group.assignor import assign_shared, place_for_one_more
 from pegel_broker.addons.queues.group.groups import ShareGroupMembers
 from pegel_broker.addons.queues.group.options import ShareGroupOptions
-from pegel_broker.coordinator.group.assignors.shared import assign_shared, place_for_one_more
 from pegel_broker.coordinator.group.assignors.spec import Numbered, Subscriber
 from pegel_broker.coordinator.group.caller import Caller
 from tests.broker.coordinator.group.consumers import Cluster, topic_id

@@ -15,7 +15,7 @@ from collections.abc import Callable
 
 from pegel.runtime.free_ports import HOST
 from pegel.runtime.parsing.addresses import write_address
-from pegel_broker.addons.page.faults.orders import Order, Reply
+from pegel_broker.extension.cluster_page import Order, Reply
 
 # A killed process holds its port until it is gone, and the next start needs that port.
 _PORT_WAIT = 1.0

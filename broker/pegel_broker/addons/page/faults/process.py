@@ -19,11 +19,11 @@ from pegel.runtime.clock import RealClock
 from pegel.runtime.disk import RealDisk, ThreadDiskQueue
 from pegel.runtime.network import Listener, RealNetwork, accept_at
 from pegel_broker.addons.page.faults.load import ACKS, TOPIC, Load
-from pegel_broker.addons.page.faults.orders import Act, Order, Reply
 from pegel_broker.addons.page.faults.owner import Owner
 from pegel_broker.addons.page.faults.story import tell_story
 from pegel_broker.addons.page.routes import schemas_of
 from pegel_broker.config.node_config import NodeConfig
+from pegel_broker.extension.cluster_page import Act, Order, Reply
 from pegel_broker.node.isolation import IS_POSSIBLE
 from pegel_broker.security.tls import NodeNetworks, NodeTls
 from pegel_controller.config import value_now

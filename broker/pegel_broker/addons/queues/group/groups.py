@@ -20,10 +20,10 @@ from pegel.protocol.messages.share_group_heartbeat import (
     TopicPartitions,
 )
 from pegel_broker.addons.queues.group import records as r
+from pegel_broker.addons.queues.group.assignor import assign_shared, place_for_one_more
 from pegel_broker.addons.queues.group.group import ShareGroup, ShareMember, States
 from pegel_broker.addons.queues.group.options import ShareGroupOptions
 from pegel_broker.coordinator.group.addon_groups import ShardState
-from pegel_broker.coordinator.group.assignors.shared import assign_shared, place_for_one_more
 from pegel_broker.coordinator.group.assignors.spec import Partitions
 from pegel_broker.coordinator.group.caller import Caller
 from pegel_broker.coordinator.group.classic.group import ClassicGroup
