@@ -17,8 +17,8 @@ _MODULES = [
         "consumer/subscription",
         "producer/batch",
         "producer/headers",
-        "producer/offers",
-        "producer/padding",
+        "producer/reservations",
+        "producer/sparse_columns",
         "producer/partitioner",
         "producer/row",
         "protocol/record_batch/encode",
@@ -26,7 +26,7 @@ _MODULES = [
         "protocol/record_batch/records",
         "protocol/record_batch/series",
         "protocol/record_batch/varint",
-        "sync/handed",
+        "sync/pending_record",
         "sync/open_rows",
     )
 ]

@@ -19,7 +19,7 @@ from pegel_bench.environment import environment
 from pegel_bench.fleet import Interrupt, run_workers
 from pegel_bench.kafka import KafkaCluster
 from pegel_bench.load.access import access
-from pegel_bench.load.asking import Asker
+from pegel_bench.load.blocking_client import Asker
 from pegel_bench.load.latencies import curve_ms, merge, percentiles_ms
 from pegel_bench.load.spec import LoadResult, LoadSpec
 from pegel_bench.result import Report, Row

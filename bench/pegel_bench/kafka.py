@@ -23,7 +23,7 @@ from pegel.errors import PegelError
 from pegel.runtime.free_ports import Ports
 from pegel.runtime.tether import Tether
 from pegel.testing import ClusterError
-from pegel_bench.load.asking import Asker
+from pegel_bench.load.blocking_client import Asker
 from pegel_bench.processes import run_to_end, signals_held
 
 VERSION = "4.3.0"

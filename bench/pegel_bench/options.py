@@ -383,7 +383,7 @@ def _plan(shared: dict[str, Any]) -> Any:
 
 def _replication(shared: dict[str, Any], found: list[Any]) -> tuple[int, int]:
     """As requested, or what every target supports. Raises PegelError: unreachable."""
-    from pegel_bench.load.asking import Asker
+    from pegel_bench.load.blocking_client import Asker
 
     brokers = []
     for target in found:

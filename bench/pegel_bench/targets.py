@@ -15,7 +15,7 @@ from pegel.runtime.version import current_version
 from pegel.testing import ClusterError, LocalCluster
 from pegel_bench.kafka import VERSION as KAFKA_VERSION
 from pegel_bench.kafka import KafkaCluster
-from pegel_bench.load.asking import Asker
+from pegel_bench.load.blocking_client import Asker
 from pegel_bench.load.encryption import authority, encrypt_all
 
 Say = Callable[[str], None]

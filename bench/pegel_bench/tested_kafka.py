@@ -12,7 +12,7 @@ from typing import NoReturn
 from pegel.errors import PegelError
 from pegel.testing import ClusterError
 from pegel_bench.kafka import KafkaCluster
-from pegel_bench.load.asking import Asker
+from pegel_bench.load.blocking_client import Asker
 
 _HEAP = "512m"
 # A killed leader is replaced when its session expires: by default, after nine seconds.

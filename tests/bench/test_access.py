@@ -10,7 +10,7 @@ import pytest
 from dev.support.node import NodeUnderTest, run
 from pegel.errors import ConnectionFailedError
 from pegel_bench.load import access
-from pegel_bench.load.asking import Asker
+from pegel_bench.load.blocking_client import Asker
 
 USER = {"user": "alice", "password": "secret"}
 

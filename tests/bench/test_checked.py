@@ -14,7 +14,7 @@ from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.list_offsets import ListOffsetsRequest, ListOffsetsResponse
 from pegel.protocol.schema import Message
 from pegel_bench.load import raw_produce
-from pegel_bench.load.asking import Asker
+from pegel_bench.load.blocking_client import Asker
 from pegel_bench.load.consuming import Meter
 from pegel_bench.load.control import Control
 from pegel_bench.load.replication import await_replicas

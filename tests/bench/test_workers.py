@@ -18,7 +18,7 @@ from pegel.errors import ConnectionFailedError, RequestTimeoutError
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages import share_acknowledge as a
 from pegel.protocol.messages import share_fetch as f
-from pegel_bench.chaos import sharing
+from pegel_bench.chaos import share_group as sharing
 from pegel_bench.load.workers import LIMIT, Standing, Workers
 
 TOPIC_ID = uuid.UUID(int=1)

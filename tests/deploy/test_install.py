@@ -17,7 +17,7 @@ from click.testing import CliRunner
 
 from pegel_deploy.install import Installer, InstallError, System, read_settings
 from pegel_tools.cli.main import pegel as command
-from pegel_tools.health.agreement import settings_problems
+from pegel_tools.health.config_mismatch import settings_problems
 from pegel_tools.health.problem import document
 
 HOSTS = ("h1", "h2", "h3")

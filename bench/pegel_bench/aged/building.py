@@ -20,9 +20,9 @@ from pegel.testing import LocalCluster
 from pegel_bench.aged import history as names
 from pegel_bench.aged.history import Batch, History
 from pegel_bench.aged.waiting import until
-from pegel_bench.chaos.copying import Copying
+from pegel_bench.chaos.transactional_copy import Copying
 from pegel_bench.kafka import KafkaCluster
-from pegel_bench.load.asking import Asker
+from pegel_bench.load.blocking_client import Asker
 
 Cluster = LocalCluster | KafkaCluster
 # A topic without a history, and with the transactions and groups of `pegel chaos`.

@@ -16,7 +16,7 @@ from pegel.protocol.record_batch.batch import iter_batches
 from pegel.protocol.record_batch.decode import decode_batch
 from pegel_bench.aged import history as names
 from pegel_bench.aged.history import History
-from pegel_bench.load.asking import Asker
+from pegel_bench.load.blocking_client import Asker
 
 _READ_WAIT = 60.0
 _FETCH_BYTES = 8 << 20

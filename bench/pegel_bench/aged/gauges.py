@@ -14,7 +14,7 @@ from pegel.errors import PegelError
 from pegel.protocol.messages.api_versions import ApiVersionsRequest, ApiVersionsResponse
 from pegel_bench.aged.building import Cluster
 from pegel_bench.aged.waiting import TIMEOUT
-from pegel_bench.load.asking import Asker
+from pegel_bench.load.blocking_client import Asker
 from pegel_bench.processes import resident_mb
 
 _PROBE_PAUSE = 0.02

@@ -21,9 +21,9 @@ from pegel_bench.aged.gauges import CompactionGauge, NodeGauge, Reads, reads_of
 from pegel_bench.aged.history import History
 from pegel_bench.aged.waiting import until
 from pegel_bench.chaos.campaign import ACKNOWLEDGED_BEFORE, gaps
-from pegel_bench.chaos.copying import Copying
 from pegel_bench.chaos.load import Load
-from pegel_bench.load.asking import Asker
+from pegel_bench.chaos.transactional_copy import Copying
+from pegel_bench.load.blocking_client import Asker
 
 LEADER_KILLED, COORDINATOR_KILLED, ALL_KILLED = "leader killed", "coordinator killed", "all killed"
 # The default of log.cleaner.dedupe.buffer.size.

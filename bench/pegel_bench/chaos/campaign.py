@@ -19,14 +19,14 @@ from pegel.protocol.errors import ErrorCode
 from pegel.testing import ClusterError
 from pegel.testing.proxied import ProxiedCluster
 from pegel_bench.chaos.background import Background
-from pegel_bench.chaos.copying import Copying
 from pegel_bench.chaos.faults import FAULTS, Happening, Scene
 from pegel_bench.chaos.host_faults import HOST_FAULTS
 from pegel_bench.chaos.hosts import HostsCluster
 from pegel_bench.chaos.load import Load
 from pegel_bench.chaos.recovery import Busy, Recovery, lost_aside
 from pegel_bench.chaos.scene import Cluster, Fault
-from pegel_bench.chaos.sharing import Sharing
+from pegel_bench.chaos.share_group import Sharing
+from pegel_bench.chaos.transactional_copy import Copying
 from pegel_bench.chaos.wakeups import missed_wakeups
 from pegel_bench.load.access import access, log_in_all
 from pegel_bench.load.encryption import encrypt_all

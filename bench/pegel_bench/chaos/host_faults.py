@@ -9,8 +9,8 @@ import time
 from functools import partial
 
 from pegel_bench.chaos import faults as shared
+from pegel_bench.chaos.health_promise import wait_until_spared
 from pegel_bench.chaos.lan import why_not
-from pegel_bench.chaos.promise import wait_until_spared
 from pegel_bench.chaos.releases import RELEASES, missing
 from pegel_bench.chaos.scene import FAULTS, HOST_FAULTS, Scene, fault
 

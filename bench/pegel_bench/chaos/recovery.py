@@ -16,9 +16,9 @@ from statistics import fmean
 
 import pegel
 from pegel.errors import PegelError
+from pegel_bench.chaos.health_promise import ASK_TIMEOUT, Span, ask_health, take_at_its_word
 from pegel_bench.chaos.hosts import HostsCluster
 from pegel_bench.chaos.load import Load
-from pegel_bench.chaos.promise import ASK_TIMEOUT, Span, ask_health, take_at_its_word
 from pegel_bench.load.access import access
 from pegel_tools.health.health import Health, worst
 

@@ -9,9 +9,9 @@ from random import Random
 
 import pegel
 from pegel.testing.proxied import ProxiedCluster
-from pegel_bench.chaos.copying import transactional_id
+from pegel_bench.chaos.health_promise import Span, take_at_its_word
 from pegel_bench.chaos.hosts import HostsCluster
-from pegel_bench.chaos.promise import Span, take_at_its_word
+from pegel_bench.chaos.transactional_copy import transactional_id
 from pegel_bench.load.access import access
 
 Cluster = ProxiedCluster | HostsCluster

@@ -6,10 +6,10 @@ import gc
 import uuid
 from dataclasses import replace
 
-from pegel_bench.load.asking import Asker
-from pegel_bench.load.called import aio, confluent, pegel_async, pegel_sync
-from pegel_bench.load.called.meter import Meter
+from pegel_bench.load.blocking_client import Asker
 from pegel_bench.load.control import Control
+from pegel_bench.load.libraries import aio, confluent, pegel_async, pegel_sync
+from pegel_bench.load.libraries.meter import Meter
 from pegel_bench.load.spec import LoadResult, LoadSpec
 
 _CLIENTS = {

@@ -14,7 +14,7 @@ from pegel.protocol.messages.fetch import FetchResponse
 from pegel.protocol.record_batch.batch import iter_batches
 from pegel.runtime.parsing.addresses import write_address
 from pegel_bench.load.access import access, of_librdkafka
-from pegel_bench.load.asking import Address, Asker, records_of
+from pegel_bench.load.blocking_client import Address, Asker, records_of
 from pegel_bench.load.control import Control
 from pegel_bench.load.latencies import Latencies
 from pegel_bench.load.spec import LoadResult, LoadSpec

@@ -14,12 +14,12 @@ from pegel.protocol.codec import decode_response
 from pegel.protocol.messages.fetch import FetchResponse
 from pegel.protocol.record_batch.batch import iter_batches
 from pegel_bench.load.access import access
-from pegel_bench.load.asking import Address, records_of
+from pegel_bench.load.blocking_client import Address, records_of
 from pegel_bench.load.control import Control
 from pegel_bench.load.latencies import Latencies
 from pegel_bench.load.link import Link
 from pegel_bench.load.raw_produce import RawProduce
-from pegel_bench.load.refused import Attempt
+from pegel_bench.load.rejected_requests import Attempt
 from pegel_bench.load.spec import LoadResult, LoadSpec
 from pegel_bench.load.wire import FETCH_VERSION, fetch_frame, is_retriable
 

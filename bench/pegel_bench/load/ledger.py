@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from pegel.errors import PegelError
 from pegel.protocol.record_batch.batch import check_batch, iter_batches
 from pegel.protocol.record_batch.compression import CorruptBatchError
-from pegel_bench.load.asking import Asker
+from pegel_bench.load.blocking_client import Asker
 
 _FETCH_BYTES = 8 * 1024 * 1024
 _EMPTY_FETCHES = 20

@@ -9,12 +9,12 @@ from typing import Any
 
 from pegel.errors import PegelError
 from pegel_bench.load.access import of_librdkafka
-from pegel_bench.load.asking import Asker
-from pegel_bench.load.checking import check
+from pegel_bench.load.blocking_client import Asker
 from pegel_bench.load.control import Control
 from pegel_bench.load.ledger import Ledger
 from pegel_bench.load.replication import await_replicas
 from pegel_bench.load.spec import LoadResult, LoadSpec
+from pegel_bench.load.verification import check
 from pegel_bench.load.wire import values_of
 
 _CHUNK = 2_000

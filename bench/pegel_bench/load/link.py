@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections import deque
 
 from pegel.errors import PegelError
-from pegel_bench.load.asking import Address
-from pegel_bench.load.refused import Attempt
+from pegel_bench.load.blocking_client import Address
+from pegel_bench.load.rejected_requests import Attempt
 from pegel_bench.load.wire import Prepared, Receiver, connect
 
 _IOV = 64

@@ -14,13 +14,13 @@ from pegel.errors import PegelError
 from pegel.producer.checks import record_sizes
 from pegel.producer.producer import Producer
 from pegel_bench.load.access import access
-from pegel_bench.load.asking import Asker
-from pegel_bench.load.checking import check
+from pegel_bench.load.blocking_client import Asker
 from pegel_bench.load.control import Control
 from pegel_bench.load.latencies import Latencies
 from pegel_bench.load.ledger import Ledger
 from pegel_bench.load.replication import await_replicas
 from pegel_bench.load.spec import LoadResult, LoadSpec
+from pegel_bench.load.verification import check
 from pegel_bench.load.wire import values_of
 from pegel_bench.processes import total_cpu_seconds
 

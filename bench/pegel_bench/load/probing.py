@@ -22,7 +22,7 @@ from pegel.protocol.record_batch.batch import iter_batches
 from pegel.protocol.record_batch.decode import decode_batch
 from pegel.protocol.record_batch.encode import encode_batch
 from pegel_bench.load.access import access, of_librdkafka
-from pegel_bench.load.asking import Address, Asker
+from pegel_bench.load.blocking_client import Address, Asker
 from pegel_bench.load.control import Control
 from pegel_bench.load.spec import LoadResult, LoadSpec
 from pegel_bench.load.wire import (

@@ -20,16 +20,16 @@ from collections.abc import Callable
 from itertools import chain
 
 from pegel.errors import PegelError, error_name
-from pegel_bench.load.asking import Address, Asker
-from pegel_bench.load.checking import check
+from pegel_bench.load.blocking_client import Address, Asker
 from pegel_bench.load.control import Control
 from pegel_bench.load.latencies import Latencies
 from pegel_bench.load.ledger import Ledger
 from pegel_bench.load.link import Link
-from pegel_bench.load.refused import Attempt, Refused
+from pegel_bench.load.rejected_requests import Attempt, Refused
 from pegel_bench.load.replication import await_replicas
-from pegel_bench.load.selecting import exact_selector
+from pegel_bench.load.selector import exact_selector
 from pegel_bench.load.spec import LoadResult, LoadSpec
+from pegel_bench.load.verification import check
 from pegel_bench.load.wire import (
     Prepared,
     answer_offset,

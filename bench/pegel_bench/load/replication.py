@@ -6,7 +6,7 @@ import time
 from collections.abc import Callable, Mapping
 
 from pegel.errors import PegelError
-from pegel_bench.load.asking import Asker
+from pegel_bench.load.blocking_client import Asker
 
 _SHORTEST_PAUSE = 0.001
 # As a share of the time waited so far: each request costs processor time on the brokers, which is

@@ -30,7 +30,7 @@ def _load(spec: LoadSpec, control: Control) -> LoadResult:
 
         return transacting.run(spec, control)
     if spec.kind == "groups":
-        from pegel_bench.load import grouping
+        from pegel_bench.load import many_groups as grouping
 
         return grouping.run(spec, control)
     if spec.kind == "rebalance":
@@ -38,7 +38,7 @@ def _load(spec: LoadSpec, control: Control) -> LoadResult:
 
         return rebalancing.run(spec, control)
     if spec.kind == "queue":
-        from pegel_bench.load import sharing
+        from pegel_bench.load import share_group as sharing
 
         return sharing.run(spec, control)
     if spec.kind == "client":

@@ -10,8 +10,8 @@ import pegel
 from pegel_bench.bench import Bench
 from pegel_bench.goals import Against, Goal
 from pegel_bench.load.access import access
-from pegel_bench.load.called.meter import CALL, columns
 from pegel_bench.load.clients import WRITING
+from pegel_bench.load.libraries.meter import CALL, columns
 from pegel_bench.load.spec import LoadSpec, records_in
 from pegel_bench.workloads.consume import fill
 

@@ -16,7 +16,7 @@ from pegel.errors import PegelError
 from pegel.testing import LocalCluster
 from pegel_bench.bench import Bench, to_row
 from pegel_bench.fleet import run_workers, settle
-from pegel_bench.load.asking import Asker
+from pegel_bench.load.blocking_client import Asker
 from pegel_bench.load.spec import LoadSpec
 from pegel_bench.processes import resident_mb, total_cpu_seconds
 from pegel_bench.quiet import NOTE, Quiet

@@ -12,7 +12,7 @@ from pegel.testing import ClusterError, LocalCluster
 from pegel_bench.bench import Bench, to_row
 from pegel_bench.demo.timeline import failover as logged_moments
 from pegel_bench.fleet import run_together
-from pegel_bench.load.asking import Asker
+from pegel_bench.load.blocking_client import Asker
 from pegel_bench.load.spec import LoadSpec
 from pegel_bench.result import Row
 from pegel_bench.targets import Target, check_own

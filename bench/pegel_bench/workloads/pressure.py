@@ -12,8 +12,8 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
 from pegel_bench.bench import TOPIC_PREFIX, Bench
-from pegel_bench.load.changing import Changes
 from pegel_bench.load.spec import LoadSpec
+from pegel_bench.load.topic_churn import Changes
 from pegel_bench.processes import signals_held
 from pegel_bench.result import Row
 from pegel_bench.targets import Target
@@ -64,7 +64,7 @@ def pressed(folder: str, programs: int) -> Iterator[None]:
         for _ in range(programs):
             with signals_held():
                 process = subprocess.Popen(
-                    [sys.executable, "-m", "pegel_bench.load.pressing", folder],
+                    [sys.executable, "-m", "pegel_bench.load.disk_pressure", folder],
                     stdin=subprocess.PIPE,
                     stdout=subprocess.PIPE,
                     start_new_session=True,

@@ -13,7 +13,7 @@ from collections.abc import Sequence
 
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
-from pegel.protocol.fast import produced
+from pegel.protocol.fast_produce import produced
 from pegel.protocol.messages.produce import (
     BatchIndexAndErrorMessage,
     LeaderIdAndEpoch,

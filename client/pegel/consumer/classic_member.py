@@ -8,11 +8,11 @@ from collections.abc import Sequence
 from contextlib import suppress
 
 from pegel.cluster.coordinator import Coordinator
+from pegel.consumer.classic_heartbeats import Identity, Pulse, leave_request
 from pegel.consumer.group_protocol import NO_GENERATION
-from pegel.consumer.heart import Identity, Pulse, leave_request
 from pegel.consumer.member import Surroundings
+from pegel.consumer.member_steps import CommonStep
 from pegel.consumer.membership import Balance, GroupOptions, Join, Membership, Sync
-from pegel.consumer.steps import CommonStep
 from pegel.consumer.topics import TopicWatch
 from pegel.errors import CommitFailedError, PegelError
 from pegel.protocol.errors import ErrorCode

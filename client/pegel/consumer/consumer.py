@@ -13,12 +13,12 @@ from pegel.cluster.coordinator import Coordinator
 from pegel.cluster.keep_alive import Hearts
 from pegel.cluster.list_offsets import EARLIEST, LATEST, find_offsets
 from pegel.config import ConsumerOptions
-from pegel.consumer.arrived import Arrived
+from pegel.consumer.classic_heartbeats import Identity
 from pegel.consumer.cursor import Loop
 from pegel.consumer.deserialized import DeserializedBatch, Deserializers
+from pegel.consumer.fetch_buffer import Arrived
 from pegel.consumer.fetcher import Fetcher
 from pegel.consumer.group import GroupSession, Hooks, set_positions
-from pegel.consumer.heart import Identity
 from pegel.consumer.in_transaction import InTransaction
 from pegel.consumer.offsets import commit_offsets, fetch_offsets, next_offsets
 from pegel.consumer.positions import find_partitions

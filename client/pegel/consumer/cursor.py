@@ -7,7 +7,7 @@ from collections.abc import Awaitable, Callable, Iterator
 from typing import Any
 
 from pegel.consumer.subscription import UNKNOWN, PartitionState
-from pegel.protocol.native import Forwarded
+from pegel.protocol.mypyc_support import Forwarded
 from pegel.protocol.record_batch.fields import Fields
 from pegel.types import TopicPartition
 

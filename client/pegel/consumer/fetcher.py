@@ -16,9 +16,9 @@ from pegel.cluster.cluster import Cluster
 from pegel.cluster.list_offsets import EARLIEST, LATEST
 from pegel.cluster.network.pool import FETCH, Endpoint
 from pegel.config import ConsumerOptions
-from pegel.consumer.fetched import Fetched
+from pegel.consumer.completed_fetch import Fetched
+from pegel.consumer.fetch_session import FetchSession, Wanted
 from pegel.consumer.positions import Positions
-from pegel.consumer.session import FetchSession, Wanted
 from pegel.consumer.subscription import PartitionState, Subscription
 from pegel.errors import (
     AuthenticationError,

@@ -22,10 +22,11 @@ from pegel.cluster.keep_alive import Hearts
 from pegel.cluster.list_offsets import EARLIEST, LATEST
 from pegel.cluster.network.backoff import Backoff
 from pegel.config import ConsumerOptions
+from pegel.consumer.classic_heartbeats import Attendance
 from pegel.consumer.classic_member import ClassicMember
 from pegel.consumer.group_protocol import NO_GENERATION
-from pegel.consumer.heart import Attendance
 from pegel.consumer.member import Member, Surroundings
+from pegel.consumer.member_steps import Core, Fail, Revoke, Take, UseClassic, Wait
 from pegel.consumer.modern_heartbeats import fits
 from pegel.consumer.modern_member import ModernMember
 from pegel.consumer.offsets import (
@@ -37,7 +38,6 @@ from pegel.consumer.offsets import (
     not_deleted,
 )
 from pegel.consumer.progress import Progress
-from pegel.consumer.steps import Core, Fail, Revoke, Take, UseClassic, Wait
 from pegel.consumer.subscription import UNKNOWN, PartitionState, Subscription
 from pegel.consumer.topics import Topics
 from pegel.errors import CommitFailedError, NoOffsetError, PegelError, in_words

@@ -8,8 +8,8 @@ from typing import Any, Generic
 
 from pegel.cluster.client_info import ClientInfo
 from pegel.cluster.coordinator import Coordinator
+from pegel.consumer.classic_heartbeats import Identity
 from pegel.consumer.consumer import Consumer
-from pegel.consumer.heart import Identity
 from pegel.consumer.progress import Progress
 from pegel.consumer.subscription import Subscription
 from pegel.types import CommittedOffset, ConsumerBatch, ConsumerRecord, K, TopicPartition, V

@@ -10,8 +10,8 @@ from pegel.cluster.cluster import Cluster
 from pegel.cluster.coordinator import Coordinator
 from pegel.cluster.keep_alive import Hearts
 from pegel.config import ConsumerOptions
-from pegel.consumer.heart import Attendance, Identity
-from pegel.consumer.steps import CommonStep, Core, UseClassic
+from pegel.consumer.classic_heartbeats import Attendance, Identity
+from pegel.consumer.member_steps import CommonStep, Core, UseClassic
 from pegel.consumer.topics import Topics
 from pegel.errors import CommitFailedError
 

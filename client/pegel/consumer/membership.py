@@ -28,7 +28,7 @@ from pegel.consumer.group_protocol import (
     encode_assignment,
     encode_subscription,
 )
-from pegel.consumer.steps import (
+from pegel.consumer.member_steps import (
     CommonStep,
     Counts,
     Fail,

@@ -13,7 +13,7 @@ from contextlib import suppress
 from dataclasses import dataclass
 
 from pegel.cluster.coordinator import Coordinator
-from pegel.consumer.heart import Attendance
+from pegel.consumer.classic_heartbeats import Attendance
 from pegel.errors import PegelError
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.codec import max_request_elements

@@ -7,9 +7,10 @@ import logging
 import uuid
 from contextlib import suppress
 
+from pegel.consumer.classic_heartbeats import Identity
 from pegel.consumer.group_protocol import NO_GENERATION
-from pegel.consumer.heart import Identity
 from pegel.consumer.member import Surroundings
+from pegel.consumer.member_steps import CommonStep, Take, UseClassic
 from pegel.consumer.modern_heartbeats import (
     Answer,
     Heartbeats,
@@ -19,7 +20,6 @@ from pegel.consumer.modern_heartbeats import (
     fits,
 )
 from pegel.consumer.modern_membership import Find, ModernMembership
-from pegel.consumer.steps import CommonStep, Take, UseClassic
 from pegel.errors import ClosedError, CommitFailedError, GroupError, PegelError
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.consumer_group_heartbeat import (

@@ -13,7 +13,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
 from pegel.consumer.group_protocol import NO_GENERATION
-from pegel.consumer.steps import (
+from pegel.consumer.member_steps import (
     CommonStep,
     Counts,
     Fail,

@@ -10,7 +10,7 @@ from contextlib import asynccontextmanager, suppress
 from pegel.cluster.coordinator import Coordinator
 from pegel.cluster.metadata import Metadata
 from pegel.cluster.request_splitting import in_portions
-from pegel.consumer.heart import Identity
+from pegel.consumer.classic_heartbeats import Identity
 from pegel.errors import CommitFailedError, PegelError, broker_error, to_error_code
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.offset_commit import (

@@ -11,8 +11,8 @@ import logging
 from collections.abc import Iterator, Mapping
 from typing import Any, NamedTuple
 
+from pegel.consumer.completed_fetch import columns_from
 from pegel.consumer.cursor import Cursor, Reader, nowhere
-from pegel.consumer.fetched import columns_from
 from pegel.consumer.subscription import UNKNOWN, PartitionState, Subscription
 from pegel.errors import ConcurrentReadError
 from pegel.runtime.caller import calling_task, calling_thread

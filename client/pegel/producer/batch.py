@@ -14,8 +14,8 @@ from pegel.errors import RequestTimeoutError
 from pegel.producer.headers import frozen
 from pegel.producer.idempotence import NO_IDENTITY, NO_SEQUENCE, SEQUENCES, ProducerIdentity
 from pegel.producer.losses import Loss
-from pegel.producer.padding import fit, put_at
-from pegel.protocol.native import Forwarded, mypyc_attr
+from pegel.producer.sparse_columns import fit, put_at
+from pegel.protocol.mypyc_support import Forwarded, mypyc_attr
 from pegel.protocol.record_batch import Codec, encode_batch
 from pegel.protocol.record_batch.encode import Headers
 from pegel.runtime.plurals import span

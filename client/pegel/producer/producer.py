@@ -21,6 +21,7 @@ from pegel.consumer.consumer import Consumer
 from pegel.errors import ClosedError, PegelError, RequestTimeoutError, TransactionError
 from pegel.producer import unclosed
 from pegel.producer.accumulator import Memory
+from pegel.producer.appender import AT_ONCE, Place, Placer, SerializedRecord, pause_before
 from pegel.producer.batch import (
     Delivery,
     ManyDelivery,
@@ -42,7 +43,6 @@ from pegel.producer.checks import (
 )
 from pegel.producer.columns import Columns
 from pegel.producer.lookups import Lookups
-from pegel.producer.placing import AT_ONCE, Place, Placer, SerializedRecord, pause_before
 from pegel.producer.row import Row
 from pegel.producer.sender import Sender
 from pegel.producer.serializers import Serializers

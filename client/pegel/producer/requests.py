@@ -25,7 +25,7 @@ from pegel.producer.batch import ProducerBatch
 from pegel.producer.idempotence import NO_SEQUENCE, ProducerIdentity
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
-from pegel.protocol.fast import ProduceTemplate, produce_template
+from pegel.protocol.fast_produce import ProduceTemplate, produce_template
 from pegel.protocol.messages.init_producer_id import InitProducerIdRequest, InitProducerIdResponse
 from pegel.protocol.messages.produce import (
     PartitionProduceData,

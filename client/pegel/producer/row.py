@@ -19,8 +19,8 @@ from pegel.producer.checks import check_timestamps, record_sizes
 from pegel.producer.columns import Columns
 from pegel.producer.headers import frozen
 from pegel.producer.losses import Loss
-from pegel.producer.padding import fit, put_at
-from pegel.protocol.native import Forwarded
+from pegel.producer.sparse_columns import fit, put_at
+from pegel.protocol.mypyc_support import Forwarded
 from pegel.types import Headers, RecordMetadata
 
 

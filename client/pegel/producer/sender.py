@@ -30,7 +30,6 @@ from pegel.producer.accumulator import Memory, PartitionQueue
 from pegel.producer.batch import BatchResult, ProducerBatch
 from pegel.producer.idempotence import NO_SEQUENCE, ProducerIdentity, SequenceState
 from pegel.producer.losses import Losses
-from pegel.producer.offers import Offers
 from pegel.producer.partitioner import key_partitioner
 from pegel.producer.requests import (
     THROTTLED_FROM,
@@ -42,6 +41,7 @@ from pegel.producer.requests import (
     expired,
     verdict,
 )
+from pegel.producer.reservations import Offers
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.produce import (
     NodeEndpoint,

@@ -11,8 +11,8 @@ from pegel.cluster.cluster import Cluster
 from pegel.cluster.coordinator import Coordinator, Kind
 from pegel.cluster.request_splitting import in_portions
 from pegel.config import ProducerOptions
+from pegel.consumer.classic_heartbeats import Identity
 from pegel.consumer.consumer import Consumer
-from pegel.consumer.heart import Identity
 from pegel.consumer.in_transaction import InTransaction
 from pegel.consumer.offsets import check_commit, commit_error
 from pegel.errors import PegelError, TransactionAbortedError, UnsupportedVersionError

@@ -19,18 +19,18 @@ from typing import NamedTuple, TypeVar, cast
 from pegel.protocol.api_keys import APIS, ApiKey
 from pegel.protocol.compiler import MAX_TAGGED_FIELDS, struct_codec
 from pegel.protocol.errors import ProtocolError
-from pegel.protocol.fast import (
-    decode_produce,
-    decode_produce_response,
-    encode_produce,
-    encode_produce_response,
-)
 from pegel.protocol.fast_fetch import (
     FETCH_FROM,
     decode_fetch,
     decode_fetch_response,
     encode_fetch,
     encode_fetch_response,
+)
+from pegel.protocol.fast_produce import (
+    decode_produce,
+    decode_produce_response,
+    encode_produce,
+    encode_produce_response,
 )
 from pegel.protocol.messages import REQUESTS
 from pegel.protocol.messages.fetch import FetchRequest, FetchResponse

@@ -23,8 +23,8 @@ from pegel.producer.producer import Producer
 from pegel.producer.row import Row
 from pegel.runtime.clock import RealClock
 from pegel.runtime.plurals import span
-from pegel.sync.handed import handed
 from pegel.sync.open_rows import OpenRows
+from pegel.sync.pending_record import handed
 from pegel.sync.portal import Caller, Pending, Portal
 from pegel.types import Headers, ProducerRecord, RecordMetadata
 

@@ -6,10 +6,10 @@ import threading
 from collections.abc import Callable
 from typing import Any
 
-from pegel.producer.offers import plain_size
+from pegel.producer.reservations import plain_size
 from pegel.producer.row import Row
 from pegel.protocol.record_batch.fields import IS_COMPILED
-from pegel.sync.handed import handed
+from pegel.sync.pending_record import handed
 from pegel.sync.portal import Caller
 
 

@@ -11,8 +11,8 @@ import pytest
 
 from dev.support.fake_broker import FakeCluster
 from pegel.testing.atomicity import Outcome
-from pegel_bench.chaos import copying as module
-from pegel_bench.chaos.copying import Copying, transactional_id
+from pegel_bench.chaos import transactional_copy as module
+from pegel_bench.chaos.transactional_copy import Copying, transactional_id
 
 
 def test_each_producer_has_its_own_transactional_id() -> None:
@@ -69,7 +69,7 @@ def test_abandoned_transactions_end() -> None:
 def test_a_second_ctrl_c_leaves_no_process_behind() -> None:
     """It comes while the first one ends the clients, so some of them go on."""
     program = """
-from pegel_bench.chaos.copying import Copying
+from pegel_bench.chaos.transactional_copy import Copying
 copying = Copying("127.0.0.1:1", "t", 1, "0")
 copying.start()
 while not copying.ledger.transactions:

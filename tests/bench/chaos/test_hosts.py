@@ -13,9 +13,9 @@ from click.testing import CliRunner
 
 from pegel_bench.chaos.campaign import Campaign, Options
 from pegel_bench.chaos.cli import chaos
+from pegel_bench.chaos.health_promise import Span
 from pegel_bench.chaos.host_faults import HOST_FAULTS
 from pegel_bench.chaos.lan import why_not
-from pegel_bench.chaos.promise import Span
 from pegel_bench.chaos.recovery import Busy, Recovery, longest_wait
 
 

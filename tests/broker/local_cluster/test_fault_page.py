@@ -27,7 +27,7 @@ from pegel_broker.local_cluster.supervisor import Child, Supervisor
 from pegel_broker.membership.removed_brokers_file import LastKnown, write_departures
 from pegel_broker.node.isolation import IS_POSSIBLE, SeverableNetwork
 from pegel_broker.node.run import real_world
-from pegel_tools.addons.page.news import tell
+from pegel_tools.addons.page.event_summaries import tell
 
 
 def _changed(at_ms: int, old: int, new: int, topic: str = "try-it") -> ClusterEvent:

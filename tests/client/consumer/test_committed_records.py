@@ -7,7 +7,7 @@ import random
 
 import pytest
 
-from pegel.consumer.fetched import Fetched
+from pegel.consumer.completed_fetch import Fetched
 from pegel.consumer.subscription import Subscription
 from pegel.protocol.messages.fetch import AbortedTransaction
 from pegel.protocol.record_batch import read_header

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from dev.support.broker_session import HandClock
+from pegel.consumer.classic_heartbeats import Attendance
 from pegel.consumer.cursor import Reader
-from pegel.consumer.heart import Attendance
 from pegel.consumer.progress import Progress
 from pegel.consumer.subscription import Subscription
 from pegel.protocol.record_batch import decode_batch, encode_batch

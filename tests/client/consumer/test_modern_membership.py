@@ -8,8 +8,8 @@ import uuid
 import pytest
 
 from pegel.consumer.group_protocol import NO_GENERATION
+from pegel.consumer.member_steps import Fail, Revoke, Take, UseClassic, Wait
 from pegel.consumer.modern_membership import Find, ModernMembership
-from pegel.consumer.steps import Fail, Revoke, Take, UseClassic, Wait
 from pegel.errors import GroupError
 from pegel.protocol.errors import ErrorCode
 from pegel.types import TopicPartition

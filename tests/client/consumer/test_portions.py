@@ -11,7 +11,7 @@ from dev.support.node import NodeUnderTest, run
 from pegel import AsyncClient, TopicPartition
 from pegel.cluster import request_splitting
 from pegel.cluster.request_splitting import AT_ONCE, in_portions
-from pegel.consumer import session
+from pegel.consumer import fetch_session as session
 from pegel.producer import sender
 from pegel.protocol import codec
 

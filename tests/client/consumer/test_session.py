@@ -6,8 +6,8 @@ import uuid
 
 import pytest
 
-from pegel.consumer import session as module
-from pegel.consumer.session import FetchSession, Wanted
+from pegel.consumer import fetch_session as module
+from pegel.consumer.fetch_session import FetchSession, Wanted
 from pegel.types import TopicPartition
 
 A, B = TopicPartition("a", 0), TopicPartition("b", 3)

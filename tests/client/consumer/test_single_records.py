@@ -14,7 +14,7 @@ from dev.support.fake_broker import FakeCluster
 from dev.support.seeds import quick_first
 from pegel import AsyncClient, ConsumerRecord
 from pegel.consumer.cursor import Cursor
-from pegel.protocol.native import Forwarded
+from pegel.protocol.mypyc_support import Forwarded
 from pegel.protocol.record_batch import encode_batch
 from pegel.types import record_maker
 from tests.client.consumer.test_small_batches import T0, state_at

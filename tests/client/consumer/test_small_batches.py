@@ -10,8 +10,8 @@ import pytest
 from dev.support.fake_broker import FakeCluster
 from dev.support.seeds import quick_first
 from pegel import AsyncClient
-from pegel.consumer.fetched import Fetched
-from pegel.consumer.pace import Pace
+from pegel.consumer.batch_sizing import Pace
+from pegel.consumer.completed_fetch import Fetched
 from pegel.consumer.subscription import Subscription
 from pegel.protocol.record_batch import Codec, CorruptBatchError, encode_batch, read_header
 from pegel.protocol.record_batch.batch import HEADER_SIZE, set_log_append_time, write_header

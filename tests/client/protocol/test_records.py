@@ -14,7 +14,7 @@ from pegel.protocol.codec import (
     read_request_header,
 )
 from pegel.protocol.compiler import struct_codec
-from pegel.protocol.fast import (
+from pegel.protocol.fast_produce import (
     decode_produce,
     decode_produce_response,
     encode_produce,

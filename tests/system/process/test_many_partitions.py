@@ -9,7 +9,7 @@ import pytest
 import pegel
 from dev.support.processes import PATIENT, WAIT
 from pegel.testing import LocalCluster
-from pegel_bench.load.asking import Asker
+from pegel_bench.load.blocking_client import Asker
 
 PARTITIONS = 600
 

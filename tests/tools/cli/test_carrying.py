@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import time
 
-from pegel_tools.cli.carrying import pace_text
+from pegel_tools.cli.move_progress import pace_text
 
 NOON = time.mktime((2026, 3, 1, 12, 0, 0, 0, 0, -1))
 

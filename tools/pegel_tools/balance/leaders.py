@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import deque
 
 from pegel.runtime.plurals import counted
-from pegel_tools.balance.placing import Placing
+from pegel_tools.balance.placement import Placing
 
 # Maximum number of searches for chains of exchanges; each may examine every partition.
 CHAINS_MAX = 2_000

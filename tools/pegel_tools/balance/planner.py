@@ -30,7 +30,7 @@ from pegel_tools.balance.model import (
     PlanError,
     shares,
 )
-from pegel_tools.balance.placing import Placing
+from pegel_tools.balance.placement import Placing
 
 # Exchanges to consider for each broker with too many bytes; planning must take only seconds.
 EXCHANGES_PER_BROKER_MAX = 20

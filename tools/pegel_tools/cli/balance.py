@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 import click
 
 from pegel.runtime.plurals import counted, span
-from pegel_tools.cli.carrying import apply, pace_text
+from pegel_tools.cli.move_progress import apply, pace_text
 from pegel_tools.cli.options import cluster_options, connect, explain, fail, json_option, run
 from pegel_tools.cli.output import echo, highlight, numbers, print_json, print_table
 from pegel_tools.cli.rates import rate_text, size_text

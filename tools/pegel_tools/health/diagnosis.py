@@ -36,7 +36,7 @@ from pegel.runtime.plurals import no_partition
 from pegel.types import TopicPartition
 from pegel_tools.addons.queues.explain import NOT_OFFERED, explain_share_group
 from pegel_tools.copying.settings import FENCING_LOCK, RESTORE_LOCK
-from pegel_tools.health.agreement import Settings
+from pegel_tools.health.config_mismatch import Settings
 from pegel_tools.health.explain import (
     Explanation,
     Obstacle,
@@ -46,18 +46,13 @@ from pegel_tools.health.explain import (
     fence_reasons,
 )
 from pegel_tools.health.explain_group import Finding, explain_group
-from pegel_tools.health.health import (
-    GroupState,
-    is_full,
-    loss_problems,
-    rack_loss_problems,
-)
+from pegel_tools.health.health import GroupState, is_full, loss_problems, rack_loss_problems
 from pegel_tools.health.local_nodes import local_nodes
 from pegel_tools.health.losses import Loss
 from pegel_tools.health.lost_members import NOT_TOLD
 from pegel_tools.health.optional_apis import where_told
 from pegel_tools.health.problem import Health, Problem
-from pegel_tools.health.standstill import find_waiting, read_levels
+from pegel_tools.health.stalled_commits import find_waiting, read_levels
 from pegel_tools.health.verdict import Facts, Verdict, judge
 
 _OFFSETS, _SHARE_STATE = "__consumer_offsets", "__share_group_state"

@@ -19,7 +19,7 @@ from pegel.admin.types import (
     TopicDescription,
 )
 from pegel.runtime.plurals import counted
-from pegel_tools.health.agreement import Settings, settings_problems
+from pegel_tools.health.config_mismatch import Settings, settings_problems
 from pegel_tools.health.health import (
     GroupState,
     clock_problems,

@@ -22,8 +22,8 @@ from pegel.security.credentials import (
 )
 from pegel_broker.config.node_config import NodeConfig
 from pegel_broker.monitoring.http.access import asks_who
-from pegel_tools.addons.page.desk import Desk, NotForYouError
 from pegel_tools.addons.page.guard import Access
+from pegel_tools.addons.page.shared_client import Desk, NotForYouError
 
 USERS_MAX = 16
 _WAYS: dict[str, Callable[[str, str], Credentials]] = {

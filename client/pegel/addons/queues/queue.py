@@ -14,7 +14,7 @@ from types import TracebackType
 
 from pegel.addons.queues.dead_letters import describe_error
 from pegel.addons.queues.job import Job, Outcome
-from pegel.addons.queues.keeper import Held
+from pegel.addons.queues.lock_keeper import Held
 from pegel.addons.queues.loop import AsyncJobIterator, Loop, Progress
 from pegel.addons.queues.supply import Supply
 from pegel.errors import ClosedError, ConcurrentReadError, PegelError

@@ -15,7 +15,7 @@ from contextlib import suppress
 from pegel.addons.queues.configs import begins_at_the_end
 from pegel.addons.queues.dead_letters import DeadLetters
 from pegel.addons.queues.job import Outcome
-from pegel.addons.queues.keeper import Held, Keeper
+from pegel.addons.queues.lock_keeper import Held, Keeper
 from pegel.addons.queues.member import Place, ShareMember
 from pegel.addons.queues.offsets import share_positions
 from pegel.addons.queues.share_session import ShareSession

@@ -23,7 +23,7 @@ from typing import Any, Protocol
 
 from pegel.addons.queues.handler import Failure, Handler
 from pegel.addons.queues.job import Outcome
-from pegel.addons.queues.keeper import Held
+from pegel.addons.queues.lock_keeper import Held
 from pegel.addons.queues.supply import Supply
 from pegel.addons.queues.work_options import WorkOptions
 from pegel.errors import ClosedError, PegelError, TopicNotFoundError

@@ -8,7 +8,7 @@ from collections.abc import Callable, Mapping
 from functools import partial
 from typing import TypeVar
 
-from pegel.cluster.network.strangers import (
+from pegel.cluster.network.other_services import (
     HTTP,
     IS_CONTROLLER,
     IS_HTTP,
@@ -26,7 +26,7 @@ from pegel.errors import (
 from pegel.protocol.api_keys import APIS, ApiKey
 from pegel.protocol.codec import decode_response, encode_request, read_correlation_id
 from pegel.protocol.errors import ErrorCode, ProtocolError
-from pegel.protocol.fast import ProduceTemplate
+from pegel.protocol.fast_produce import ProduceTemplate
 from pegel.protocol.framing import DEFAULT_MAX_FRAME_BYTES, FrameProtocol
 from pegel.protocol.messages import RESPONSES
 from pegel.protocol.messages.api_versions import ApiVersionsRequest, ApiVersionsResponse

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any, Final
 
-from pegel.protocol.native import mypyc_attr
+from pegel.protocol.mypyc_support import mypyc_attr
 
 IS_COMPILED: Final = not __file__.endswith(".py")
 

@@ -9,9 +9,9 @@ from pegel.protocol.api_keys import APIS, ApiKey
 from pegel.protocol.error_responses import refusal
 from pegel.protocol.messages import RESPONSES
 from pegel.protocol.schema import Message
-from pegel.testing.suite.answers import error_named
-from pegel.testing.suite.checked import checked
+from pegel.testing.suite.argument_checks import checked
 from pegel.testing.suite.plan import Deed, Rule
+from pegel.testing.suite.responses import error_named
 
 
 @checked

@@ -19,17 +19,17 @@ from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.schema import Message
 from pegel.runtime.plurals import counted, span
-from pegel.testing.suite.answers import api_named, error_named
+from pegel.testing.suite.argument_checks import checked
 from pegel.testing.suite.causes import ALONE, BY_HAND
-from pegel.testing.suite.checked import checked
 from pegel.testing.suite.control import Request
-from pegel.testing.suite.lane import Link
+from pegel.testing.suite.frame_pipe import Link
 from pegel.testing.suite.leaders import leader_of
 from pegel.testing.suite.members import coordinator_of, expel
 from pegel.testing.suite.names import Names
 from pegel.testing.suite.plan import Deed, Moment, Plan, Rule
 from pegel.testing.suite.programs import Programs
 from pegel.testing.suite.proxy import View
+from pegel.testing.suite.responses import api_named, error_named
 from pegel.testing.suite.retention import let_time_pass
 from pegel.testing.suite.session import CALL_TIMEOUT, Session
 from pegel.testing.suite.shares import accepts

@@ -47,7 +47,6 @@ from pegel.protocol.messages.txn_offset_commit import (
 )
 from pegel.protocol.schema import Buffer, Message
 from pegel.testing.suite import shares
-from pegel.testing.suite.answers import errors_in
 from pegel.testing.suite.events import (
     Acquire,
     Assign,
@@ -70,6 +69,7 @@ from pegel.testing.suite.events import (
     Write,
     headers_in,
 )
+from pegel.testing.suite.responses import errors_in
 
 # Limit for recorded record bytes; after that only offsets are recorded, and the timeline says so.
 NOTED_BYTES_MAX = 64 * 1024 * 1024

@@ -16,19 +16,19 @@ from pegel.protocol.api_keys import APIS
 from pegel.protocol.errors import ErrorCode
 from pegel.runtime.plurals import span
 from pegel.testing.suite import timeline
+from pegel.testing.suite.argument_checks import checked
 from pegel.testing.suite.causes import NOT_DONE, REBALANCES
-from pegel.testing.suite.checked import checked
 from pegel.testing.suite.contents import Contents, committed_contents, logs
 from pegel.testing.suite.data import FILE_MAX, by_partition, records
 from pegel.testing.suite.deliveries import Deliveries
 from pegel.testing.suite.events import Assign, Commit, Exchange, Log, Note, Place
 from pegel.testing.suite.faults import Faults
+from pegel.testing.suite.group_timeout import patience
 from pegel.testing.suite.history import History
 from pegel.testing.suite.leaders import newest_epochs
 from pegel.testing.suite.matrix import CALM, HURTS, told
 from pegel.testing.suite.names import Names
 from pegel.testing.suite.own_errors import is_own
-from pegel.testing.suite.patience import patience
 from pegel.testing.suite.plan import Rule
 from pegel.testing.suite.programs import Service
 from pegel.testing.suite.queues import jobs_left, share_starts

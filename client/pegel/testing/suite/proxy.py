@@ -43,15 +43,15 @@ from pegel.protocol.messages.share_group_heartbeat import ShareGroupHeartbeatReq
 from pegel.protocol.schema import Message
 from pegel.runtime.free_ports import HOST, Ports
 from pegel.runtime.timeouts import end_tasks
-from pegel.testing.suite.answers import is_question, refusal, spoil
 from pegel.testing.suite.control import Request
 from pegel.testing.suite.events import Exchange
-from pegel.testing.suite.gaps import Gaps
-from pegel.testing.suite.lane import Lane, Link
+from pegel.testing.suite.frame_pipe import Lane, Link
 from pegel.testing.suite.logins import Login, Users
 from pegel.testing.suite.names import Names, RefusedError
 from pegel.testing.suite.plan import Deed, Moment, Plan, Rule
 from pegel.testing.suite.rejoins import SOFTWARE, Rejoins
+from pegel.testing.suite.responses import is_question, refusal, spoil
+from pegel.testing.suite.sequence_gaps import Gaps
 from pegel.testing.suite.shares import given_back, refuse_late
 
 _WATCH_INTERVAL = 0.02

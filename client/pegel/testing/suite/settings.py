@@ -10,7 +10,7 @@ from importlib import import_module
 from typing import Any, NamedTuple
 
 from pegel.security.credentials import Scram256
-from pegel.testing.suite.checked import checked
+from pegel.testing.suite.argument_checks import checked
 
 _MECHANISM = Scram256.mechanism
 _PROTOCOL = "SASL_PLAINTEXT"

@@ -11,7 +11,8 @@ import pytest
 from dev.support.fake_apis import HANDLERS
 from dev.support.fake_broker import FakeCluster, Fault
 from pegel import AsyncClient, ClientOptions
-from pegel.addons.queues import keeper, supply
+from pegel.addons.queues import lock_keeper as keeper
+from pegel.addons.queues import supply
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages import describe_share_group_offsets as d

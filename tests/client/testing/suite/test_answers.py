@@ -21,9 +21,9 @@ from pegel.protocol.messages.produce import (
     TopicProduceData,
 )
 from pegel.protocol.record_batch import encode_batch
-from pegel.testing.suite.answers import api_named, error_named, is_question, refusal, spoil
-from pegel.testing.suite.gaps import Gaps
 from pegel.testing.suite.plan import Deed, Plan, Rule
+from pegel.testing.suite.responses import api_named, error_named, is_question, refusal, spoil
+from pegel.testing.suite.sequence_gaps import Gaps
 
 CODE = ErrorCode.NOT_LEADER_OR_FOLLOWER
 

@@ -9,11 +9,11 @@ import pytest
 
 from pegel.protocol.messages.fetch import FetchResponse
 from pegel.protocol.messages.produce import ProduceRequest
-from pegel.testing.suite.answers import error_named
-from pegel.testing.suite.checked import CHECKS
+from pegel.testing.suite.argument_checks import CHECKS
 from pegel.testing.suite.control import Request
 from pegel.testing.suite.faults import Broker, Faults
 from pegel.testing.suite.kafka import Kafka
+from pegel.testing.suite.responses import error_named
 from pegel.testing.suite.settings import ClientSettings
 
 NOBODY: Any = None  # what is refused never reaches the cluster

@@ -1,6 +1,6 @@
 """A mistyped group is told long before the time that a consumer may take."""
 
-from pegel.testing.suite.patience import patience
+from pegel.testing.suite.group_timeout import patience
 
 
 def test_who_never_comes_is_not_waited_for() -> None:

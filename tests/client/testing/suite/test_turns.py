@@ -1,6 +1,6 @@
 """Whose turn it is to use the cluster, and to break it."""
 
-from pegel.testing.suite.turns import Turns
+from pegel.testing.suite.scheduling import Turns
 
 
 def test_many_use_it_and_one_breaks_it_alone() -> None:

@@ -19,7 +19,7 @@ from pegel.client import AsyncClient
 from pegel.cluster.list_offsets import EARLIEST
 from pegel.errors import PegelError, UnsupportedFeatureError, UnsupportedVersionError
 from pegel.types import TopicPartition
-from pegel_tools.addons.page.look import Look
+from pegel_tools.addons.page.poller import Look
 
 
 class _Kafka:

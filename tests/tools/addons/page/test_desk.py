@@ -8,8 +8,8 @@ from typing import cast
 from pegel.client import AsyncClient
 from pegel.metrics.http_types import HttpRequest
 from pegel.metrics.site import Asked
-from pegel_tools.addons.page.desk import Desk
 from pegel_tools.addons.page.guard import Access
+from pegel_tools.addons.page.shared_client import Desk
 
 
 class _Writing:

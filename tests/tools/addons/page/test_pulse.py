@@ -6,7 +6,7 @@ from dataclasses import replace
 
 from pegel.admin.types import PartitionLag
 from pegel.types import CommittedOffset
-from pegel_tools.addons.page.pulse import Majority, Rebalances, Replication
+from pegel_tools.addons.page.stalls import Majority, Rebalances, Replication
 from pegel_tools.addons.page.view import BrokerSeen, Row, View
 from pegel_tools.health.health import GroupState
 from tests.tools.health.test_losses import NOW, quorum, voter

@@ -14,7 +14,7 @@ from pegel.admin.types import (
     TopicDescription,
 )
 from pegel.types import TopicPartition
-from pegel_tools.addons.page.news import tell
+from pegel_tools.addons.page.event_summaries import tell
 from pegel_tools.addons.page.view import (
     View,
     difference,

@@ -8,7 +8,7 @@ import pytest
 
 from pegel.protocol.record_batch import Codec, encode_batch
 from pegel.types import ConsumerBatch
-from pegel_tools.addons.page.wanted import Sifted, Wanted
+from pegel_tools.addons.page.search_filter import Sifted, Wanted
 
 
 def _batch(first: int, *values: bytes, key: bytes = b"k", codec: Codec = Codec.LZ4) -> bytes:

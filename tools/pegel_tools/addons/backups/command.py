@@ -13,8 +13,8 @@ import click
 
 from pegel.runtime.plurals import counted
 from pegel_tools.addons.backups.salvage_report import report_salvaged
-from pegel_tools.cli.carrying import pace_text
 from pegel_tools.cli.group import Group
+from pegel_tools.cli.move_progress import pace_text
 from pegel_tools.cli.options import (
     cluster_options,
     connect,

@@ -23,8 +23,8 @@ from pegel.errors import (
     UnsupportedVersionError,
 )
 from pegel.runtime import Clock
-from pegel_tools.addons.page.look import Look
-from pegel_tools.addons.page.pulse import Majority, Rebalances, Replication
+from pegel_tools.addons.page.poller import Look
+from pegel_tools.addons.page.stalls import Majority, Rebalances, Replication
 from pegel_tools.addons.page.view import View
 from pegel_tools.health.diagnosis import (
     held_back,

@@ -24,8 +24,8 @@ from pegel.metrics.site import Reader
 from pegel.runtime import Clock
 from pegel.runtime.timeouts import end_tasks
 from pegel_tools.addons.page.checks import Checks
-from pegel_tools.addons.page.look import Look
-from pegel_tools.addons.page.news import News, tell
+from pegel_tools.addons.page.event_summaries import News, tell
+from pegel_tools.addons.page.poller import Look
 from pegel_tools.addons.page.view import View, difference, document
 
 _log = logging.getLogger("pegel.page")

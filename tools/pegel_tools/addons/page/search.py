@@ -22,7 +22,7 @@ from pegel.protocol.record_batch.compression import Buffer
 from pegel.types import ConsumerBatch, ConsumerRecord, TopicPartition
 from pegel_tools.addons.page.browse import Cursor, Found, age
 from pegel_tools.addons.page.contents import parts_of
-from pegel_tools.addons.page.wanted import Sifted, Wanted
+from pegel_tools.addons.page.search_filter import Sifted, Wanted
 
 # Seconds of one request, and for a partition that does not respond.
 SECONDS, _TIMEOUT = 1.5, 10.0

@@ -9,9 +9,9 @@ from pegel.client import AsyncClient
 from pegel.metrics.http import HttpServer, text_page
 from pegel.runtime import Clock, DiskQueue, Network
 from pegel_tools.addons.page.answers import answers
-from pegel_tools.addons.page.desk import Desk
 from pegel_tools.addons.page.guard import Access
 from pegel_tools.addons.page.live import Live
+from pegel_tools.addons.page.shared_client import Desk
 from pegel_tools.addons.page.site import PageSite
 
 

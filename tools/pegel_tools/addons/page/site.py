@@ -10,10 +10,10 @@ from pegel.metrics.http_types import HttpRequest, Page, json_page
 from pegel.metrics.site import Asked, Stream
 from pegel_tools.addons.page.answers import Answer
 from pegel_tools.addons.page.arguments import ArgumentError, Arguments
-from pegel_tools.addons.page.desk import Clients, NotForYouError
 from pegel_tools.addons.page.files import Files
 from pegel_tools.addons.page.guard import Access, refusal
 from pegel_tools.addons.page.live import VIEWERS_MAX, Live
+from pegel_tools.addons.page.shared_client import Clients, NotForYouError
 
 ROOT = "/page/"
 _API = f"{ROOT}api/"

@@ -30,9 +30,9 @@ from pegel_controller.config import value_now
 from pegel_controller.metadata import MetadataImage
 from pegel_tools.addons.page.answers import Answer, answers
 from pegel_tools.addons.page.arguments import ArgumentError, Arguments
-from pegel_tools.addons.page.desk import Desk
 from pegel_tools.addons.page.guard import Access
 from pegel_tools.addons.page.live import Live
+from pegel_tools.addons.page.shared_client import Desk
 from pegel_tools.addons.page.site import PageSite
 
 _log = logging.getLogger("pegel.page")

@@ -6,7 +6,7 @@ from collections.abc import Iterable, Sequence
 from typing import TypedDict
 
 from pegel.admin.events import BROKER_FENCED, PARTITION_CHANGED
-from pegel_tools.addons.page.news import INTERNAL, News
+from pegel_tools.addons.page.event_summaries import INTERNAL, News
 
 
 class Step(TypedDict):

@@ -20,7 +20,7 @@ from pegel.protocol.messages.share_group_heartbeat import (
     ShareGroupHeartbeatResponse,
 )
 from pegel.protocol.schema import Message
-from pegel_bench.load.asking import Address, Asker
+from pegel_bench.load.blocking_client import Address, Asker
 from pegel_bench.load.control import Control
 from pegel_bench.load.latencies import Latencies
 from pegel_bench.load.link import Link

@@ -31,11 +31,11 @@ from pegel.protocol.messages.offset_fetch import (
 )
 from pegel.protocol.messages.sync_group import SyncGroupRequest, SyncGroupRequestAssignment
 from pegel.protocol.schema import Message
-from pegel_bench.load.asking import Address, Asker
+from pegel_bench.load.blocking_client import Address, Asker
 from pegel_bench.load.control import Control
 from pegel_bench.load.latencies import Latencies
 from pegel_bench.load.link import Link
-from pegel_bench.load.selecting import exact_selector
+from pegel_bench.load.selector import exact_selector
 from pegel_bench.load.spec import LoadResult, LoadSpec
 from pegel_bench.load.wire import CLIENT_ID, is_retriable
 from pegel_bench.processes import total_cpu_seconds

@@ -8,7 +8,7 @@ from typing import Any
 
 from pegel.errors import PegelError
 from pegel_bench.load.access import of_librdkafka
-from pegel_bench.load.called.meter import CALL, WAIT, Meter, Tasks
+from pegel_bench.load.libraries.meter import CALL, WAIT, Meter, Tasks
 from pegel_bench.load.spec import LoadSpec
 
 

@@ -13,8 +13,8 @@ from typing import Any
 from pegel.producer.accumulator import Memory
 from pegel.producer.batch import RECORD_OVERHEAD, Delivery, ProducerBatch, tell
 from pegel.producer.headers import frozen, usual_size
-from pegel.producer.padding import put_at
 from pegel.producer.partitioner import KeyPartitioner
+from pegel.producer.sparse_columns import put_at
 
 # Small enough that others can spare the memory for one iteration: for a batch, and for all batches.
 _LEAST_BYTES = 2 * 1024

@@ -1,4 +1,4 @@
-"""``python -m pegel_bench.load.pressing FOLDER``: writes and syncs continuously.
+"""``python -m pegel_bench.load.disk_pressure FOLDER``: writes and syncs continuously.
 
 Simulates a database or a build on the same disk. It exits, and removes its file, when its standard
 input is closed.

@@ -1,6 +1,6 @@
 """The process that runs a test suite's shared cluster for as long as test processes use it.
 
-``python -m pegel.testing.suite.keeper KEY SOCKET BROKERS VERSION [NAME=VALUE …]``; started by
+``python -m pegel.testing.suite.cluster_server KEY SOCKET BROKERS VERSION [NAME=VALUE …]``; started by
 ``home``. Without a version of Apache Kafka, the brokers are Pegel's. It forks immediately to detach
 from its parent. Each JSON line that it receives is answered with another.
 """
@@ -23,7 +23,7 @@ from typing import Any, Protocol
 from pegel.testing.breakable import BreakableCluster
 from pegel.testing.cluster import ClusterError
 from pegel.testing.suite.home import Home
-from pegel.testing.suite.turns import Turns
+from pegel.testing.suite.scheduling import Turns
 
 # How long a healed broker may take to catch up.
 _CATCH_UP_TIMEOUT = 20.0

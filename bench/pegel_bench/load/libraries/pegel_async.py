@@ -9,8 +9,8 @@ from typing import Any
 
 import pegel
 from pegel_bench.load.access import access
-from pegel_bench.load.called.meter import CALL, Meter, Tasks
-from pegel_bench.load.called.standstill import Standstill
+from pegel_bench.load.libraries.loop_lag import Standstill
+from pegel_bench.load.libraries.meter import CALL, Meter, Tasks
 from pegel_bench.load.spec import LoadSpec
 
 _Work = Callable[[LoadSpec, Meter], Coroutine[Any, Any, None]]

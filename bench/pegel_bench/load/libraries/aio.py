@@ -8,8 +8,8 @@ from typing import Any
 
 from pegel.errors import PegelError
 from pegel_bench.load.access import access
-from pegel_bench.load.called.meter import CALL, WAIT, Meter, Tasks
-from pegel_bench.load.called.pegel_async import in_loop
+from pegel_bench.load.libraries.meter import CALL, WAIT, Meter, Tasks
+from pegel_bench.load.libraries.pegel_async import in_loop
 from pegel_bench.load.spec import LoadSpec
 
 

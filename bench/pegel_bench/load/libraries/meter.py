@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterator, Sequence
 from itertools import cycle, islice
 
 from pegel_bench.demo.corpus import standard_library
-from pegel_bench.load.called.standstill import Standstill
+from pegel_bench.load.libraries.loop_lag import Standstill
 from pegel_bench.load.spec import LoadResult, LoadSpec
 
 # Records written or read by one call, if it takes many.

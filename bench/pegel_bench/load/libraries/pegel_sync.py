@@ -8,7 +8,7 @@ from typing import Any
 
 import pegel
 from pegel_bench.load.access import access
-from pegel_bench.load.called.meter import CALL, Meter, Tasks
+from pegel_bench.load.libraries.meter import CALL, Meter, Tasks
 from pegel_bench.load.spec import LoadSpec
 
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from pegel_bench.load.asking import Asker
+from pegel_bench.load.blocking_client import Asker
 from pegel_bench.load.control import Control
 from pegel_bench.load.ledger import Ledger, verify
 from pegel_bench.load.spec import LoadResult, LoadSpec

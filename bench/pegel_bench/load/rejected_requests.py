@@ -12,7 +12,7 @@ from collections.abc import Iterator
 from concurrent.futures import Future, ThreadPoolExecutor
 
 from pegel.errors import PegelError
-from pegel_bench.load.asking import Address, Asker
+from pegel_bench.load.blocking_client import Address, Asker
 from pegel_bench.load.spec import LoadSpec
 from pegel_bench.load.wire import Prepared
 

@@ -9,9 +9,9 @@ from __future__ import annotations
 from collections import deque
 from typing import NamedTuple
 
-from pegel.consumer.fetched import Fetched
+from pegel.consumer.batch_sizing import Pace
+from pegel.consumer.completed_fetch import Fetched
 from pegel.consumer.fetcher import Fetcher
-from pegel.consumer.pace import Pace
 from pegel.consumer.subscription import PartitionState
 from pegel.errors import CorruptResponseError
 from pegel.metrics.clients import ConsumerStats
