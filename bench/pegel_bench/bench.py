@@ -19,7 +19,7 @@ from pegel_bench.environment import environment
 from pegel_bench.fleet import Interrupt, run_workers
 from pegel_bench.kafka import KafkaCluster
 from pegel_bench.load.access import access
-from pegel_bench.load.blocking_client import Asker
+from pegel_bench.load.blocking_client import BlockingClient
 from pegel_bench.load.latencies import curve_ms, merge, percentiles_ms
 from pegel_bench.load.spec import LoadResult, LoadSpec
 from pegel_bench.result import Report, Row
@@ -143,7 +143,7 @@ class Bench:
 
         administer(target, create)
         try:
-            asker = Asker(target.bootstrap)
+            asker = BlockingClient(target.bootstrap)
             asker.leaders(name, partitions, _ADMIN_TIMEOUT + partitions * _FOR_EACH_PARTITION)
             asker.close()
             yield name

@@ -23,7 +23,7 @@ from pegel.errors import PegelError
 from pegel.runtime.free_ports import Ports
 from pegel.runtime.tether import Tether
 from pegel.testing import ClusterError
-from pegel_bench.load.blocking_client import Asker
+from pegel_bench.load.blocking_client import BlockingClient
 from pegel_bench.processes import run_to_end, signals_held
 
 VERSION = "4.3.0"
@@ -259,7 +259,7 @@ class KafkaCluster:
             time.sleep(0.02)
 
     def _knows_all(self, node: KafkaNode) -> bool:
-        asker = Asker(node.client, timeout=1.0 if self._authority is None else 5.0)
+        asker = BlockingClient(node.client, timeout=1.0 if self._authority is None else 5.0)
         try:
             return asker.broker_count() >= self._count
         except (OSError, PegelError):

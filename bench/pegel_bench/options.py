@@ -383,11 +383,11 @@ def _plan(shared: dict[str, Any]) -> Any:
 
 def _replication(shared: dict[str, Any], found: list[Any]) -> tuple[int, int]:
     """As requested, or what every target supports. Raises PegelError: unreachable."""
-    from pegel_bench.load.blocking_client import Asker
+    from pegel_bench.load.blocking_client import BlockingClient
 
     brokers = []
     for target in found:
-        asker = Asker(target.bootstrap, timeout=5.0)
+        asker = BlockingClient(target.bootstrap, timeout=5.0)
         brokers.append(asker.broker_count())
         asker.close()
     replication = shared["replication"] or min(3, *brokers)

@@ -15,7 +15,7 @@ from pegel.runtime.version import current_version
 from pegel.testing import ClusterError, LocalCluster
 from pegel_bench.kafka import VERSION as KAFKA_VERSION
 from pegel_bench.kafka import KafkaCluster
-from pegel_bench.load.blocking_client import Asker
+from pegel_bench.load.blocking_client import BlockingClient
 from pegel_bench.load.encryption import authority, encrypt_all
 
 Say = Callable[[str], None]
@@ -170,7 +170,7 @@ def _compared(text: str, plan: Plan, stack: contextlib.ExitStack, say: Say) -> T
 
 def _given(name: str, bootstrap: str) -> Target:
     """An existing cluster; if it does not respond, the measurement will report that."""
-    asker = Asker(bootstrap, _ASK_TIMEOUT)
+    asker = BlockingClient(bootstrap, _ASK_TIMEOUT)
     try:
         software = asker.software()
     except PegelError:

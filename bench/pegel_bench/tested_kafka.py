@@ -12,7 +12,7 @@ from typing import NoReturn
 from pegel.errors import PegelError
 from pegel.testing import ClusterError
 from pegel_bench.kafka import KafkaCluster
-from pegel_bench.load.blocking_client import Asker
+from pegel_bench.load.blocking_client import BlockingClient
 
 _HEAP = "512m"
 # A killed leader is replaced when its session expires: by default, after nine seconds.
@@ -34,7 +34,7 @@ class TestedKafka(KafkaCluster):
     def is_whole(self) -> bool:
         """Whether every replica has caught up with its leader, according to each broker."""
         for node in self.nodes.values():
-            asker = Asker(node.client, timeout=2.0)
+            asker = BlockingClient(node.client, timeout=2.0)
             try:
                 if asker.broker_count() < len(self.nodes) or not asker.all_in_sync():
                     return False

@@ -10,7 +10,7 @@ from pegel_bench.result import Report, Row, Summary, figure_summary, ratio
 
 
 @dataclass(frozen=True, slots=True)
-class Verdict:
+class GoalVerdict:
     """A goal and the measured value; ``found`` is None if the run has no rows for it."""
 
     goal: Goal
@@ -26,9 +26,9 @@ class Verdict:
         return self.found.median >= self.goal.bound
 
 
-def judge(report: Report) -> list[Verdict]:
+def judge(report: Report) -> list[GoalVerdict]:
     """Check each goal with the first target's figures; the second target is used for comparison."""
-    return [Verdict(goal, _found(goal, report)) for goal in report.goals]
+    return [GoalVerdict(goal, _found(goal, report)) for goal in report.goals]
 
 
 def _found(goal: Goal, report: Report) -> Summary | None:

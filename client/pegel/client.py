@@ -27,13 +27,13 @@ from pegel.addons.queues.handler import Handler
 from pegel.addons.queues.job import Job
 from pegel.addons.queues.queue import Queue
 from pegel.addons.queues.start import begin_with_oldest, warn_of_skipped_jobs
-from pegel.addons.queues.supply import Supply
+from pegel.addons.queues.supply import JobSupply
 from pegel.addons.queues.work_options import WorkOptions
 from pegel.addons.queues.worker import StopEvent, Worker
 from pegel.admin.admin import Admin
 from pegel.cluster.client_info import ClientInfo
 from pegel.cluster.cluster import Cluster
-from pegel.cluster.keep_alive import Heart, Hearts, HeartThread
+from pegel.cluster.keep_alive import HeartbeatRunner, HeartbeatTasks, HeartbeatThread
 from pegel.cluster.outage import Outage
 from pegel.config import (
     DEFAULT_ASSIGNORS,
@@ -52,7 +52,7 @@ from pegel.config import (
 )
 from pegel.consumer.consumer import Consumer
 from pegel.consumer.deserialized import Deserializers
-from pegel.consumer.group import Hook, Hooks
+from pegel.consumer.group import Hook, RebalanceCallbacks
 from pegel.consumer.interceptors import ConsumerInterceptor, InterceptedConsumer
 from pegel.consumer.topics import parse_topics
 from pegel.errors import ClosedError, PegelError
@@ -116,7 +116,7 @@ class AsyncClient:
     ) -> None:
         self._bootstrap = parse_bootstrap(bootstrap)
         self._owns_network = network is None
-        self._hearts: Hearts | None = None
+        self._heartbeat_runner: HeartbeatRunner | None = None
         self._cluster = Cluster(
             self._bootstrap,
             network=network or RealNetwork(),
@@ -175,8 +175,8 @@ class AsyncClient:
         self._closed = True
         async with AsyncExitStack() as last_first:
             last_first.push_async_callback(self._cluster.close)
-            if self._hearts is not None:
-                last_first.push_async_callback(self._hearts.close)
+            if self._heartbeat_runner is not None:
+                last_first.push_async_callback(self._heartbeat_runner.close)
             last_first.push_async_callback(self._turns.close)
             closing = [reader.close() for reader in list(self._readers)]
             closing += [queue.close_with_client() for queue in list(self._queues)]
@@ -377,7 +377,7 @@ class AsyncClient:
         ]:
             if hook is not None and not callable(hook):
                 raise TypeError(f"{what} is a function of a list of partitions, not {hook!r}")
-        hooks = Hooks(on_assigned, on_revoked, on_lost)
+        hooks = RebalanceCallbacks(on_assigned, on_revoked, on_lost)
         hearts = self._member_hearts() if group is not None and topics else None
         deserializers = Deserializers(key_deserializer, value_deserializer)
         if interceptors:
@@ -512,7 +512,7 @@ class AsyncClient:
         group: str,
         dead_letters: str | None,
         find_last_delivery: Callable[[], Awaitable[int]],
-    ) -> Supply:
+    ) -> JobSupply:
         for name in topics if dead_letters is None else (*topics, dead_letters):
             check_topic_name(name)
             if name.startswith("^"):
@@ -527,7 +527,7 @@ class AsyncClient:
             # A job may fit into its own topic only because it was compressed.
             options = ProducerOptions(compression="zstd")
             letters = DeadLetters(dead_letters, group, partial(Producer, self._cluster, options))
-        return Supply(
+        return JobSupply(
             self._cluster,
             topics,
             group,
@@ -579,15 +579,15 @@ class AsyncClient:
             check_number("timeout", timeout)
         return Contest(kind, name, ttl, timeout)
 
-    def _member_hearts(self) -> Hearts:
-        if self._hearts is None:
+    def _member_hearts(self) -> HeartbeatRunner:
+        if self._heartbeat_runner is None:
             in_thread = self._cluster.options.heartbeat_thread and self._owns_network
-            self._hearts = (
-                HeartThread(self._new_cluster, self._cluster.random)
+            self._heartbeat_runner = (
+                HeartbeatThread(self._new_cluster, self._cluster.random)
                 if in_thread
-                else Heart(self._cluster)
+                else HeartbeatTasks(self._cluster)
             )
-        return self._hearts
+        return self._heartbeat_runner
 
     def _new_cluster(self, rng: random.Random) -> Cluster:
         """Connections and metadata for another event loop."""

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any, TypeVar
 import pytest
 
 if TYPE_CHECKING:
-    from pegel.testing.suite.home import Wanted
+    from pegel.testing.suite.home import ClusterSpec
     from pegel.testing.suite.kafka import Kafka
     from pegel.testing.suite.session import Session
 
@@ -67,7 +67,7 @@ def _session(config: pytest.Config, owner: str = "") -> Session:
     if owner not in sessions:
         _import_as_usual(config)
         from pegel.errors import PegelError
-        from pegel.testing.suite.home import SharedClusterError, Wanted
+        from pegel.testing.suite.home import ClusterSpec, SharedClusterError
         from pegel.testing.suite.session import Session
 
         version = _option(config, "version")
@@ -75,7 +75,7 @@ def _session(config: pytest.Config, owner: str = "") -> Session:
             _say(config, f"waiting for Apache Kafka {version}, which may take minutes to start …")
         try:
             sessions[owner] = Session(
-                _wanted(config, Wanted, owner), _option(config, "bootstrap"), pytest.skip
+                _wanted(config, ClusterSpec, owner), _option(config, "bootstrap"), pytest.skip
             )
         except (SharedClusterError, PegelError, ValueError) as error:
             sessions[owner] = f"there is no cluster for the fixture kafka: {error}"
@@ -95,7 +95,7 @@ def _say(config: pytest.Config, text: str) -> None:
             terminal.flush()
 
 
-def _wanted(config: pytest.Config, make: type[Wanted], owner: str) -> Wanted:
+def _wanted(config: pytest.Config, make: type[ClusterSpec], owner: str) -> ClusterSpec:
     settings = {}
     for line in config.getini("kafka_settings"):
         name, equals, value = line.partition("=")

@@ -7,7 +7,7 @@ from dataclasses import dataclass, field, fields
 from typing import TYPE_CHECKING, Any, Generic, NamedTuple, SupportsIndex, cast
 
 from pegel.protocol.record_batch import RecordColumns
-from pegel.protocol.record_batch.fields import Fields, Maker
+from pegel.protocol.record_batch.fields import RecordFactory, RecordFields
 
 Headers = Sequence[tuple[str, bytes | None]]
 
@@ -122,12 +122,12 @@ class SendResult:
 
 
 @dataclass(frozen=True)
-class ConsumerRecord(Fields, Generic[K, V]):
+class ConsumerRecord(RecordFields, Generic[K, V]):
     """One record; ``timestamp`` in milliseconds since the epoch."""
 
     __slots__ = ()
 
-    # Without ``field``, the attributes of a compiled ``Fields`` would be taken for defaults.
+    # Without ``field``, the attributes of a compiled ``RecordFields`` would be taken for defaults.
     topic: str = field()
     partition: int = field()
     offset: int = field()
@@ -137,7 +137,8 @@ class ConsumerRecord(Fields, Generic[K, V]):
     headers: tuple[tuple[str, bytes | None], ...] = field()
 
     def __reduce_ex__(self, protocol: SupportsIndex) -> Any:
-        return super().__reduce_ex__(2)  # older protocols would copy a compiled ``Fields`` itself
+        # Older protocols would copy a compiled ``RecordFields`` itself.
+        return super().__reduce_ex__(2)
 
     def __getstate__(self) -> list[Any]:
         return [getattr(self, each.name) for each in fields(self)]
@@ -156,9 +157,9 @@ class _OpenRecord(ConsumerRecord[Any, Any]):
     __delattr__ = object.__delattr__
 
 
-def record_maker(topic: str, partition: int) -> Maker:
+def record_factory(topic: str, partition: int) -> RecordFactory:
     """What makes the ``ConsumerRecord``s of a partition."""
-    return Maker(ConsumerRecord, _OpenRecord, topic, partition)
+    return RecordFactory(ConsumerRecord, _OpenRecord, topic, partition)
 
 
 class ConsumerBatch(Generic[K, V]):
@@ -207,7 +208,7 @@ class ConsumerBatch(Generic[K, V]):
         return self._records(self.columns.keys, self.columns.values)
 
     def _records(self, keys: Iterable[Any], values: Iterable[Any]) -> Iterator[Any]:
-        make, columns = record_maker(self.topic, self.partition).make, self.columns
+        make, columns = record_factory(self.topic, self.partition).make, self.columns
         return map(make, columns.offsets, columns.timestamps, keys, values, columns.headers)
 
     def __repr__(self) -> str:

@@ -10,7 +10,7 @@ import pytest
 from dev.support.node import NodeUnderTest, run
 from pegel.errors import ConnectionFailedError
 from pegel_bench.load import access
-from pegel_bench.load.blocking_client import Asker
+from pegel_bench.load.blocking_client import BlockingClient
 
 USER = {"user": "alice", "password": "secret"}
 
@@ -27,7 +27,7 @@ def test_plain_sockets_authenticate() -> None:
 
         def ask(**chosen: str) -> int:
             access.log_in_all(USER | chosen)
-            asker = Asker(f"{host}:{port}")
+            asker = BlockingClient(f"{host}:{port}")
             try:
                 return asker.broker_count()
             finally:

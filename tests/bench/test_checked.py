@@ -14,7 +14,7 @@ from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.list_offsets import ListOffsetsRequest, ListOffsetsResponse
 from pegel.protocol.schema import Message
 from pegel_bench.load import raw_produce
-from pegel_bench.load.blocking_client import Asker
+from pegel_bench.load.blocking_client import BlockingClient
 from pegel_bench.load.consuming import Meter
 from pegel_bench.load.control import Control
 from pegel_bench.load.replication import await_replicas
@@ -196,12 +196,12 @@ def test_with_acks_1_cpu_time_counts_until_the_replicas_are_complete(
 
 
 def test_replicas_are_awaited_across_leader_changes_but_not_for_ever() -> None:
-    def wait(asker: Asker, longest_wait: float) -> int:
+    def wait(asker: BlockingClient, longest_wait: float) -> int:
         return await_replicas(asker, "t", {0: 7}, longest_wait)[1]
 
     async def body(cluster: FakeCluster) -> None:
         partition = cluster.add_topic("t").partitions[0]
-        asker = Asker(cluster.bootstrap)
+        asker = BlockingClient(cluster.bootstrap)
         assert await asyncio.to_thread(wait, asker, 0.01) == 7
         partition.log_end_offset = 7
         cluster.script(ApiKey.LIST_OFFSETS, ErrorCode.NOT_LEADER_OR_FOLLOWER)

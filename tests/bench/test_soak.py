@@ -15,9 +15,9 @@ from pegel.testing import ClusterError
 from pegel_bench.soak import report
 from pegel_bench.soak.cli import soak
 from pegel_bench.soak.load import COPIES, JOBS, LOG, STATE, Load
-from pegel_bench.soak.run import GROWTH, Life, Options, Outcome, Soak
+from pegel_bench.soak.run import GROWTH, NodeRun, Options, Soak, SoakResult
 from pegel_bench.soak.streams import (
-    TOLD,
+    SHOWN_MAX,
     Copies,
     Findings,
     Follower,
@@ -112,7 +112,7 @@ def test_only_the_first_of_many_violations_are_kept() -> None:
     findings = Findings()
     for number in range(1000):
         findings.add(str(number))
-    assert (findings.count, len(findings.lines), findings.lines[0]) == (1000, TOLD, "0")
+    assert (findings.count, len(findings.lines), findings.lines[0]) == (1000, SHOWN_MAX, "0")
 
 
 def test_steady_growth_is_detected_and_peaks_and_warm_up_are_ignored() -> None:
@@ -129,8 +129,8 @@ def test_steady_growth_is_detected_and_peaks_and_warm_up_are_ignored() -> None:
 
 
 def test_growth_is_reported_with_its_node_and_fails_the_run() -> None:
-    outcome = Outcome(Options(warm_up=0.0))
-    life = Life(2, pid=1)
+    outcome = SoakResult(Options(warm_up=0.0))
+    life = NodeRun(2, pid=1)
     life.samples["open_files"] += [Sample(t, 40.0 + t) for t in range(300)]
     outcome.lives.append(life)
     assert outcome.findings == ["grows: node 2 had 90 open files, and 290 200 s later"]
@@ -138,8 +138,8 @@ def test_growth_is_reported_with_its_node_and_fails_the_run() -> None:
 
 def test_a_log_below_its_retention_size_may_grow() -> None:
     """At 100 records per second, 32 MiB per partition take half an hour."""
-    outcome = Outcome(Options(rate=100, log_mib=32))
-    life = Life(1, pid=1)
+    outcome = SoakResult(Options(rate=100, log_mib=32))
+    life = NodeRun(1, pid=1)
     life.samples["disk_mb"] += [Sample(t, min(t, 2000) / 20) for t in range(3600)]
     outcome.lives.append(life)
     assert not outcome.findings
@@ -150,7 +150,7 @@ def test_a_log_below_its_retention_size_may_grow() -> None:
 def test_a_run_ended_by_a_node_failure_reports_all_violations(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    def run(soak: Soak) -> Outcome:
+    def run(soak: Soak) -> SoakResult:
         soak.outcome.counts.findings.add("ended by itself: node 1")
         soak.outcome.kept = "/where"
         raise ClusterError("node 1 ended by itself")
@@ -163,7 +163,7 @@ def test_a_run_ended_by_a_node_failure_reports_all_violations(
 
 def test_the_summary_does_not_contradict_the_violations() -> None:
     """Nor does it say that everything was read if the run was interrupted."""
-    outcome = Outcome(Options())
+    outcome = SoakResult(Options())
     outcome.counts.findings.add("went back: partition 0, 2 to 1")
     assert "in order" not in report.summary(outcome)
 

@@ -13,13 +13,13 @@ from typing import Any
 import pytest
 
 import pegel
-from pegel.addons.queues.job import Outcome
+from pegel.addons.queues.job import AcknowledgeType
 from pegel.errors import ConnectionFailedError, RequestTimeoutError
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages import share_acknowledge as a
 from pegel.protocol.messages import share_fetch as f
-from pegel_bench.chaos import share_group as sharing
-from pegel_bench.load.workers import LIMIT, Standing, Workers
+from pegel_bench.chaos import share_group
+from pegel_bench.load.workers import LIMIT, GroupPosition, Workers
 
 TOPIC_ID = uuid.UUID(int=1)
 PLACE = ("t", 0)
@@ -67,7 +67,7 @@ class Brokers:
 
     def accept(self, first: int, last: int, error: int = 0) -> None:
         said = a.AcknowledgementBatch(
-            first_offset=first, last_offset=last, acknowledge_types=[Outcome.ACCEPT]
+            first_offset=first, last_offset=last, acknowledge_types=[AcknowledgeType.ACCEPT]
         )
         part = a.AcknowledgePartition(partition_index=0, acknowledgement_batches=[said])
         topic = a.AcknowledgeTopic(topic_id=TOPIC_ID, partitions=[part])
@@ -81,7 +81,7 @@ class Brokers:
     def accept_and_fetch(self, first: int, last: int) -> None:
         """The response comes when there are other jobs."""
         said = f.AcknowledgementBatch(
-            first_offset=first, last_offset=last, acknowledge_types=[Outcome.ACCEPT]
+            first_offset=first, last_offset=last, acknowledge_types=[AcknowledgeType.ACCEPT]
         )
         part = f.FetchPartition(partition_index=0, acknowledgement_batches=[said])
         topic = f.FetchTopic(topic_id=TOPIC_ID, partitions=[part])
@@ -89,7 +89,7 @@ class Brokers:
 
     def judge(self, start: int, epoch: int = 0) -> list[str]:
         """``start``: everything before this offset is done, say the brokers."""
-        standing = Standing(time.monotonic(), {PLACE: 10}, {PLACE: start}, {PLACE: epoch})
+        standing = GroupPosition(time.monotonic(), {PLACE: 10}, {PLACE: start}, {PLACE: epoch})
         return [line.partition(":")[0] for line in self.workers.judge(standing, {PLACE: LOG})]
 
 
@@ -177,12 +177,12 @@ def test_a_worker_that_fails_is_told_even_if_others_do_the_jobs(
         async def work(self) -> None:
             raise KeyError("a bug in the client")
 
-        async def standing(self) -> Standing:
-            return Standing(0.0, {PLACE: 10}, {PLACE: 10}, {PLACE: 0})
+        async def standing(self) -> GroupPosition:
+            return GroupPosition(0.0, {PLACE: 10}, {PLACE: 10}, {PLACE: 0})
 
-    monkeypatch.setattr(sharing, "Workers", Failing)
+    monkeypatch.setattr(share_group, "Workers", Failing)
     monkeypatch.setattr(pegel, "AsyncClient", lambda *_, **_options: contextlib.nullcontext())
-    round_of_jobs = sharing.Sharing("", "t", 1, "seed")
+    round_of_jobs = share_group.ShareGroupLoad("", "t", 1, "seed")
     round_of_jobs.start()
     assert round_of_jobs.stop()
     assert round_of_jobs.failed == "KeyError: 'a bug in the client'"

@@ -20,9 +20,9 @@ from pegel.testing import LocalCluster
 from pegel_bench.aged import history as names
 from pegel_bench.aged.history import Batch, History
 from pegel_bench.aged.waiting import until
-from pegel_bench.chaos.transactional_copy import Copying
+from pegel_bench.chaos.transactional_copy import TransactionalCopy
 from pegel_bench.kafka import KafkaCluster
-from pegel_bench.load.blocking_client import Asker
+from pegel_bench.load.blocking_client import BlockingClient
 
 Cluster = LocalCluster | KafkaCluster
 # A topic without a history, and with the transactions and groups of `pegel chaos`.
@@ -57,13 +57,13 @@ class Built:
 def create_topics(cluster: Cluster) -> None:
     """Raises PegelError, ClusterError."""
     safe = {"min.insync.replicas": 2}
-    asker = Asker(cluster.bootstrap)
+    asker = BlockingClient(cluster.bootstrap)
     with pegel.Client(cluster.bootstrap) as client:
         for name, partitions in (
             (names.EVENTS, names.EVENT_PARTITIONS),
             (names.WATCHED, names.WATCHED_PARTITIONS),
             (YOUNG, YOUNG_PARTITIONS),
-            (Copying.target_of(YOUNG), YOUNG_PARTITIONS),
+            (TransactionalCopy.target_of(YOUNG), YOUNG_PARTITIONS),
         ):
             client.create_topic(
                 name, partitions=partitions, replication=3, config=safe, timeout=_TIMEOUT

@@ -16,7 +16,7 @@ from pegel.protocol.record_batch.batch import iter_batches
 from pegel.protocol.record_batch.decode import decode_batch
 from pegel_bench.aged import history as names
 from pegel_bench.aged.history import History
-from pegel_bench.load.blocking_client import Asker
+from pegel_bench.load.blocking_client import BlockingClient
 
 _READ_WAIT = 60.0
 _FETCH_BYTES = 8 << 20
@@ -25,7 +25,7 @@ _OFFSET_FETCH_VERSION = 5
 _SAMPLE = 97
 
 
-def committed_offset(asker: Asker, group: str, topic: str) -> int:
+def committed_offset(asker: BlockingClient, group: str, topic: str) -> int:
     """The group's offset for partition 0, or -1; without retries. Raises OSError, PegelError."""
     address = asker.coordinators([group], 0.0)[group]
     wanted = OffsetFetchRequestTopic(name=topic, partition_indexes=[0])
@@ -36,7 +36,7 @@ def committed_offset(asker: Asker, group: str, topic: str) -> int:
     return response.topics[0].partitions[0].committed_offset
 
 
-def idle_offsets(asker: Asker, history: History) -> dict[int, int]:
+def idle_offsets(asker: BlockingClient, history: History) -> dict[int, int]:
     """The committed offsets of some idle groups, by their number. Raises OSError, PegelError."""
     return {
         number: committed_offset(asker, names.idle_group(number), names.WATCHED)
@@ -75,7 +75,7 @@ def check_times(client: pegel.Client, history: History) -> Iterator[str]:
             yield f"lookup by time: {names.EVENTS}-{partition} gives offset {found} of {end}"
 
 
-def check_table(asker: Asker, history: History) -> Iterator[str]:
+def check_table(asker: BlockingClient, history: History) -> Iterator[str]:
     """Compaction has left one record for each key, the newest."""
     offset = records = 0
     while offset < history.keys + history.updates:

@@ -14,7 +14,7 @@ from pegel.errors import PegelError
 from pegel.protocol.messages.api_versions import ApiVersionsRequest, ApiVersionsResponse
 from pegel_bench.aged.building import Cluster
 from pegel_bench.aged.waiting import TIMEOUT
-from pegel_bench.load.blocking_client import Asker
+from pegel_bench.load.blocking_client import BlockingClient
 from pegel_bench.processes import resident_mb
 
 _PROBE_PAUSE = 0.02
@@ -64,7 +64,7 @@ class NodeGauge:
 
     def _run(self) -> None:
         (address,) = parse_bootstrap(self._node.client)
-        with contextlib.closing(Asker(self._node.client, TIMEOUT)) as asker:
+        with contextlib.closing(BlockingClient(self._node.client, TIMEOUT)) as asker:
             answered_by = 0
             while not self._ends.wait(_PROBE_PAUSE):
                 pid = self._node.pid

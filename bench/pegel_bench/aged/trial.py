@@ -22,8 +22,8 @@ from pegel_bench.aged.history import History
 from pegel_bench.aged.waiting import until
 from pegel_bench.chaos.campaign import ACKNOWLEDGED_BEFORE, gaps
 from pegel_bench.chaos.load import Load
-from pegel_bench.chaos.transactional_copy import Copying
-from pegel_bench.load.blocking_client import Asker
+from pegel_bench.chaos.transactional_copy import TransactionalCopy
+from pegel_bench.load.blocking_client import BlockingClient
 
 LEADER_KILLED, COORDINATOR_KILLED, ALL_KILLED = "leader killed", "coordinator killed", "all killed"
 # The default of log.cleaner.dedupe.buffer.size.
@@ -92,14 +92,14 @@ class Trial:
         self._cluster, self._history, self._built = cluster, history, built
         self._compaction, self._empty_start, self._say = compaction, empty_start, say
         self._result = Result(built.history_bytes, built.table_bytes)
-        self._asker = Asker(cluster.bootstrap)
+        self._asker = BlockingClient(cluster.bootstrap)
         self._client = pegel.Client(cluster.bootstrap)
         self._gauges = {node_id: NodeGauge(cluster, node_id) for node_id in cluster.nodes}
         self._loads = [
             Load(cluster.bootstrap, names.EVENTS, names.EVENT_PARTITIONS, "0", _CALM, history.ends),
             Load(cluster.bootstrap, YOUNG, YOUNG_PARTITIONS, "0", _CALM),
         ]
-        self._copying = Copying(cluster.bootstrap, YOUNG, YOUNG_PARTITIONS, "0", _REST)
+        self._copying = TransactionalCopy(cluster.bootstrap, YOUNG, YOUNG_PARTITIONS, "0", _REST)
         self._events_seen = 0
 
     def run(self) -> Result:

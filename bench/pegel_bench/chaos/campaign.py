@@ -19,14 +19,14 @@ from pegel.protocol.errors import ErrorCode
 from pegel.testing import ClusterError
 from pegel.testing.proxied import ProxiedCluster
 from pegel_bench.chaos.background import Background
-from pegel_bench.chaos.faults import FAULTS, Happening, Scene
+from pegel_bench.chaos.faults import FAULTS, InjectedFault, Scene
 from pegel_bench.chaos.host_faults import HOST_FAULTS
 from pegel_bench.chaos.hosts import HostsCluster
 from pegel_bench.chaos.load import Load
 from pegel_bench.chaos.recovery import Busy, Recovery, lost_aside
 from pegel_bench.chaos.scene import Cluster, Fault
-from pegel_bench.chaos.share_group import Sharing
-from pegel_bench.chaos.transactional_copy import Copying
+from pegel_bench.chaos.share_group import ShareGroupLoad
+from pegel_bench.chaos.transactional_copy import TransactionalCopy
 from pegel_bench.chaos.wakeups import missed_wakeups
 from pegel_bench.load.access import access, log_in_all
 from pegel_bench.load.encryption import encrypt_all
@@ -139,7 +139,7 @@ class Round:
 
     number: int
     began: float
-    faults: list[Happening] = field(default_factory=list)
+    faults: list[InjectedFault] = field(default_factory=list)
     elections: list[Election] = field(default_factory=list)
     gaps: list[Gap] = field(default_factory=list)
     # The longest gap of any partition since the first fault.
@@ -163,7 +163,7 @@ class Round:
 
 
 @dataclass(slots=True)
-class Outcome:
+class CampaignResult:
     options: Options
     rounds: list[Round] = field(default_factory=list)
     skipped: dict[str, str] = field(default_factory=dict)
@@ -184,7 +184,7 @@ class Campaign:
         self._options = options
         self._say = say
         self._status = status
-        self.outcome = Outcome(options)
+        self.outcome = CampaignResult(options)
         self._busy = Busy()
         faults = self._faults = options.catalogue
         wanted = options.faults or sorted(faults)
@@ -192,7 +192,7 @@ class Campaign:
         self.outcome.skipped = {n: faults[n].missing for n in wanted if faults[n].missing}
         self._events_seen = 0  # the latest cluster event that a round has processed
 
-    def run(self) -> Outcome:
+    def run(self) -> CampaignResult:
         """Run all rounds, up to the first finding unless told to keep going.
 
         Stopping there leaves the cluster for inspection. Otherwise the next round uses a new
@@ -268,10 +268,14 @@ class Campaign:
         calm, rest = (CALM_ON_HOSTS, REST_ON_HOSTS) if self._options.hosts else (1.0, 0.0)
         load = Load(cluster.bootstrap, topic, self._options.partitions, f"{number}", calm)
         load.history.deletes_old = self._options.deletes_old
-        copying = Copying(cluster.bootstrap, topic, self._options.partitions, f"{number}", rest)
+        copying = TransactionalCopy(
+            cluster.bootstrap, topic, self._options.partitions, f"{number}", rest
+        )
         sharing = None
         if not release:  # earlier releases have no share groups
-            sharing = Sharing(cluster.bootstrap, topic, self._options.partitions, f"{number}")
+            sharing = ShareGroupLoad(
+                cluster.bootstrap, topic, self._options.partitions, f"{number}"
+            )
             sharing.start()
         load.start()
         copying.start()
@@ -300,7 +304,7 @@ class Campaign:
             for name in names:
                 fault = self._faults[name]
                 self._status(f"round {number}: {fault.what.lower()}")
-                scene.happened.append(Happening(name, fault.what, time.time()))
+                scene.happened.append(InjectedFault(name, fault.what, time.time()))
                 fault.act(scene)
                 scene.happened[-1].ended = time.time()
         except (ClusterError, OSError, PegelError) as error:
@@ -338,7 +342,7 @@ class Campaign:
         options = self._options
         config = {"min.insync.replicas": str(options.min_insync)} | dict(options.topic_config)
         async with pegel.AsyncClient(bootstrap, **access()) as client:
-            for name in (topic, Copying.target_of(topic)):
+            for name in (topic, TransactionalCopy.target_of(topic)):
                 await client.create_topic(
                     name,
                     partitions=options.partitions,
@@ -413,7 +417,7 @@ class Campaign:
         with contextlib.suppress(PegelError):
             one.elections = asyncio.run(self._elections(cluster.bootstrap, topic))
 
-    def _judge_transactions(self, copying: Copying, one: Round) -> None:
+    def _judge_transactions(self, copying: TransactionalCopy, one: Round) -> None:
         """Check the transactions, once nothing more is written to the topic that they read."""
         self._status(f"round {one.number}: waiting until everything is copied")
         if not _finished(copying, "a client with transactions", one):
@@ -424,7 +428,7 @@ class Campaign:
             one.findings.append(f"unreadable: {error}")
         one.transactions = copying.committed
 
-    def _judge_jobs(self, sharing: Sharing, load: Load, one: Round) -> None:
+    def _judge_jobs(self, sharing: ShareGroupLoad, load: Load, one: Round) -> None:
         """Check the share group, once the load's verdict has read its topic."""
         self._status(f"round {one.number}: waiting until all jobs are done")
         if not _finished(sharing, "a worker of the share group", one):

@@ -10,9 +10,9 @@ import time
 
 from pegel.testing.network import OUTSIDE, Kind
 from pegel_bench.chaos import disks
-from pegel_bench.chaos.scene import FAULTS, Happening, Scene, fault
+from pegel_bench.chaos.scene import FAULTS, InjectedFault, Scene, fault
 
-__all__ = ["FAULTS", "Happening", "Scene", "disks"]
+__all__ = ["FAULTS", "InjectedFault", "Scene", "disks"]
 
 # -- processes
 

@@ -6,8 +6,8 @@ from collections.abc import Sequence
 from html import escape
 from math import ceil, floor, log10
 
-from pegel_bench.chaos.campaign import Outcome, Round
-from pegel_bench.chaos.report import TOLD, by_fault, summary, table, told
+from pegel_bench.chaos.campaign import CampaignResult, Round
+from pegel_bench.chaos.report import SHOWN_MAX, by_fault, summary, table, told
 
 WIDTH = 960
 _LEFT, _RIGHT = 190, 20
@@ -37,7 +37,7 @@ svg .dot{fill:var(--dot);fill-opacity:.55}svg .middle{stroke:var(--ink);stroke-w
 """
 
 
-def page(outcome: Outcome) -> str:
+def page(outcome: CampaignResult) -> str:
     """The whole document."""
     options = outcome.options
     verdict = (
@@ -60,7 +60,7 @@ def page(outcome: Outcome) -> str:
         body += [
             f'<li class="bad">round {one.number} ({escape(one.name)}): {escape(text)}</li>'
             for one in outcome.rounds
-            for text in told(one.findings, TOLD)
+            for text in told(one.findings, SHOWN_MAX)
         ]
         body.append("</ul>")
         repeat = options.repeat(outcome.findings[0][0].number)

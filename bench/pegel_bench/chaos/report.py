@@ -7,11 +7,11 @@ from dataclasses import dataclass
 from statistics import median
 from typing import Any
 
-from pegel_bench.chaos.campaign import Outcome, Round
+from pegel_bench.chaos.campaign import CampaignResult, Round
 
 KINDS = ("lost", "doubled", "reordered")
 # How many findings of a kind are listed per round: for people, and for machines.
-TOLD, KEPT = 5, 100
+SHOWN_MAX, KEPT = 5, 100
 
 
 @dataclass(frozen=True, slots=True)
@@ -43,7 +43,7 @@ def _line(name: str, rounds: Sequence[Round]) -> Line:
     return Line(name, len(rounds), elections, times[0], median(times), p90, times[-1])
 
 
-def count(outcome: Outcome, kind: str) -> int:
+def count(outcome: CampaignResult, kind: str) -> int:
     return sum(text.startswith(f"{kind}: ") for _, text in outcome.findings)
 
 
@@ -60,7 +60,7 @@ def told(findings: Sequence[str], most: int) -> list[str]:
     return lines
 
 
-def summary(outcome: Outcome) -> str:
+def summary(outcome: CampaignResult) -> str:
     """One line of figures."""
     rounds = outcome.rounds
     sent, acknowledged = sum(r.sent for r in rounds), sum(r.acknowledged for r in rounds)
@@ -75,7 +75,7 @@ def summary(outcome: Outcome) -> str:
     )
 
 
-def table(outcome: Outcome) -> list[list[str]]:
+def table(outcome: CampaignResult) -> list[list[str]]:
     """Headings and rows: the unavailability of the most affected partition."""
     rows = [["fault", "rounds", "elections", "min ms", "median ms", "p90 ms", "max ms"]]
     for line in by_fault(outcome.rounds):
@@ -84,7 +84,7 @@ def table(outcome: Outcome) -> list[list[str]]:
     return rows
 
 
-def words(outcome: Outcome) -> list[str]:
+def words(outcome: CampaignResult) -> list[str]:
     """The text printed at the end."""
     rows = table(outcome)
     widths = [max(len(row[i]) for row in rows) for i in range(len(rows[0]))]
@@ -101,7 +101,9 @@ def words(outcome: Outcome) -> list[str]:
             gave_up[name] = gave_up.get(name, 0) + number
     lines += [f"{n} records were given up: {name}" for name, n in sorted(gave_up.items())]
     for one in outcome.rounds:
-        lines += [f"round {one.number} ({one.name}): {text}" for text in told(one.findings, TOLD)]
+        lines += [
+            f"round {one.number} ({one.name}): {text}" for text in told(one.findings, SHOWN_MAX)
+        ]
     if outcome.findings:
         worst = outcome.findings[0][0]
         lines += [
@@ -113,7 +115,7 @@ def words(outcome: Outcome) -> list[str]:
     return lines
 
 
-def document(outcome: Outcome) -> dict[str, Any]:
+def document(outcome: CampaignResult) -> dict[str, Any]:
     """All results, for machines."""
     options = outcome.options
     return {

@@ -18,7 +18,7 @@ Cluster = ProxiedCluster | HostsCluster
 
 
 @dataclass(slots=True)
-class Happening:
+class InjectedFault:
     """One fault that was injected; times of ``time.time``."""
 
     name: str
@@ -34,7 +34,7 @@ class Scene:
     cluster: Cluster
     topic: str
     random: Random
-    happened: list[Happening] = field(default_factory=list)
+    happened: list[InjectedFault] = field(default_factory=list)
     # Topics created during the faults, with the records acknowledged in them.
     aside: dict[str, list[bytes]] = field(default_factory=dict)
     # Periods in which writes had to continue.
@@ -94,7 +94,7 @@ class Scene:
     def now(self, text: str) -> None:
         """Mark the actual start of the fault."""
         name = self.happened[-1].name
-        self.happened[-1] = Happening(name, text, time.time())
+        self.happened[-1] = InjectedFault(name, text, time.time())
 
     def wait(self, low: float, high: float) -> None:
         time.sleep(self.between(low, high))

@@ -12,14 +12,14 @@ from pegel.errors import PegelError
 from pegel.testing.delivery import Place
 from pegel_bench.chaos.background import Background
 from pegel_bench.load.access import access
-from pegel_bench.load.workers import Standing, Workers, stop
+from pegel_bench.load.workers import GroupPosition, Workers, stop
 
 PREPARED_WITHIN = 60.0
 # Time limit after the last fault until all jobs are done.
 DONE_WITHIN = 90.0
 
 
-class Sharing(Background):
+class ShareGroupLoad(Background):
     """``accepted``: how many jobs the brokers have confirmed as done."""
 
     settles_within = DONE_WITHIN
@@ -29,7 +29,7 @@ class Sharing(Background):
         self._bootstrap, self._topic = bootstrap, topic
         self._partitions, self._seed = partitions, seed
         self._workers: Workers | None = None
-        self._standing: Standing | None = None  # at the end
+        self._standing: GroupPosition | None = None  # at the end
 
     @property
     def accepted(self) -> int:

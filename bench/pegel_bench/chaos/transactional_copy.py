@@ -16,7 +16,7 @@ from random import Random
 
 import pegel
 from pegel.errors import PegelError, TransactionAbortedError
-from pegel.testing.atomicity import Ledger, Outcome, Transaction, judge
+from pegel.testing.atomicity import Ledger, Transaction, TransactionOutcome, judge
 from pegel.testing.delivery import Place
 from pegel_bench.chaos.background import Background
 from pegel_bench.load.access import access
@@ -41,7 +41,7 @@ class _ChangedMindError(Exception):
     """Raised in the middle of a transaction, to abort it."""
 
 
-class Copying(Background):
+class TransactionalCopy(Background):
     """``rest``: seconds to pause after each transaction."""
 
     settles_within = COPIED_WITHIN
@@ -62,7 +62,7 @@ class Copying(Background):
     @property
     def committed(self) -> int:
         """Number of committed transactions."""
-        return sum(one.outcome is Outcome.COMMITTED for one in self.ledger.transactions)
+        return sum(one.outcome is TransactionOutcome.COMMITTED for one in self.ledger.transactions)
 
     async def _run(self) -> None:
         async with pegel.AsyncClient(self._bootstrap, **access()) as client:
@@ -148,7 +148,7 @@ class Copying(Background):
         random: Random,
     ) -> None:
         """Run a transaction with this batch, and with whatever else has arrived."""
-        one.outcome = Outcome.ABORTED  # until a commit is requested
+        one.outcome = TransactionOutcome.ABORTED  # until a commit is requested
         batch: pegel.ConsumerBatch | None = first
         count = 0
         try:
@@ -163,10 +163,10 @@ class Copying(Background):
                     await producer.send_many(self.target, values, keys=values, partition=partition)
                 if random.random() < 0.1:
                     raise _ChangedMindError
-                one.outcome = Outcome.UNKNOWN
-            one.outcome = Outcome.COMMITTED
+                one.outcome = TransactionOutcome.UNKNOWN
+            one.outcome = TransactionOutcome.COMMITTED
         except TransactionAbortedError:
-            one.outcome = Outcome.ABORTED
+            one.outcome = TransactionOutcome.ABORTED
         except _ChangedMindError:
             pass
 
@@ -179,10 +179,10 @@ class Copying(Background):
                 partition = number % self._partitions
                 value = one.name.encode()
                 one.written[value] = (self.target, partition)
-                one.outcome = Outcome.UNKNOWN
+                one.outcome = TransactionOutcome.UNKNOWN
                 with contextlib.suppress(PegelError, TimeoutError):
                     await producer.send(self.target, value, key=value, partition=partition)
-                    one.outcome = Outcome.COMMITTED
+                    one.outcome = TransactionOutcome.COMMITTED
                 number += 1
                 await asyncio.sleep(max(PLAIN_PAUSE, self._rest))
 

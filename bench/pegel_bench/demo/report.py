@@ -13,7 +13,7 @@ from rich.progress import (
 )
 from rich.table import Table
 
-from pegel_bench.demo.run import Outcome
+from pegel_bench.demo.run import DemoResult
 
 _PHASES = {"write": "written and acknowledged", "read": "read back and compared"}
 
@@ -55,7 +55,7 @@ class Screen:
         self._bar.update(task, completed=done, total=total)
 
 
-def show(console: Console, outcome: Outcome) -> None:
+def show(console: Console, outcome: DemoResult) -> None:
     """Print lines, failover, throughput, memory, and the verdict."""
     verdict = outcome.verdict
     lines = Table(title="Lines", title_justify="left")

@@ -13,7 +13,7 @@ from pegel.producer.batch import ManyDelivery
 from pegel.testing import LocalCluster
 from pegel_bench.demo.corpus import SourceFile
 from pegel_bench.demo.timeline import Moment, failover
-from pegel_bench.demo.verdict import Verdict, compare
+from pegel_bench.demo.verdict import CorpusVerdict, compare
 from pegel_bench.processes import resident_mb
 
 TOPIC = "stdlib"
@@ -40,10 +40,10 @@ class Memory:
 
 
 @dataclass(slots=True)
-class Outcome:
+class DemoResult:
     """Everything that is shown at the end."""
 
-    verdict: Verdict = field(default_factory=Verdict)
+    verdict: CorpusVerdict = field(default_factory=CorpusVerdict)
     sent: int = 0
     acknowledged: int = 0
     sent_bytes: int = 0
@@ -72,13 +72,13 @@ class Demo:
         self._say = say
         self._progress = progress
         self._total = sum(len(f.lines) for f in files)
-        self._outcome = Outcome(sent_bytes=sum(len(line) for f in files for line in f.lines))
+        self._outcome = DemoResult(sent_bytes=sum(len(line) for f in files for line in f.lines))
         self._advanced = asyncio.Event()
         self._killed_ms = 0
         # Wall-clock milliseconds of each acknowledgement in partition 0 after the kill.
         self._acknowledged_ms: list[int] = []
 
-    async def run(self) -> Outcome:
+    async def run(self) -> DemoResult:
         outcome, cluster = self._outcome, self._cluster
         outcome.start_seconds = cluster.ready_seconds
         idle = {n.node_id: resident_mb(n.pid) for n in cluster.nodes.values()}

@@ -9,7 +9,7 @@ from dataclasses import dataclass, field
 
 
 @dataclass(slots=True)
-class Verdict:
+class CorpusVerdict:
     """Counts of lines over all files; ``wrong_files`` lists those that differ in any way."""
 
     expected: int = 0
@@ -26,9 +26,9 @@ class Verdict:
 
 def compare(
     sent: Mapping[bytes, Sequence[bytes]], read: Mapping[bytes, Sequence[bytes]]
-) -> Verdict:
+) -> CorpusVerdict:
     """Compare every key of either side. A line that nobody sent counts as a duplicate."""
-    verdict = Verdict()
+    verdict = CorpusVerdict()
     for key in sorted({*sent, *read}):
         expected, got = sent.get(key, ()), read.get(key, ())
         verdict.expected += len(expected)

@@ -50,7 +50,7 @@ _TIMEOUT = 10.0
 _PAUSE = 0.1
 
 
-class Asker:
+class BlockingClient:
     """Sends requests to the brokers of one cluster, one at a time. Times in seconds."""
 
     def __init__(self, bootstrap: str, timeout: float = _TIMEOUT) -> None:

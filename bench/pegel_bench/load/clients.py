@@ -6,7 +6,7 @@ import gc
 import uuid
 from dataclasses import replace
 
-from pegel_bench.load.blocking_client import Asker
+from pegel_bench.load.blocking_client import BlockingClient
 from pegel_bench.load.control import Control
 from pegel_bench.load.libraries import aio, confluent, pegel_async, pegel_sync
 from pegel_bench.load.libraries.meter import Meter
@@ -43,7 +43,7 @@ def run(spec: LoadSpec, control: Control) -> LoadResult:
     result.bytes = result.acknowledged * sum(map(len, meter.values)) // len(meter.values)
     result.verified = True
     if spec.doing in WRITING:
-        asker = Asker(spec.bootstrap)
+        asker = BlockingClient(spec.bootstrap)
         there = sum(asker.end_offset(spec.topic, p) for p in range(spec.partitions))
         asker.close()
         result.lost = max(0, meter.written - there)

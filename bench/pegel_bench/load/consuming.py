@@ -14,7 +14,7 @@ from pegel.protocol.messages.fetch import FetchResponse
 from pegel.protocol.record_batch.batch import iter_batches
 from pegel.runtime.parsing.addresses import write_address
 from pegel_bench.load.access import access, of_librdkafka
-from pegel_bench.load.blocking_client import Address, Asker, records_of
+from pegel_bench.load.blocking_client import Address, BlockingClient, records_of
 from pegel_bench.load.control import Control
 from pegel_bench.load.latencies import Latencies
 from pegel_bench.load.spec import LoadResult, LoadSpec
@@ -26,7 +26,7 @@ _LIBRDKAFKA_AT_ONCE = 10_000
 
 def run(spec: LoadSpec, control: Control) -> LoadResult:
     """Read with the driver that ``spec`` names. Raises OSError, PegelError."""
-    asker = Asker(spec.bootstrap)
+    asker = BlockingClient(spec.bootstrap)
     try:
         leaders = asker.leaders(spec.topic, spec.partitions)
         ends = {p: asker.end_offset(spec.topic, p) for p in spec.own_partitions}

@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from pegel.errors import PegelError
 from pegel.protocol.record_batch.batch import check_batch, iter_batches
 from pegel.protocol.record_batch.compression import CorruptBatchError
-from pegel_bench.load.blocking_client import Asker
+from pegel_bench.load.blocking_client import BlockingClient
 
 _FETCH_BYTES = 8 * 1024 * 1024
 _EMPTY_FETCHES = 20
@@ -55,7 +55,7 @@ class Ledger:
 
 
 @dataclass(slots=True)
-class Verdict:
+class LedgerVerdict:
     """Acknowledged records that are missing, and offsets that were acknowledged twice."""
 
     checked: int = 0
@@ -70,7 +70,7 @@ class Checker:
         self._entries = entries
         self._at = 0
         self._left = 0  # records of the current entry that were already seen
-        self.verdict = Verdict(checked=sum(n for _, n, _ in entries))
+        self.verdict = LedgerVerdict(checked=sum(n for _, n, _ in entries))
         end = -1
         for base, count, _ in entries:
             self.verdict.doubled += max(0, min(end - base, count))
@@ -105,7 +105,7 @@ class Checker:
             self._at += 1
         self._next = max(self._next, end)
 
-    def finish(self) -> Verdict:
+    def finish(self) -> LedgerVerdict:
         """At the end of the log: everything that was not seen is lost."""
         while not self.done:
             self.verdict.lost += self._entries[self._at][1] - self._left
@@ -114,13 +114,15 @@ class Checker:
         return self.verdict
 
 
-def verify(asker: Asker, topic: str, ledger: Ledger, tick: Callable[[int], None]) -> Verdict:
+def verify(
+    asker: BlockingClient, topic: str, ledger: Ledger, tick: Callable[[int], None]
+) -> LedgerVerdict:
     """Look for everything acknowledged in the log. ``tick`` is called with the records checked.
 
     Raises:
         OSError, PegelError: the log cannot be read.
     """
-    total = Verdict()
+    total = LedgerVerdict()
     for partition in ledger.partitions():
         checker = Checker(ledger.entries(partition))
         empty = 0

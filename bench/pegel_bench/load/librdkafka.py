@@ -9,7 +9,7 @@ from typing import Any
 
 from pegel.errors import PegelError
 from pegel_bench.load.access import of_librdkafka
-from pegel_bench.load.blocking_client import Asker
+from pegel_bench.load.blocking_client import BlockingClient
 from pegel_bench.load.control import Control
 from pegel_bench.load.ledger import Ledger
 from pegel_bench.load.replication import await_replicas
@@ -112,7 +112,7 @@ def _look(spec: LoadSpec, control: Control, written: Counter[int], result: LoadR
     for partition, records in written.items():
         # It does not report offsets, but no other load uses the topic.
         ledger.add(partition, 0, records)
-    asker = Asker(spec.bootstrap)
+    asker = BlockingClient(spec.bootstrap)
     try:
         if spec.acks >= 0:
             seconds, _ = await_replicas(asker, spec.topic, ledger.ends(), spec.drain)

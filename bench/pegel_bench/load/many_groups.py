@@ -31,7 +31,7 @@ from pegel.protocol.messages.offset_fetch import (
 )
 from pegel.protocol.messages.sync_group import SyncGroupRequest, SyncGroupRequestAssignment
 from pegel.protocol.schema import Message
-from pegel_bench.load.blocking_client import Address, Asker
+from pegel_bench.load.blocking_client import Address, BlockingClient
 from pegel_bench.load.control import Control
 from pegel_bench.load.latencies import Latencies
 from pegel_bench.load.link import Link
@@ -141,7 +141,7 @@ class _Grouping:
         self._spec, self._control = spec, control
         self._result, self._latencies, self._behind = LoadResult(), Latencies(), Latencies()
         self._selector = exact_selector()
-        self._asker = Asker(spec.bootstrap)
+        self._asker = BlockingClient(spec.bootstrap)
         self._members: list[_Member] = []
         self._joining: dict[str, Conversation] = {}
         self._last_answer = 0.0

@@ -14,7 +14,7 @@ from pegel.errors import PegelError
 from pegel.producer.checks import record_sizes
 from pegel.producer.producer import Producer
 from pegel_bench.load.access import access
-from pegel_bench.load.blocking_client import Asker
+from pegel_bench.load.blocking_client import BlockingClient
 from pegel_bench.load.control import Control
 from pegel_bench.load.latencies import Latencies
 from pegel_bench.load.ledger import Ledger
@@ -65,7 +65,7 @@ class _OwnProduce:
         result.histogram = self._latencies.encode()
         result.errors, result.interrupted = self._errors, self._control.stopped
         result.behind_ms = self._behind.histogram.at(99) / 1000
-        asker = Asker(spec.bootstrap)
+        asker = BlockingClient(spec.bootstrap)
         check(asker, spec, self._control, self._ledger, result)
         asker.close()
         return result
@@ -228,7 +228,7 @@ class _OwnProduce:
         spec, result = self._spec, self._result
         for partition, records in self._unacknowledged.items():  # no other load uses the topic
             self._ledger.add(partition, 0, records)
-        asker = Asker(spec.bootstrap)
+        asker = BlockingClient(spec.bootstrap)
         try:
             seconds, missing = await_replicas(asker, spec.topic, self._ledger.ends(), spec.drain)
         finally:

@@ -22,7 +22,7 @@ from pegel.protocol.record_batch.batch import iter_batches
 from pegel.protocol.record_batch.decode import decode_batch
 from pegel.protocol.record_batch.encode import encode_batch
 from pegel_bench.load.access import access, of_librdkafka
-from pegel_bench.load.blocking_client import Address, Asker
+from pegel_bench.load.blocking_client import Address, BlockingClient
 from pegel_bench.load.control import Control
 from pegel_bench.load.spec import LoadResult, LoadSpec
 from pegel_bench.load.wire import (
@@ -42,7 +42,7 @@ _READ_WAIT = 30.0
 
 def run(spec: LoadSpec, control: Control) -> LoadResult:
     """Send records at ``spec.rate`` for ``spec.seconds``. Raises OSError, PegelError."""
-    asker = Asker(spec.bootstrap)
+    asker = BlockingClient(spec.bootstrap)
     addresses = asker.addresses()
     control.wait_for_go()
     if spec.driver == "pegel":
@@ -97,7 +97,7 @@ class _Probe:
             )
         return self.control.stopped
 
-    def compare(self, asker: Asker) -> None:
+    def compare(self, asker: BlockingClient) -> None:
         """Read the whole log to find acknowledged values that are missing or duplicated."""
         deadline = time.monotonic() + _READ_WAIT
         seen: Counter[int] = Counter()

@@ -20,12 +20,12 @@ from collections.abc import Callable
 from itertools import chain
 
 from pegel.errors import PegelError, error_name
-from pegel_bench.load.blocking_client import Address, Asker
+from pegel_bench.load.blocking_client import Address, BlockingClient
 from pegel_bench.load.control import Control
 from pegel_bench.load.latencies import Latencies
 from pegel_bench.load.ledger import Ledger
 from pegel_bench.load.link import Link
-from pegel_bench.load.rejected_requests import Attempt, Refused
+from pegel_bench.load.rejected_requests import Attempt, RejectedRequests
 from pegel_bench.load.replication import await_replicas
 from pegel_bench.load.selector import exact_selector
 from pegel_bench.load.spec import LoadResult, LoadSpec
@@ -57,14 +57,14 @@ class RawProduce:
         self.latencies = Latencies()
         self.behind = Latencies()
         self.ledger = Ledger()
-        self._asker = Asker(spec.bootstrap)
+        self._asker = BlockingClient(spec.bootstrap)
         # Only an open loop needs exact timing; otherwise the default selector is enough.
         self._selector = exact_selector() if spec.rate > 0 else selectors.DefaultSelector()
         self._prepared: dict[int, list[Prepared]] = {}
         self._links: list[Link] = []
         # Connections to brokers that lead a partition.
         self._active: list[Link] = []
-        self._refused = Refused(spec)
+        self._refused = RejectedRequests(spec)
         self._sent_again: Counter[str] = Counter()
         self._answer_at = answer_offset(spec.topic)
         self._correlation_id = 0

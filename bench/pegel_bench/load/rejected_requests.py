@@ -12,7 +12,7 @@ from collections.abc import Iterator
 from concurrent.futures import Future, ThreadPoolExecutor
 
 from pegel.errors import PegelError
-from pegel_bench.load.blocking_client import Address, Asker
+from pegel_bench.load.blocking_client import Address, BlockingClient
 from pegel_bench.load.spec import LoadSpec
 from pegel_bench.load.wire import Prepared
 
@@ -26,7 +26,7 @@ _LONGEST_PAUSE = 0.16
 _FORGET_AFTER = 1.0
 
 
-class Refused:
+class RejectedRequests:
     """By partition: requests that were rejected, and those that became due afterwards.
 
     After every lookup of the leaders, one request per partition is tried. Once a leader
@@ -40,7 +40,7 @@ class Refused:
         self._reasons: dict[int, str] = {}
         # In a separate thread, so that a hanging broker does not block the load.
         self._thread = ThreadPoolExecutor(1)
-        self._asker = Asker(spec.bootstrap, timeout=_ASK_TIMEOUT)
+        self._asker = BlockingClient(spec.bootstrap, timeout=_ASK_TIMEOUT)
         self._question: Future[list[Address]] | None = None
         self._asked_at = float("-inf")
         self._pause = _FIRST_PAUSE

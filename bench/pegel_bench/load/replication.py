@@ -6,7 +6,7 @@ import time
 from collections.abc import Callable, Mapping
 
 from pegel.errors import PegelError
-from pegel_bench.load.blocking_client import Asker
+from pegel_bench.load.blocking_client import BlockingClient
 
 _SHORTEST_PAUSE = 0.001
 # As a share of the time waited so far: each request costs processor time on the brokers, which is
@@ -15,7 +15,7 @@ _PAUSE_SHARE = 0.02
 
 
 def await_replicas(
-    asker: Asker,
+    asker: BlockingClient,
     topic: str,
     ends: Mapping[int, int],
     longest_wait: float,
@@ -41,7 +41,7 @@ def await_replicas(
     return time.perf_counter() - started, missing
 
 
-def _high_watermark(asker: Asker, topic: str, partition: int) -> int:
+def _high_watermark(asker: BlockingClient, topic: str, partition: int) -> int:
     """0 if the leader has just changed: ask again. Raises PegelError."""
     try:
         return asker.end_offset(topic, partition)

@@ -20,7 +20,7 @@ from pegel.protocol.messages.share_group_heartbeat import (
     ShareGroupHeartbeatResponse,
 )
 from pegel.protocol.schema import Message
-from pegel_bench.load.blocking_client import Address, Asker
+from pegel_bench.load.blocking_client import Address, BlockingClient
 from pegel_bench.load.control import Control
 from pegel_bench.load.latencies import Latencies
 from pegel_bench.load.link import Link
@@ -53,12 +53,12 @@ def run(spec: LoadSpec, control: Control) -> LoadResult:
 
 
 class _Worker:
-    """``heart`` is its connection to the coordinator, ``link`` that to the partition's leader."""
+    """One member, with a connection to its ``coordinator`` and a ``link`` to the leader."""
 
     def __init__(self, number: int, group: str, coordinator: Address, leader: Address) -> None:
         self.number = number
         self.id = f"{uuid.uuid4()}"
-        self.heart, self.link = Link(coordinator), Link(leader)
+        self.coordinator, self.link = Link(coordinator), Link(leader)
         self.topic_id: uuid.UUID | None = None  # once it has the partition
         self._group = group
         self._member_epoch = self._session_epoch = 0
@@ -117,7 +117,7 @@ class _Sharing:
         self._spec, self._control = spec, control
         self._result, self._latencies = LoadResult(), Latencies()
         self._selector = selectors.DefaultSelector()
-        self._asker = Asker(spec.bootstrap)
+        self._asker = BlockingClient(spec.bootstrap)
         self._workers: list[_Worker] = []
         # When heartbeats are due, with the worker's place in the list.
         self._beats: list[tuple[float, int]] = []
@@ -164,7 +164,7 @@ class _Sharing:
         for number in range(spec.connections):
             worker = _Worker(number, spec.group, coordinator, leader)
             self._workers.append(worker)
-            self._selector.register(worker.heart.socket, selectors.EVENT_READ, (worker, True))
+            self._selector.register(worker.coordinator.socket, selectors.EVENT_READ, (worker, True))
             self._selector.register(worker.link.socket, selectors.EVENT_READ, (worker, False))
 
     def _turn(self) -> None:
@@ -172,10 +172,10 @@ class _Sharing:
         now = time.perf_counter()
         while self._beats and self._beats[0][0] <= now:
             worker = self._workers[heappop(self._beats)[1]]
-            self._send(worker.heart, worker.heartbeat(self._spec.topic), _HEARTBEAT_VERSION)
+            self._send(worker.coordinator, worker.heartbeat(self._spec.topic), _HEARTBEAT_VERSION)
         for key, _ in self._selector.select(_IDLE_WAIT):
             worker, is_heart = key.data
-            link = worker.heart if is_heart else worker.link
+            link = worker.coordinator if is_heart else worker.link
             frames = link.receiver.receive(link.socket)
             if frames is None:
                 raise PegelError("a broker closed the connection of a worker")
@@ -242,7 +242,7 @@ class _Sharing:
         if result.cpu_seconds > _SATURATED * result.seconds > 0:
             result.notes.append("the load generator was busy all the time: brokers may be faster")
         for worker in self._workers:
-            worker.heart.socket.close()
+            worker.coordinator.socket.close()
             worker.link.socket.close()
         self._asker.close()
 

@@ -18,7 +18,7 @@ _PAUSE = 0.2
 _TIMEOUT = 30.0
 
 
-class Changes:
+class TopicChurn:
     """Works in a separate thread within ``with``; the results are available afterwards.
 
     Attributes:
@@ -35,7 +35,7 @@ class Changes:
         self._ends = threading.Event()
         self._thread = threading.Thread(target=lambda: asyncio.run(self._run()), daemon=True)
 
-    def __enter__(self) -> Changes:
+    def __enter__(self) -> TopicChurn:
         self._thread.start()
         return self
 

@@ -12,7 +12,7 @@ import uvloop
 import pegel
 from pegel.errors import PegelError
 from pegel_bench.load.access import access
-from pegel_bench.load.blocking_client import Asker
+from pegel_bench.load.blocking_client import BlockingClient
 from pegel_bench.load.control import Control
 from pegel_bench.load.latencies import Latencies
 from pegel_bench.load.ledger import Ledger
@@ -51,7 +51,7 @@ class _Transacting:
         result.shortest_unacknowledged_ms = self._latencies.close(time.perf_counter())
         result.histogram = self._latencies.encode()
         result.interrupted = self._control.stopped
-        asker = Asker(spec.bootstrap)
+        asker = BlockingClient(spec.bootstrap)
         check(asker, spec, self._control, self._ledger, result)
         asker.close()
         return result

@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from pegel_bench.load.blocking_client import Asker
+from pegel_bench.load.blocking_client import BlockingClient
 from pegel_bench.load.control import Control
 from pegel_bench.load.ledger import Ledger, verify
 from pegel_bench.load.spec import LoadResult, LoadSpec
 
 
 def check(
-    asker: Asker, spec: LoadSpec, control: Control, ledger: Ledger, result: LoadResult
+    asker: BlockingClient, spec: LoadSpec, control: Control, ledger: Ledger, result: LoadResult
 ) -> None:
     """Look for every acknowledged record in the log, and add what is missing to ``result``.
 

@@ -30,17 +30,17 @@ def _load(spec: LoadSpec, control: Control) -> LoadResult:
 
         return transacting.run(spec, control)
     if spec.kind == "groups":
-        from pegel_bench.load import many_groups as grouping
+        from pegel_bench.load import many_groups
 
-        return grouping.run(spec, control)
+        return many_groups.run(spec, control)
     if spec.kind == "rebalance":
         from pegel_bench.load import rebalancing
 
         return rebalancing.run(spec, control)
     if spec.kind == "queue":
-        from pegel_bench.load import share_group as sharing
+        from pegel_bench.load import share_group
 
-        return sharing.run(spec, control)
+        return share_group.run(spec, control)
     if spec.kind == "client":
         from pegel_bench.load import clients
 

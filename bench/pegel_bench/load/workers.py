@@ -17,7 +17,7 @@ from random import Random
 from typing import Any, NamedTuple
 
 import pegel
-from pegel.addons.queues.job import Job, Outcome
+from pegel.addons.queues.job import AcknowledgeType, Job
 from pegel.addons.queues.offsets import share_positions
 from pegel.admin.types import ConfigResourceType
 from pegel.errors import PegelError
@@ -46,7 +46,7 @@ GIVEN_BACK = 0.02
 NEVER_DONE = 200
 
 
-class Standing(NamedTuple):
+class GroupPosition(NamedTuple):
     """By partition: where it ends, where the group is, and the leader epoch; ``at`` a moment.
 
     Everything before the group's start offset is done.
@@ -152,7 +152,7 @@ class Workers:
                     )
             elif isinstance(event, Settle):
                 self._events.append(event)
-                if event.outcome is Outcome.ACCEPT and not event.error:
+                if event.outcome is AcknowledgeType.ACCEPT and not event.error:
                     self.accepted += len(event.offsets())
 
     def _told(self, request: Message, answer: Message | None, at: float) -> Iterator[Event]:
@@ -162,7 +162,7 @@ class Workers:
 
     # -- verdict
 
-    async def standing(self) -> Standing:
+    async def standing(self) -> GroupPosition:
         """Raises PegelError."""
         admin = self._client.admin
         # The ends first: what is done by then may only be more.
@@ -171,7 +171,7 @@ class Workers:
             self._client._cluster, self._group, ASK_TIMEOUT, self._places
         )
         topic = await admin.describe_topic(self._topic, timeout=ASK_TIMEOUT)
-        return Standing(
+        return GroupPosition(
             time.monotonic(),
             {place: ends[place].offset for place in self._places},
             {place: position.start for place, position in starts.items()},
@@ -179,7 +179,7 @@ class Workers:
         )
 
     def judge(
-        self, standing: Standing, logs: Mapping[Place, Sequence[tuple[int, bytes]]]
+        self, standing: GroupPosition, logs: Mapping[Place, Sequence[tuple[int, bytes]]]
     ) -> list[str]:
         """Broken promises so far; ``logs`` has the offsets and values of all jobs until then.
 

@@ -11,7 +11,7 @@ from rich.table import Table
 from pegel_bench.goals import Against, Goal
 from pegel_bench.report.table import heading, number
 from pegel_bench.result import Report
-from pegel_bench.verdict import Verdict, judge
+from pegel_bench.verdict import GoalVerdict, judge
 
 HEADINGS = ("row", "figure", "goal", "median", "range", "rounds", "")
 _CONTEXT = "row"
@@ -31,7 +31,7 @@ def label(goal: Goal) -> str:
     return f"{row}, {case}" if case else row
 
 
-def lines(verdicts: Sequence[Verdict]) -> list[list[str]]:
+def lines(verdicts: Sequence[GoalVerdict]) -> list[list[str]]:
     """A row of cells for each verdict, matching HEADINGS."""
     found = []
     for verdict in verdicts:
@@ -51,7 +51,7 @@ def lines(verdicts: Sequence[Verdict]) -> list[list[str]]:
     return found
 
 
-def tally(verdicts: Sequence[Verdict]) -> str:
+def tally(verdicts: Sequence[GoalVerdict]) -> str:
     """How many goals were met, in one sentence."""
     judged = [verdict.holds for verdict in verdicts if verdict.holds is not None]
     left = len(verdicts) - len(judged)

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from typing import Any
 
-from pegel_bench.soak.run import UNITS, Outcome
+from pegel_bench.soak.run import UNITS, SoakResult
 
 
-def rows(outcome: Outcome) -> list[list[str]]:
+def rows(outcome: SoakResult) -> list[list[str]]:
     """A row for each quantity that should not grow, and each process."""
     return [
         [
@@ -24,7 +24,7 @@ def rows(outcome: Outcome) -> list[list[str]]:
 COLUMNS = ("node", "what", "before", "after", "seconds between")
 
 
-def summary(outcome: Outcome) -> str:
+def summary(outcome: SoakResult) -> str:
     """One line of figures."""
     counts = outcome.counts
     return (
@@ -38,7 +38,7 @@ def summary(outcome: Outcome) -> str:
     )
 
 
-def document(outcome: Outcome) -> dict[str, Any]:
+def document(outcome: SoakResult) -> dict[str, Any]:
     """All results, for machines."""
     counts = outcome.counts
     return {

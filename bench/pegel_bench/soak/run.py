@@ -57,7 +57,7 @@ class Options:
 
 
 @dataclass(slots=True)
-class Life:
+class NodeRun:
     """One process of a node, from start to exit."""
 
     node_id: int
@@ -71,10 +71,10 @@ class Life:
 
 
 @dataclass(slots=True)
-class Outcome:
+class SoakResult:
     options: Options
     counts: Counts = field(default_factory=Counts)
-    lives: list[Life] = field(default_factory=list)
+    lives: list[NodeRun] = field(default_factory=list)
     seconds: float = 0.0
     kept: str = ""  # the directory in which the cluster's data was kept for inspection
 
@@ -82,7 +82,7 @@ class Outcome:
     def restarts(self) -> int:
         return len(self.lives) - len({life.node_id for life in self.lives})
 
-    def trends(self) -> Iterator[tuple[Life, str, Trend]]:
+    def trends(self) -> Iterator[tuple[NodeRun, str, Trend]]:
         """The trend of each quantity that should not grow, for every long enough process."""
         options = self.options
         for life in self.lives:
@@ -112,11 +112,11 @@ class Soak:
     def __init__(
         self, options: Options, say: Callable[[str], None], status: Callable[[str], None]
     ) -> None:
-        self.outcome = Outcome(options)
+        self.outcome = SoakResult(options)
         self._options, self._say, self._status = options, say, status
-        self._living: dict[int, Life] = {}
+        self._living: dict[int, NodeRun] = {}
 
-    def run(self) -> Outcome:
+    def run(self) -> SoakResult:
         """Run the whole test; if interrupted, ``outcome`` has the results so far.
 
         Raises:
@@ -169,7 +169,7 @@ class Soak:
                 await working
 
     def _begin(self, node_id: int, pid: int) -> None:
-        life = self._living[node_id] = Life(node_id, pid)
+        life = self._living[node_id] = NodeRun(node_id, pid)
         self.outcome.lives.append(life)
 
     async def _until_the_end(

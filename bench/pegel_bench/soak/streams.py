@@ -11,7 +11,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 
 PADDING = 500  # bytes in each value, besides its number
-TOLD = 20  # findings that are kept; the first ones say what is wrong
+SHOWN_MAX = 20  # findings that are kept; the first ones say what is wrong
 
 
 def value_of(number: int) -> bytes:
@@ -33,7 +33,7 @@ class Findings:
 
     def add(self, text: str) -> None:
         self.count += 1
-        if len(self.lines) < TOLD:
+        if len(self.lines) < SHOWN_MAX:
             self.lines.append(text)
 
 

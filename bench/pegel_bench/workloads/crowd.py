@@ -16,7 +16,7 @@ from pegel.errors import PegelError
 from pegel.testing import LocalCluster
 from pegel_bench.bench import Bench, to_row
 from pegel_bench.fleet import run_workers, settle
-from pegel_bench.load.blocking_client import Asker
+from pegel_bench.load.blocking_client import BlockingClient
 from pegel_bench.load.spec import LoadSpec
 from pegel_bench.processes import resident_mb, total_cpu_seconds
 from pegel_bench.quiet import NOTE, Quiet
@@ -200,7 +200,7 @@ def _at_rest(bench: Bench, target: Target, topic: str) -> dict[str, float]:
     cpu, began = total_cpu_seconds(pids), time.monotonic()
     settle(_IDLE_SECONDS, bench.interrupt)
     used = (total_cpu_seconds(pids) - cpu) / (time.monotonic() - began)
-    asker = Asker(target.bootstrap)
+    asker = BlockingClient(target.bootstrap)
     answers = [asker.metadata_seconds(topic) for _ in range(_METADATA_QUESTIONS)]
     asker.close()
     return {
@@ -256,7 +256,7 @@ def _seconds_back(target: Target, topic: str, count: int) -> float:
     cluster.kill_all()
     began = time.monotonic()
     cluster.restart(*cluster.nodes)
-    asker = Asker(target.bootstrap, timeout=60.0)
+    asker = BlockingClient(target.bootstrap, timeout=60.0)
     while True:
         try:
             asker.leaders(topic, count, _TIMEOUT)

@@ -12,7 +12,7 @@ from pegel.testing import ClusterError, LocalCluster
 from pegel_bench.bench import Bench, to_row
 from pegel_bench.demo.timeline import failover as logged_moments
 from pegel_bench.fleet import run_together
-from pegel_bench.load.blocking_client import Asker
+from pegel_bench.load.blocking_client import BlockingClient
 from pegel_bench.load.spec import LoadSpec
 from pegel_bench.result import Row
 from pegel_bench.targets import Target, check_own
@@ -110,7 +110,7 @@ def _once(
 
 
 def _leader(target: Target, topic: str) -> int:
-    asker = Asker(target.bootstrap)
+    asker = BlockingClient(target.bootstrap)
     address = "{}:{}".format(*asker.leaders(topic, 1)[0])
     asker.close()
     assert target.cluster is not None
@@ -190,7 +190,7 @@ def longest_gap(
 
 def await_replicas(target: Target, topic: str, within: float = _REPLICAS_WAIT) -> None:
     """Wait until the restarted broker is in sync again."""
-    asker = Asker(target.bootstrap)
+    asker = BlockingClient(target.bootstrap)
     deadline = time.monotonic() + within
     while not asker.in_sync(topic) and time.monotonic() < deadline:
         time.sleep(0.1)

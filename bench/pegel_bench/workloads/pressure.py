@@ -13,7 +13,7 @@ from dataclasses import replace
 
 from pegel_bench.bench import TOPIC_PREFIX, Bench
 from pegel_bench.load.spec import LoadSpec
-from pegel_bench.load.topic_churn import Changes
+from pegel_bench.load.topic_churn import TopicChurn
 from pegel_bench.processes import signals_held
 from pegel_bench.result import Row
 from pegel_bench.targets import Target
@@ -41,7 +41,7 @@ def _measure(
 ) -> Row:
     where = folder or (str(target.cluster.data_dir) if target.cluster else tempfile.gettempdir())
     prefix = f"{TOPIC_PREFIX}changed-{os.getpid()}-{number}-{programs}"
-    with pressed(where, programs), Changes(target.bootstrap, prefix) as changes:
+    with pressed(where, programs), TopicChurn(target.bootstrap, prefix) as changes:
         row = bench.measure(target, spec, {"other programs": programs}, "pressure", number)
     row.figures |= {
         "changes": len(changes.seconds),

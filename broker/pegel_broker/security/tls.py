@@ -26,7 +26,7 @@ from pegel.runtime.encryption import EncryptedNetwork
 from pegel.runtime.handshakes import Cause, HandshakeError
 from pegel.runtime.network import Listener
 from pegel.runtime.parsing.addresses import write_address
-from pegel.security.tls import Kept, connecting_context
+from pegel.security.tls import ReloadingValue, connecting_context
 from pegel.security.x509 import Certificate, read_certificate
 from pegel_broker.config.node_config import CONTROLLER_PREFIX
 from pegel_broker.security.keystores import read_store
@@ -93,7 +93,7 @@ class ListenerTls:
 
     def __init__(self, read: Callable[[str], bytes], value_now: Callable[[str], Value]) -> None:
         self._read, self._value_now = read, value_now
-        self._kept: Kept[_Given, TlsContexts] | None = None
+        self._kept: ReloadingValue[_Given, TlsContexts] | None = None
         self._said = ""  # the last logged problem
 
     @property
@@ -104,7 +104,7 @@ class ListenerTls:
             PemError: a configured file or value cannot be used.
         """
         if self._kept is None:
-            self._kept = Kept(self._look, _make)
+            self._kept = ReloadingValue(self._look, _make)
         return self._kept.made
 
     @property

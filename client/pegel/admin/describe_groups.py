@@ -27,7 +27,7 @@ _NO_SHARE_GROUP = {ErrorCode.GROUP_ID_NOT_FOUND, ErrorCode.UNSUPPORTED_VERSION}
 SHARE = "share"  # the type of such groups, and of their members
 
 
-class Described(NamedTuple):
+class GroupResult(NamedTuple):
     """One group. Without an error, ``description`` is ``None`` if the group does not exist."""
 
     group: str
@@ -37,7 +37,7 @@ class Described(NamedTuple):
 
 async def describe_at(
     cluster: Cluster, coordinator: Endpoint, groups: Sequence[str], timeout: float
-) -> list[Described]:
+) -> list[GroupResult]:
     """Ask one coordinator about these groups.
 
     Raises:
@@ -72,17 +72,17 @@ async def describe_at(
     return list(found.values())
 
 
-def _unknown(found: Mapping[str, Described]) -> list[str]:
+def _unknown(found: Mapping[str, GroupResult]) -> list[str]:
     return [one.group for one in found.values() if not one.error_code and not one.description]
 
 
-def _classic(g: DescribedGroup, coordinator: int) -> Described:
+def _classic(g: DescribedGroup, coordinator: int) -> GroupResult:
     if g.error_code == ErrorCode.GROUP_ID_NOT_FOUND or (
         not g.error_code and g.group_state == "Dead"
     ):
-        return Described(g.group_id, 0, None)
+        return GroupResult(g.group_id, 0, None)
     if g.error_code:
-        return Described(g.group_id, g.error_code, None)
+        return GroupResult(g.group_id, g.error_code, None)
     members: list[GroupMember] = []
     for m in g.members:
         partitions: tuple[TopicPartition, ...] = ()
@@ -97,13 +97,13 @@ def _classic(g: DescribedGroup, coordinator: int) -> Described:
     description = GroupDescription(
         g.group_id, g.group_state, g.protocol_type, g.protocol_data, coordinator, _sorted(members)
     )
-    return Described(g.group_id, 0, description)
+    return GroupResult(g.group_id, 0, description)
 
 
-def _modern(g: modern.DescribedGroup, coordinator: int) -> Described:
+def _modern(g: modern.DescribedGroup, coordinator: int) -> GroupResult:
     if g.error_code:
         code = 0 if g.error_code == ErrorCode.GROUP_ID_NOT_FOUND else g.error_code
-        return Described(g.group_id, code, None)
+        return GroupResult(g.group_id, code, None)
     members = [
         GroupMember(
             m.member_id,
@@ -127,12 +127,12 @@ def _modern(g: modern.DescribedGroup, coordinator: int) -> Described:
         "consumer",
         g.group_epoch,
     )
-    return Described(g.group_id, 0, description)
+    return GroupResult(g.group_id, 0, description)
 
 
-def _share(g: share.DescribedGroup, coordinator: int) -> Described:
+def _share(g: share.DescribedGroup, coordinator: int) -> GroupResult:
     if g.error_code:
-        return Described(g.group_id, 0 if g.error_code in _NO_SHARE_GROUP else g.error_code, None)
+        return GroupResult(g.group_id, 0 if g.error_code in _NO_SHARE_GROUP else g.error_code, None)
     members = [
         GroupMember(
             m.member_id,
@@ -155,7 +155,7 @@ def _share(g: share.DescribedGroup, coordinator: int) -> Described:
         SHARE,
         g.group_epoch,
     )
-    return Described(g.group_id, 0, description)
+    return GroupResult(g.group_id, 0, description)
 
 
 def _partitions(assignment: modern.Assignment | share.Assignment) -> tuple[TopicPartition, ...]:

@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 from enum import IntEnum
 from typing import Literal
 
-from pegel.runtime.plurals import told_apart
+from pegel.runtime.plurals import disambiguate
 from pegel.security.acl.authorizer import Decision
 from pegel.types import CommittedOffset, TopicPartition
 
@@ -190,7 +190,7 @@ class GroupDescription:
 
     def member_names(self) -> dict[str, str]:
         """Member id → a readable name, unique within the group."""
-        return told_apart({m.member_id: m.instance_id or m.client_id for m in self.members})
+        return disambiguate({m.member_id: m.instance_id or m.client_id for m in self.members})
 
 
 @dataclass(frozen=True, slots=True)

@@ -3,8 +3,8 @@
 A client runs on its user's event loop, which may be blocked for longer than a session lasts.
 Heartbeats sent from there would be late, and a program that is merely busy would lose its place in
 a consumer group, or its locks. So they are sent from a dedicated thread, with its own event loop
-and connections: one ``HeartThread`` per client. If the loop belongs to the client anyway (the
-synchronous client), or if the network is simulated, ``Heart`` runs on that loop instead.
+and connections: one ``HeartbeatThread`` per client. If the loop belongs to the client anyway (the
+synchronous client), or if the network is simulated, ``HeartbeatTasks`` runs on that loop instead.
 """
 
 from __future__ import annotations
@@ -25,43 +25,43 @@ _STOP_TIMEOUT = 2.0
 Work = Callable[[Cluster], Coroutine[Any, Any, None]]
 
 
-class Beating(Protocol):
+class HeartbeatSender(Protocol):
     """A member that is kept alive by heartbeats."""
 
     async def keep_alive(self, coordinator: Coordinator) -> None:
         """Send heartbeats until cancelled. Runs in the heart's event loop."""
 
 
-class Hearts(Protocol):
+class HeartbeatRunner(Protocol):
     """Sends heartbeats for group members, and whatever else must not wait for the user's code."""
 
-    def add(self, group: str, pulse: Beating) -> None: ...
+    def add(self, group: str, sender: HeartbeatSender) -> None: ...
 
     def keep(self, what: object, work: Work) -> None:
         """Run ``work`` until ``what`` is removed."""
 
-    def remove(self, pulse: object) -> None: ...
+    def remove(self, sender: object) -> None: ...
 
     async def close(self) -> None: ...
 
 
-class Heart:
+class HeartbeatTasks:
     """Sends the heartbeats of any number of members from the running loop."""
 
     def __init__(self, cluster: Cluster) -> None:
         self._cluster = cluster
         self._tasks: dict[object, asyncio.Task[None]] = {}
 
-    def add(self, group: str, pulse: Beating) -> None:
+    def add(self, group: str, sender: HeartbeatSender) -> None:
         self.keep(
-            pulse, lambda cluster: pulse.keep_alive(Coordinator(cluster, group, needs="read"))
+            sender, lambda cluster: sender.keep_alive(Coordinator(cluster, group, needs="read"))
         )
 
     def keep(self, what: object, work: Work) -> None:
         self._tasks[what] = asyncio.get_running_loop().create_task(work(self._cluster))
 
-    def remove(self, pulse: object) -> None:
-        task = self._tasks.pop(pulse, None)
+    def remove(self, sender: object) -> None:
+        task = self._tasks.pop(sender, None)
         if task is not None:
             task.cancel()
 
@@ -74,33 +74,33 @@ class Heart:
             await asyncio.wait(tasks)
 
 
-class HeartThread:
-    """A ``Heart`` with its own loop and thread, started with the first member."""
+class HeartbeatThread:
+    """A ``HeartbeatTasks`` with its own loop and thread, started with the first member."""
 
     def __init__(self, new_cluster: Callable[[random.Random], Cluster], rng: random.Random) -> None:
         self._new_cluster = new_cluster
         self._random = random.Random(rng.getrandbits(64))
         self._loop: asyncio.AbstractEventLoop | None = None
-        self._heart: Heart | None = None
+        self._heartbeats: HeartbeatTasks | None = None
         self._thread: threading.Thread | None = None
         self._stop: asyncio.Event | None = None
         self._on_end: Callable[[], object] = lambda: None
 
-    def add(self, group: str, pulse: Beating) -> None:
+    def add(self, group: str, sender: HeartbeatSender) -> None:
         self.keep(
-            pulse, lambda cluster: pulse.keep_alive(Coordinator(cluster, group, needs="read"))
+            sender, lambda cluster: sender.keep_alive(Coordinator(cluster, group, needs="read"))
         )
 
     def keep(self, what: object, work: Work) -> None:
         if self._loop is None:
             self._start()
         assert self._loop is not None
-        assert self._heart is not None
-        self._loop.call_soon_threadsafe(self._heart.keep, what, work)
+        assert self._heartbeats is not None
+        self._loop.call_soon_threadsafe(self._heartbeats.keep, what, work)
 
-    def remove(self, pulse: object) -> None:
-        if self._loop is not None and self._heart is not None:
-            self._loop.call_soon_threadsafe(self._heart.remove, pulse)
+    def remove(self, sender: object) -> None:
+        if self._loop is not None and self._heartbeats is not None:
+            self._loop.call_soon_threadsafe(self._heartbeats.remove, sender)
 
     async def close(self) -> None:
         """Stop the thread; waits for at most ``_STOP_TIMEOUT`` seconds."""
@@ -120,14 +120,14 @@ class HeartThread:
     def _start(self) -> None:
         self._loop = loop = asyncio.SelectorEventLoop()  # uvloop crashes when the process exits
         cluster = self._new_cluster(self._random)
-        self._heart = heart = Heart(cluster)
+        self._heartbeats = tasks = HeartbeatTasks(cluster)
         self._stop = stop = asyncio.Event()
 
         async def main() -> None:
             try:
                 await stop.wait()
             finally:
-                await heart.close()
+                await tasks.close()
                 await cluster.close()
 
         def work() -> None:

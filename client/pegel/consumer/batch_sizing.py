@@ -9,7 +9,7 @@ _LONGEST = 1.0
 _GROWTH = 4
 
 
-class Pace:
+class BatchSizer:
     """Times are in seconds, on any clock.
 
     Attributes:

@@ -35,7 +35,7 @@ class Identity:
     instance_id: str | None
 
 
-class Attendance:
+class PollTimer:
     """Whether a member's reader makes progress; written by the member, read by its heart."""
 
     def __init__(self, max_poll_interval: float, clock: Clock, progress: Progress) -> None:
@@ -64,7 +64,7 @@ class Attendance:
         return f"its reader did not come back within {span(self.max_poll_interval)}"
 
 
-class Pulse:
+class ClassicHeartbeats:
     """One classic member, as seen from both event loops; each attribute is written by one side.
 
     The member writes ``identity`` (``None``: no heartbeats); the heart writes ``beats`` and
@@ -78,7 +78,7 @@ class Pulse:
         *,
         interval: float,
         session_timeout: float,
-        reader: Attendance,
+        reader: PollTimer,
         report: Callable[[int, ErrorCode | None], None],
     ) -> None:
         self.interval, self.session_timeout = interval, session_timeout

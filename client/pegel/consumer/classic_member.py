@@ -8,9 +8,9 @@ from collections.abc import Sequence
 from contextlib import suppress
 
 from pegel.cluster.coordinator import Coordinator
-from pegel.consumer.classic_heartbeats import Identity, Pulse, leave_request
+from pegel.consumer.classic_heartbeats import ClassicHeartbeats, Identity, leave_request
 from pegel.consumer.group_protocol import NO_GENERATION
-from pegel.consumer.member import Surroundings
+from pegel.consumer.member import MemberContext
 from pegel.consumer.member_steps import CommonStep
 from pegel.consumer.membership import Balance, GroupOptions, Join, Membership, Sync
 from pegel.consumer.topics import TopicWatch
@@ -32,12 +32,12 @@ _LOOK_AGAIN = 1.0  # for a subscribed topic that does not exist yet
 class ClassicMember:
     """Carries out what ``Membership`` decides, as far as only this protocol has it."""
 
-    def __init__(self, around: Surroundings) -> None:
-        self._around, self._cluster = around, around.cluster
-        options, topics = around.options, around.topics
+    def __init__(self, context: MemberContext) -> None:
+        self._context, self._cluster = context, context.cluster
+        options, topics = context.options, context.topics
         self.core = Membership(
             GroupOptions(
-                group=around.group,
+                group=context.group,
                 topics=tuple(sorted(topics.names)),
                 assignors=options.assignors,
                 session_timeout_ms=int(options.session_timeout * 1000),
@@ -48,11 +48,11 @@ class ClassicMember:
         )
         # A JoinGroup waits at the broker for the other members; commits must not queue behind it.
         self._purpose = f"group-{next(_numbers)}"
-        self._joining = Coordinator(self._cluster, around.group, self._purpose, needs="read")
-        self._pulse = Pulse(
+        self._joining = Coordinator(self._cluster, context.group, self._purpose, needs="read")
+        self._heartbeats = ClassicHeartbeats(
             interval=options.heartbeat_interval,
             session_timeout=options.session_timeout,
-            reader=around.reader,
+            reader=context.reader,
             report=self._on_heartbeat,
         )
         self._watch = (
@@ -62,7 +62,7 @@ class ClassicMember:
         self._listens = False
 
     def begin(self) -> None:
-        self._around.hearts.add(self._around.group, self._pulse)
+        self._context.heartbeat_runner.add(self._context.group, self._heartbeats)
         self._cluster.metadata.listen(self._on_metadata)
         self._listens = True
 
@@ -74,18 +74,18 @@ class ClassicMember:
         )
 
     def publish(self) -> None:
-        self._pulse.identity = self.identity if self.core.beats else None
+        self._heartbeats.identity = self.identity if self.core.beats else None
 
     def came_back(self) -> None:
-        if self._pulse.left is not None:  # its report may still be on the way
-            generation, self._pulse.left = self._pulse.left, None
+        if self._heartbeats.left is not None:  # its report may still be on the way
+            generation, self._heartbeats.left = self._heartbeats.left, None
             self._on_heartbeat(generation, None)
 
     async def on_commit_refused(
         self, who: Identity, error: CommitFailedError, timeout: float
     ) -> bool:
         self.core.on_member_error(who.generation, error.code)
-        self._around.woken()
+        self._context.woken()
         if error.code is ErrorCode.ILLEGAL_GENERATION:
             # While it moves to the next generation, it keeps its partitions, and can commit there.
             error.retriable = self.core.generation != NO_GENERATION
@@ -99,7 +99,7 @@ class ClassicMember:
 
     async def work(self) -> None:
         core, timeout = self.core, self._cluster.options.request_timeout
-        wait = self._around.options.max_poll_interval
+        wait = self._context.options.max_poll_interval
         match core.next_step():
             case Join(request=request):
                 if self._watch is not None and not self._watch.has_begun:
@@ -120,7 +120,7 @@ class ClassicMember:
 
     async def _is_share_group(self) -> bool:
         """Whether that is known; a JoinGroup is refused there as if the assignors differed."""
-        request = ShareGroupDescribeRequest(group_ids=[self._around.group])
+        request = ShareGroupDescribeRequest(group_ids=[self._context.group])
         timeout = self._cluster.options.request_timeout
         with suppress(PegelError):
             found = await self._joining.ask(
@@ -143,8 +143,8 @@ class ClassicMember:
     # -- leaving
 
     def fall_silent(self) -> None:
-        self._around.hearts.remove(self._pulse)
-        self._pulse.identity = None
+        self._context.heartbeat_runner.remove(self._heartbeats)
+        self._heartbeats.identity = None
 
     async def leave(self, timeout: float) -> None:
         options = self.core.options
@@ -152,7 +152,7 @@ class ClassicMember:
             request = leave_request(
                 options.group, self.core.member_id, None, "the consumer was closed"
             )
-            await self._around.coordinator.ask(
+            await self._context.coordinator.ask(
                 request, LeaveGroupResponse, lambda r: r.error_code, timeout=timeout
             )
 
@@ -172,13 +172,13 @@ class ClassicMember:
             self.core.on_member_error(generation, code)
         elif generation == self.core.generation:
             reason = "its reader did not come back in time"
-            _log.warning("group %r: this member left: %s", self._around.group, reason)
+            _log.warning("group %r: this member left: %s", self._context.group, reason)
             self.core.on_left(reason)
-        self._around.woken()
+        self._context.woken()
 
     def _on_topics(self, names: tuple[str, ...]) -> None:
         self.core.subscribe(names)
-        self._around.woken()
+        self._context.woken()
 
     def _on_metadata(self) -> None:
         """The group's leader has to trigger a rebalance when the number of partitions changes."""
@@ -188,7 +188,7 @@ class ClassicMember:
         for name, count in self._balanced.items():
             if name in topics and len(topics[name].partitions) != count:
                 self.core.request_rejoin(f"topic {name!r} has another number of partitions")
-                self._around.woken()
+                self._context.woken()
                 return
         self._look_for_missing()
 

@@ -19,7 +19,7 @@ _JOINED_BYTES = 1024 * 1024
 _OPENING_BYTES = 4096
 
 
-class Fetched:
+class CompletedFetch:
     """Record batches of one response, not yet decoded.
 
     Attributes:

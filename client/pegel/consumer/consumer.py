@@ -10,19 +10,19 @@ from typing import Generic, SupportsIndex, cast
 
 from pegel.cluster.cluster import Cluster
 from pegel.cluster.coordinator import Coordinator
-from pegel.cluster.keep_alive import Hearts
+from pegel.cluster.keep_alive import HeartbeatRunner
 from pegel.cluster.list_offsets import EARLIEST, LATEST, find_offsets
 from pegel.config import ConsumerOptions
 from pegel.consumer.classic_heartbeats import Identity
 from pegel.consumer.cursor import Loop
 from pegel.consumer.deserialized import DeserializedBatch, Deserializers
-from pegel.consumer.fetch_buffer import Arrived
+from pegel.consumer.fetch_buffer import FetchBuffer
 from pegel.consumer.fetcher import Fetcher
-from pegel.consumer.group import GroupSession, Hooks, set_positions
+from pegel.consumer.group import GroupSession, RebalanceCallbacks, set_positions
 from pegel.consumer.in_transaction import InTransaction
 from pegel.consumer.offsets import commit_offsets, fetch_offsets, next_offsets
 from pegel.consumer.positions import find_partitions
-from pegel.consumer.progress import BY_HAND, Mark, Progress
+from pegel.consumer.progress import BY_HAND, Progress, RewindPoint
 from pegel.consumer.standalone import StandaloneGroup
 from pegel.consumer.subscription import UNKNOWN, PartitionState, Subscription
 from pegel.consumer.topics import Topics, TopicWatch
@@ -73,19 +73,19 @@ class Consumer(Generic[K, V]):
         topics: Topics,
         partitions: Sequence[TopicPartition],
         options: ConsumerOptions,
-        hooks: Hooks | None = None,
-        hearts: Hearts | None = None,
+        hooks: RebalanceCallbacks | None = None,
+        hearts: HeartbeatRunner | None = None,
         deserializers: Deserializers[K, V] | None = None,
     ) -> None:
         self._cluster, self._options = cluster, options
         self._topics, self._partitions = topics, tuple(partitions)
         self._names = topics.names  # and those that match its patterns, unless in a group
-        self._hooks, self._hearts = hooks or Hooks(), hearts
+        self._hooks, self._heartbeat_runner = hooks or RebalanceCallbacks(), hearts
         self._deserializers = deserializers
         self._subscription = Subscription(options.partition_fetch_bytes)
         self._fetcher: Fetcher | None = None
         self._group: GroupSession | StandaloneGroup | None = None
-        self._arrived: Arrived | None = None
+        self._buffer: FetchBuffer | None = None
         self._watch: TopicWatch | None = None
         self._progress = Progress(self._subscription)
         self._stats = clients.watch_consumer(self)
@@ -142,7 +142,7 @@ class Consumer(Generic[K, V]):
             self._subscription.add(assigned, None)
             set_positions(self._subscription, options, assigned, found, fetcher.stop)
         self._fetcher, self._watch = fetcher, watch
-        self._arrived = Arrived(
+        self._buffer = FetchBuffer(
             fetcher,
             self._stats,
             self._cluster.clock,
@@ -153,16 +153,16 @@ class Consumer(Generic[K, V]):
         if options.group is None:
             self._subscription.add(assigned, self._reset_time)
         elif self._topics:
-            assert self._hearts is not None
+            assert self._heartbeat_runner is not None
             self._group = GroupSession(
                 self._cluster,
                 self._subscription,
                 options,
                 self._topics,
                 self._hooks,
-                self._hearts,
+                self._heartbeat_runner,
                 self._progress,
-                self._arrived.drop_stale,
+                self._buffer.drop_stale,
                 fetcher.fail,
                 fetcher.stop,
                 self._stats,
@@ -239,7 +239,7 @@ class Consumer(Generic[K, V]):
             GroupError, PegelError: why it will not be.
         """
         ends = None if timeout is None else asyncio.get_running_loop().time() + timeout
-        fetcher, arrived = await self._started(timeout)
+        fetcher, buffer = await self._started(timeout)
         group = self._group
         if isinstance(group, GroupSession):
             group.came_back()
@@ -253,7 +253,7 @@ class Consumer(Generic[K, V]):
                 ) from None
             finally:
                 group.went_away(busy=self._progress.busy)
-            arrived.raise_trouble()
+            buffer.raise_trouble()
         return self.assignment
 
     @property
@@ -342,7 +342,7 @@ class Consumer(Generic[K, V]):
         self._progress.enter(reader)
         ends = None if timeout is None else asyncio.get_running_loop().time() + timeout
         try:
-            fetcher, arrived = await self._started(timeout)
+            fetcher, buffer = await self._started(timeout)
         except ConnectionFailedError:
             if timeout is not None and self._cluster.metadata.trouble is None:
                 return None  # no error so far, it just takes longer
@@ -359,7 +359,7 @@ class Consumer(Generic[K, V]):
             progress.come_back(reader)
         batch: ConsumerBatch | None = None
         try:
-            batch = await self._await_batch(fetcher, arrived, ends)
+            batch = await self._await_batch(fetcher, buffer, ends)
         except PegelError:
             await asyncio.sleep(0)  # a caller that retries at once lets other tasks run
             raise
@@ -374,11 +374,11 @@ class Consumer(Generic[K, V]):
         return cast("ConsumerBatch[K, V]", batch)
 
     async def _await_batch(
-        self, fetcher: Fetcher, arrived: Arrived, ends: float | None
+        self, fetcher: Fetcher, buffer: FetchBuffer, ends: float | None
     ) -> ConsumerBatch | None:
         group = self._group
         deserializers = self._deserializers
-        self._put_back_rest(arrived)
+        self._put_back_rest(buffer)
         try:
             while True:
                 if group is not None:
@@ -391,8 +391,8 @@ class Consumer(Generic[K, V]):
                     raise ClosedError("the consumer is closed")
                 if self._stopped:
                     return None
-                self._put_back_rest(arrived)  # of another task that has waited as well
-                batch = arrived.next_batch()
+                self._put_back_rest(buffer)  # of another task that has waited as well
+                batch = buffer.next_batch()
                 if batch is None:
                     await fetcher.wait(ends)
                 elif deserializers is None or deserializers.can_read(
@@ -401,15 +401,15 @@ class Consumer(Generic[K, V]):
                     return batch
                 else:
                     tp = TopicPartition(batch.topic, batch.partition)
-                    arrived.put_back(self._subscription.states[tp], batch)
-                    await fetcher.rings(ends)
+                    buffer.put_back(self._subscription.states[tp], batch)
+                    await fetcher.wait_for_wakeup(ends)
         except TimeoutError:
             return None
 
-    def _put_back_rest(self, arrived: Arrived) -> None:
+    def _put_back_rest(self, buffer: FetchBuffer) -> None:
         rest = self._progress.take_rest()
         if rest is not None:
-            arrived.put_back(*rest)
+            buffer.put_back(*rest)
 
     def _commit_records(self, before: tuple[TopicPartition, CommittedOffset] | None) -> None:
         """A loop over records may take minutes for a batch; commit what it has processed so far."""
@@ -511,15 +511,15 @@ class Consumer(Generic[K, V]):
             raise ValueError("the consumer is part of another transaction, which has to end first")
         return InTransaction(self._progress, group, self._options, self._go_back)
 
-    def _go_back(self, marks: Sequence[Mark]) -> None:
+    def _go_back(self, marks: Sequence[RewindPoint]) -> None:
         assert self._fetcher is not None
-        assert self._arrived is not None
+        assert self._buffer is not None
         for mark in marks:
             if {mark.state.position, self._progress.position(mark.state)} != {mark.offset}:
                 mark.state.seek(mark.offset)
                 self._fetcher.hasten(mark.state.topic_partition)
         if marks:
-            self._arrived.drop_stale()
+            self._buffer.drop_stale()
 
     # -- positions
 
@@ -545,8 +545,8 @@ class Consumer(Generic[K, V]):
         if finished is not None and self._group is not None:
             self._group.finished(state.topic_partition, finished)
         state.seek(offset)
-        if self._fetcher is not None and self._arrived is not None:
-            self._arrived.drop_stale()
+        if self._fetcher is not None and self._buffer is not None:
+            self._buffer.drop_stale()
             self._fetcher.hasten(state.topic_partition)
 
     async def seek_to_beginning(self, *partitions: TopicPartition | tuple[str, int]) -> None:
@@ -671,8 +671,8 @@ class Consumer(Generic[K, V]):
         """
         for state in self._still_assigned(partitions):
             state.paused, state.stopped = False, None
-            if self._arrived is not None:
-                self._arrived.resume(state.topic_partition)
+            if self._buffer is not None:
+                self._buffer.resume(state.topic_partition)
 
     def assign(self, partitions: Iterable[TopicPartition | tuple[str, int]]) -> None:
         """Read exactly these partitions from now on; those already assigned keep their positions.
@@ -691,8 +691,8 @@ class Consumer(Generic[K, V]):
             if tp not in kept:
                 self._subscription.remove(tp)
         self._subscription.add(chosen, self._reset_time)
-        if self._arrived is not None:
-            self._arrived.drop_stale()
+        if self._buffer is not None:
+            self._buffer.drop_stale()
 
     def _is_revoked(self, partition: TopicPartition | tuple[str, int]) -> bool:
         return as_partition(partition) in self._subscription.revoked
@@ -710,15 +710,15 @@ class Consumer(Generic[K, V]):
             raise KeyError(f"{tp} is not assigned to this consumer{advice}")
         return state
 
-    async def _started(self, timeout: float | None = None) -> tuple[Fetcher, Arrived]:
+    async def _started(self, timeout: float | None = None) -> tuple[Fetcher, FetchBuffer]:
         self._cluster.pool.check_loop()
         if self._fetcher is None and not self._closed:
             await self._start(self._cluster.options.request_timeout if timeout is None else timeout)
         if self._closed:
             raise ClosedError("the consumer is closed")
         assert self._fetcher is not None
-        assert self._arrived is not None
-        return self._fetcher, self._arrived
+        assert self._buffer is not None
+        return self._fetcher, self._buffer
 
     def _on_metadata(self) -> None:
         """A topic has new partitions: read them from their beginning."""

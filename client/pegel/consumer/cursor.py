@@ -8,7 +8,7 @@ from typing import Any
 
 from pegel.consumer.subscription import UNKNOWN, PartitionState
 from pegel.protocol.mypyc_support import Forwarded
-from pegel.protocol.record_batch.fields import Fields
+from pegel.protocol.record_batch.fields import RecordFields
 from pegel.types import TopicPartition
 
 
@@ -28,7 +28,7 @@ class Cursor:
         """``first``: the batch's first offset. ``end``: the offset at which reading continues."""
         self._state, self._generation = state, state.generation
         self.finished, self.reached, self._end = first, end, end
-        self._records: Iterator[Fields] | None = None
+        self._records: Iterator[RecordFields] | None = None
 
     @property
     def holds(self) -> bool:
@@ -38,7 +38,7 @@ class Cursor:
     def open(self, records: Iterator[Any]) -> Any:
         """Take the batch record by record; returns the first one."""
         self.reached = self.finished
-        first: Fields = next(records)
+        first: RecordFields = next(records)
         self.reached = first.offset + 1
         self._records = records
         return first

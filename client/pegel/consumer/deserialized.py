@@ -14,7 +14,7 @@ from typing import Any, Generic, TypeVar
 
 from pegel.errors import DeserializationError, PegelError, in_words
 from pegel.protocol.record_batch import RecordColumns
-from pegel.protocol.record_batch.fields import Fields
+from pegel.protocol.record_batch.fields import RecordFields
 from pegel.types import ConsumerBatch, ConsumerRecord, K, V
 
 T = TypeVar("T")
@@ -158,8 +158,8 @@ class DeserializedBatch(ConsumerBatch[K, V]):
 
 
 # Where a record has its key and its value.
-_KEY: Any = Fields.__dict__["key"]
-_VALUE: Any = Fields.__dict__["value"]
+_KEY: Any = RecordFields.__dict__["key"]
+_VALUE: Any = RecordFields.__dict__["value"]
 
 
 class _Unreadable(ConsumerRecord[Any, Any]):

@@ -9,8 +9,8 @@ from __future__ import annotations
 from collections import deque
 from typing import NamedTuple
 
-from pegel.consumer.batch_sizing import Pace
-from pegel.consumer.completed_fetch import Fetched
+from pegel.consumer.batch_sizing import BatchSizer
+from pegel.consumer.completed_fetch import CompletedFetch
 from pegel.consumer.fetcher import Fetcher
 from pegel.consumer.subscription import PartitionState
 from pegel.errors import CorruptResponseError
@@ -29,7 +29,7 @@ class _Rest(NamedTuple):
     end: int
 
 
-class Arrived:
+class FetchBuffer:
     """Takes batches out of ``fetcher.ready``, decoding one at a time.
 
     Args:
@@ -49,10 +49,10 @@ class Arrived:
     ) -> None:
         self._fetcher, self._stats, self._clock = fetcher, stats, clock
         self._max_records = max_records
-        self._pace = Pace()
-        self._current: Fetched | None = None
+        self._sizer = BatchSizer()
+        self._current: CompletedFetch | None = None
         self._rests: dict[TopicPartition, _Rest] = {}
-        self._paused: dict[TopicPartition, deque[Fetched]] = {}
+        self._paused: dict[TopicPartition, deque[CompletedFetch]] = {}
         self._paused_bytes = 0
         self._most_paused_bytes = most_paused_bytes
 
@@ -63,10 +63,10 @@ class Arrived:
             CorruptResponseError: the batch is malformed; its partition is stopped.
             Exception: nothing has been fetched, because of an error of the fetcher or the group.
         """
-        self._pace.on_back(self._clock.monotonic())
+        self._sizer.on_back(self._clock.monotonic())
         batch = self._next_batch()
         if batch is not None:
-            self._pace.on_taken(len(batch), self._clock.monotonic())
+            self._sizer.on_taken(len(batch), self._clock.monotonic())
         return batch
 
     def _next_batch(self) -> ConsumerBatch | None:
@@ -108,8 +108,8 @@ class Arrived:
         self.raise_trouble()
         return None
 
-    def _read(self, fetched: Fetched) -> ConsumerBatch | None:
-        columns = fetched.next_columns(self._max_records, self._pace.wanted)
+    def _read(self, fetched: CompletedFetch) -> ConsumerBatch | None:
+        columns = fetched.next_columns(self._max_records, self._sizer.wanted)
         if columns is None:
             return None
         self._stats.on_records(len(columns), columns.timestamps[-1], self._clock.wall_ms())
@@ -133,7 +133,7 @@ class Arrived:
 
     # -- paused partitions
 
-    def _keep(self, fetched: Fetched) -> None:
+    def _keep(self, fetched: CompletedFetch) -> None:
         """Its partition is paused."""
         if self._paused_bytes + fetched.size > self._most_paused_bytes:
             fetched.state.fetch_again()

@@ -17,7 +17,7 @@ _MAX_EPOCH = 0x7FFFFFFF
 _FORGOTTEN_AT_ONCE = FORGOTTEN_AT_ONCE
 
 
-class Wanted(NamedTuple):
+class PartitionRequest(NamedTuple):
     """What to request for one partition; all that a broker remembers about it."""
 
     topic_id: uuid.UUID
@@ -40,20 +40,20 @@ class FetchSession:
         self.session_id = _NO_SESSION
         self.epoch = _FIRST_EPOCH
         self.behind: dict[TopicPartition, None] = {}
-        self._known: dict[TopicPartition, Wanted] = {}
+        self._known: dict[TopicPartition, PartitionRequest] = {}
         # Which partition a request lists first: without a session, they take turns.
         self._turn = 0
 
     def plan(
-        self, wanted: Mapping[TopicPartition, Wanted]
+        self, wanted: Mapping[TopicPartition, PartitionRequest]
     ) -> tuple[list[FetchTopic], list[ForgottenTopic]]:
         """Topics to send and to forget; all of them when a session begins."""
         late, self.behind = self.behind, {}
         if self.epoch == _FIRST_EPOCH:
             self._known = self._first(wanted)
             return _topics(self._known), []
-        changed: dict[TopicPartition, Wanted] = {}
-        forgotten: dict[TopicPartition, Wanted] = {}
+        changed: dict[TopicPartition, PartitionRequest] = {}
+        forgotten: dict[TopicPartition, PartitionRequest] = {}
         if late:  # these go first
             wanted = {tp: wanted[tp] for tp in late if tp in wanted} | dict(wanted)
         for tp, want in wanted.items():
@@ -76,7 +76,9 @@ class FetchSession:
         self._known.update(changed)
         return _topics(changed), _forgotten(forgotten)
 
-    def _first(self, wanted: Mapping[TopicPartition, Wanted]) -> dict[TopicPartition, Wanted]:
+    def _first(
+        self, wanted: Mapping[TopicPartition, PartitionRequest]
+    ) -> dict[TopicPartition, PartitionRequest]:
         if len(wanted) <= AT_ONCE:
             return dict(wanted)
         every = list(wanted)
@@ -103,7 +105,7 @@ class FetchSession:
         self._known = {}
 
 
-def _topics(wanted: Mapping[TopicPartition, Wanted]) -> list[FetchTopic]:
+def _topics(wanted: Mapping[TopicPartition, PartitionRequest]) -> list[FetchTopic]:
     topics: dict[str, FetchTopic] = {}
     for (name, partition), want in wanted.items():
         topic = topics.get(name)
@@ -120,7 +122,7 @@ def _topics(wanted: Mapping[TopicPartition, Wanted]) -> list[FetchTopic]:
     return list(topics.values())
 
 
-def _forgotten(partitions: Mapping[TopicPartition, Wanted]) -> list[ForgottenTopic]:
+def _forgotten(partitions: Mapping[TopicPartition, PartitionRequest]) -> list[ForgottenTopic]:
     topics: dict[tuple[str, uuid.UUID], ForgottenTopic] = {}
     for (name, partition), before in partitions.items():
         topic = topics.setdefault(

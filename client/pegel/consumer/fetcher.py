@@ -16,8 +16,8 @@ from pegel.cluster.cluster import Cluster
 from pegel.cluster.list_offsets import EARLIEST, LATEST
 from pegel.cluster.network.pool import FETCH, Endpoint
 from pegel.config import ConsumerOptions
-from pegel.consumer.completed_fetch import Fetched
-from pegel.consumer.fetch_session import FetchSession, Wanted
+from pegel.consumer.completed_fetch import CompletedFetch
+from pegel.consumer.fetch_session import FetchSession, PartitionRequest
 from pegel.consumer.positions import Positions
 from pegel.consumer.subscription import PartitionState, Subscription
 from pegel.errors import (
@@ -98,7 +98,7 @@ class Fetcher:
         self._purpose = f"{FETCH}-{next(_numbers)}"
         self._nodes: dict[int, _Node] = {}
         self._positions = Positions(cluster, subscription, options, self.wake, self.stop)
-        self.ready: deque[Fetched] = deque()
+        self.ready: deque[CompletedFetch] = deque()
         self.buffered_bytes = 0
         self.error: Exception | None = None
         self._stopped: dict[TopicPartition, PartitionState] = {}
@@ -118,13 +118,13 @@ class Fetcher:
             TimeoutError: nothing happened before ``ends``, in seconds of the loop's clock.
         """
         if not (self.ready or self.error is not None or self._closed):
-            await self.rings(ends)
+            await self.wait_for_wakeup(ends)
 
-    async def rings(self, ends: float | None) -> None:
+    async def wait_for_wakeup(self, ends: float | None) -> None:
         """Return at the next ``wake_readers``. Raises TimeoutError at ``ends``."""
         await self._wakeup.wait(None if ends is None else ends - self._loop.time())
 
-    def release(self, fetched: Fetched) -> None:
+    def release(self, fetched: CompletedFetch) -> None:
         """The reader has finished with this data, or no longer wants it."""
         self.buffered_bytes -= fetched.size
         fetched.state.buffered_bytes -= fetched.size
@@ -217,7 +217,7 @@ class Fetcher:
             self._watch = self._loop.call_later(_WATCH_INTERVAL, self._on_watch)
         now = self._loop.time()
         next_time = self._positions.run(now)
-        wanted: dict[Endpoint, dict[TopicPartition, Wanted]] = {}
+        wanted: dict[Endpoint, dict[TopicPartition, PartitionRequest]] = {}
         full: set[Endpoint] = set()
         busy: set[Endpoint] = set()
         share = self._options.prefetch_bytes // max(1, len(self._subscription.states))
@@ -247,7 +247,7 @@ class Fetcher:
                 continue
             topic = self._view.topics[tp.topic]
             epoch = topic.partitions[tp.partition].leader_epoch
-            wanted.setdefault(source, {})[tp] = Wanted(
+            wanted.setdefault(source, {})[tp] = PartitionRequest(
                 topic.topic_id, state.fetch_offset, epoch, state.max_bytes
             )
         room = self._options.prefetch_bytes - self.buffered_bytes
@@ -266,7 +266,11 @@ class Fetcher:
         return self._view.leader(*state.topic_partition)
 
     def _fetch(
-        self, endpoint: Endpoint, wanted: dict[TopicPartition, Wanted], limit: int, now: float
+        self,
+        endpoint: Endpoint,
+        wanted: dict[TopicPartition, PartitionRequest],
+        limit: int,
+        now: float,
     ) -> float:
         """Send a request to a broker that has none outstanding; returns when to check again."""
         node = self._nodes.get(endpoint.node_id)
@@ -407,7 +411,7 @@ class Fetcher:
         if not records:
             return
         try:
-            fetched = Fetched(state, records, data.aborted_transactions)
+            fetched = CompletedFetch(state, records, data.aborted_transactions)
         except CorruptBatchError as error:
             self._on_corrupt(state, error)
             return
@@ -477,8 +481,12 @@ class Fetcher:
         now = self._loop.time()
         for state in self._subscription.states.values():
             known = self._view.partition(*state.topic_partition)
-            if known is not None and known.leader >= 0 and known.leader_epoch > state.told_epoch:
-                state.told_epoch = known.leader_epoch
+            if (
+                known is not None
+                and known.leader >= 0
+                and known.leader_epoch > state.known_leader_epoch
+            ):
+                state.known_leader_epoch = known.leader_epoch
                 state.retry_at = 0.0
         for node in self._nodes.values():
             stalled_after = self._options.max_wait + self._cluster.options.stall

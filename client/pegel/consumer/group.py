@@ -18,15 +18,15 @@ from dataclasses import dataclass
 
 from pegel.cluster.cluster import Cluster
 from pegel.cluster.coordinator import Coordinator
-from pegel.cluster.keep_alive import Hearts
+from pegel.cluster.keep_alive import HeartbeatRunner
 from pegel.cluster.list_offsets import EARLIEST, LATEST
 from pegel.cluster.network.backoff import Backoff
 from pegel.config import ConsumerOptions
-from pegel.consumer.classic_heartbeats import Attendance
+from pegel.consumer.classic_heartbeats import PollTimer
 from pegel.consumer.classic_member import ClassicMember
 from pegel.consumer.group_protocol import NO_GENERATION
-from pegel.consumer.member import Member, Surroundings
-from pegel.consumer.member_steps import Core, Fail, Revoke, Take, UseClassic, Wait
+from pegel.consumer.member import Member, MemberContext
+from pegel.consumer.member_steps import Fail, MemberState, Revoke, Take, UseClassic, Wait
 from pegel.consumer.modern_heartbeats import fits
 from pegel.consumer.modern_member import ModernMember
 from pegel.consumer.offsets import (
@@ -52,7 +52,7 @@ _FEATURE = "group.version"  # finalized at 1 or more: all brokers know the consu
 
 
 @dataclass(frozen=True, slots=True)
-class Hooks:
+class RebalanceCallbacks:
     """The user's rebalance callbacks; plain or async functions."""
 
     assigned: Hook | None = None
@@ -77,8 +77,8 @@ class GroupSession:
         subscription: Subscription,
         options: ConsumerOptions,
         topics: Topics,
-        hooks: Hooks,
-        hearts: Hearts,
+        hooks: RebalanceCallbacks,
+        heartbeat_runner: HeartbeatRunner,
         progress: Progress,
         changed: Callable[[], None],
         fail: Callable[[Exception], None],
@@ -93,17 +93,24 @@ class GroupSession:
         self._changed, self._fail, self._stop, self._stats = changed, fail, stop, stats
         self._loop = asyncio.get_running_loop()
         self._coordinator = Coordinator(cluster, options.group, needs="read")
-        self._reader = Attendance(options.max_poll_interval, cluster.clock, progress)
-        self._around = Surroundings(
-            cluster, options, topics, hearts, self._coordinator, self._reader, self._woken, fail
+        self._reader = PollTimer(options.max_poll_interval, cluster.clock, progress)
+        self._context = MemberContext(
+            cluster,
+            options,
+            topics,
+            heartbeat_runner,
+            self._coordinator,
+            self._reader,
+            self._woken,
+            fail,
         )
         self._member: Member
         automatic = options.group_protocol == "auto"
         is_offered = cluster.pool.features.get(_FEATURE, 0) >= 1 and fits(len(topics.names), {})
         if options.needs_classic or (automatic and not is_offered):
-            self._member = ClassicMember(self._around)
+            self._member = ClassicMember(self._context)
         else:
-            self._member = ModernMember(self._around, may_use_classic=automatic)
+            self._member = ModernMember(self._context, may_use_classic=automatic)
         self._auto = AutoCommit(self._start_commit, fail) if options.commit == "batch" else None
         # Whether processed records are committed automatically.
         self.commits_by_itself = self._auto is not None
@@ -126,7 +133,7 @@ class GroupSession:
         self._task = self._loop.create_task(self._run())
 
     @property
-    def core(self) -> Core:
+    def core(self) -> MemberState:
         """The state of the member."""
         return self._member.core
 
@@ -275,7 +282,7 @@ class GroupSession:
             _log.warning(
                 "group %r: this member could not say that it leaves, so the others get its "
                 "partitions only when its session ends: %s",
-                self._around.group,
+                self._context.group,
                 in_words(error),
             )
         finally:  # even if the caller is cancelled
@@ -312,7 +319,7 @@ class GroupSession:
                     return
                 pause.reset()
             except PegelError as error:
-                _log.info("group %r: %s", self._around.group, error)
+                _log.info("group %r: %s", self._context.group, error)
                 self._fail(error)
                 self._stepped.set()
                 await asyncio.sleep(pause.next())
@@ -332,11 +339,11 @@ class GroupSession:
             case None:
                 await self._member.work()
             case UseClassic(reason=reason):
-                _log.info("group %r: classic protocol, because %s", self._around.group, reason)
+                _log.info("group %r: classic protocol, because %s", self._context.group, reason)
                 with suppress(PegelError, TimeoutError):  # otherwise its session ends later
                     await self._member.leave(self._cluster.options.request_timeout)
                 self._member.end()
-                self._member = ClassicMember(self._around)
+                self._member = ClassicMember(self._context)
                 self._member.begin()
             case Take():
                 await self._take(step, self._cluster.options.request_timeout)

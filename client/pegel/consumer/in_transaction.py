@@ -7,7 +7,7 @@ from collections.abc import Callable, Sequence
 from pegel.config import ConsumerOptions
 from pegel.consumer.group import GroupSession
 from pegel.consumer.offsets import Keep
-from pegel.consumer.progress import Mark, Progress
+from pegel.consumer.progress import Progress, RewindPoint
 from pegel.consumer.standalone import StandaloneGroup
 from pegel.errors import CommitFailedError, PegelError
 
@@ -26,7 +26,7 @@ class InTransaction:
         progress: Progress,
         group: GroupSession | StandaloneGroup,
         options: ConsumerOptions,
-        go_back: Callable[[Sequence[Mark]], None],
+        go_back: Callable[[Sequence[RewindPoint]], None],
     ) -> None:
         assert options.group is not None
         self.group = options.group

@@ -8,16 +8,16 @@ from typing import Protocol
 
 from pegel.cluster.cluster import Cluster
 from pegel.cluster.coordinator import Coordinator
-from pegel.cluster.keep_alive import Hearts
+from pegel.cluster.keep_alive import HeartbeatRunner
 from pegel.config import ConsumerOptions
-from pegel.consumer.classic_heartbeats import Attendance, Identity
-from pegel.consumer.member_steps import CommonStep, Core, UseClassic
+from pegel.consumer.classic_heartbeats import Identity, PollTimer
+from pegel.consumer.member_steps import CommonStep, MemberState, UseClassic
 from pegel.consumer.topics import Topics
 from pegel.errors import CommitFailedError
 
 
 @dataclass(frozen=True, slots=True)
-class Surroundings:
+class MemberContext:
     """What a member works with.
 
     Attributes:
@@ -29,9 +29,9 @@ class Surroundings:
     cluster: Cluster
     options: ConsumerOptions
     topics: Topics
-    hearts: Hearts
+    heartbeat_runner: HeartbeatRunner
     coordinator: Coordinator
-    reader: Attendance
+    reader: PollTimer
     woken: Callable[[], None]
     fail: Callable[[Exception], None]
 
@@ -46,7 +46,7 @@ class Member(Protocol):
     """One member: its pure state machine, and its dealings with the coordinator."""
 
     @property
-    def core(self) -> Core: ...
+    def core(self) -> MemberState: ...
 
     @property
     def identity(self) -> Identity:

@@ -50,7 +50,7 @@ CommonStep: TypeAlias = Revoke | Take | Wait | Fail
 
 
 @dataclass(slots=True)
-class Counts:
+class MemberStats:
     """Statistics of a member's life, for people."""
 
     joins: int = 0
@@ -59,7 +59,7 @@ class Counts:
     reasons: list[str] = field(default_factory=list)
 
 
-class Core(Protocol):
+class MemberState(Protocol):
     """One member's state, of either protocol.
 
     Attributes:
@@ -69,7 +69,7 @@ class Core(Protocol):
 
     generation: int
     owned: tuple[TopicPartition, ...]
-    counts: Counts
+    counts: MemberStats
 
     @property
     def failure(self) -> PegelError | None:

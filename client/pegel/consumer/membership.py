@@ -30,8 +30,8 @@ from pegel.consumer.group_protocol import (
 )
 from pegel.consumer.member_steps import (
     CommonStep,
-    Counts,
     Fail,
+    MemberStats,
     Revoke,
     Take,
     Wait,
@@ -143,7 +143,7 @@ class Membership:
         self.protocol: str | None = None
         self.owned: tuple[TopicPartition, ...] = ()
         self.is_leader = False
-        self.counts = Counts()
+        self.counts = MemberStats()
         self._owned_generation = NO_GENERATION
         # The last assignment: an eager sticky assignor needs it although everything was revoked.
         self._last: tuple[TopicPartition, ...] = ()

@@ -13,7 +13,7 @@ from contextlib import suppress
 from dataclasses import dataclass
 
 from pegel.cluster.coordinator import Coordinator
-from pegel.consumer.classic_heartbeats import Attendance
+from pegel.consumer.classic_heartbeats import PollTimer
 from pegel.errors import PegelError
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.codec import max_request_elements
@@ -47,7 +47,7 @@ class MemberOptions:
 
 
 @dataclass(frozen=True, slots=True)
-class Standing:
+class MemberStatus:
     """What the member has: ``attempt`` counts how often it joined."""
 
     attempt: int
@@ -62,7 +62,7 @@ class Left:
 Answer = ConsumerGroupHeartbeatResponse | PegelError | Left
 
 
-class Conversation:
+class HeartbeatState:
     """Chooses what the next heartbeat says; pure.
 
     Everything when the member joins, or if an answer may have been lost: only then does the
@@ -76,7 +76,7 @@ class Conversation:
         self._told: Mapping[uuid.UUID, Sequence[int]] | None = None
 
     def heartbeat(
-        self, standing: Standing
+        self, standing: MemberStatus
     ) -> tuple[ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatRequest]:
         """The next request, and the one to repeat it with."""
         if standing.attempt != self._attempt:
@@ -106,7 +106,7 @@ class Conversation:
         if self.epoch == _JOINS:
             self._attempt = 0
 
-    def on_answer(self, standing: Standing, epoch: int | None) -> None:
+    def on_answer(self, standing: MemberStatus, epoch: int | None) -> None:
         """The member's new epoch; ``None``: the answer may be lost."""
         if epoch is None:
             self._told = None
@@ -128,7 +128,7 @@ class Conversation:
         )
 
 
-class Heartbeats:
+class ModernHeartbeats:
     """One member, as seen from both event loops; each attribute is written by one side.
 
     Args:
@@ -149,14 +149,14 @@ class Heartbeats:
         *,
         interval: float,
         timeout: float,
-        reader: Attendance,
+        reader: PollTimer,
         report: Callable[[int, Answer | None], None],
     ) -> None:
-        self._talk = Conversation(options)
+        self._talk = HeartbeatState(options)
         self._interval, self._timeout = interval, timeout
         self._reader, self._report = reader, report
         self._loop = asyncio.get_running_loop()
-        self._standing: Standing | None = None
+        self._standing: MemberStatus | None = None
         self._leaving = False
         self._heart: asyncio.AbstractEventLoop | None = None
         self._news = asyncio.Event()  # used on the heart's loop
@@ -168,7 +168,7 @@ class Heartbeats:
 
     # -- called by the member
 
-    def publish(self, standing: Standing | None) -> None:
+    def publish(self, standing: MemberStatus | None) -> None:
         """Send this from now on, at once if it is new; ``None``: no heartbeats."""
         if standing != self._standing:
             self._standing = standing

@@ -9,14 +9,14 @@ from contextlib import suppress
 
 from pegel.consumer.classic_heartbeats import Identity
 from pegel.consumer.group_protocol import NO_GENERATION
-from pegel.consumer.member import Surroundings
+from pegel.consumer.member import MemberContext
 from pegel.consumer.member_steps import CommonStep, Take, UseClassic
 from pegel.consumer.modern_heartbeats import (
     Answer,
-    Heartbeats,
     Left,
     MemberOptions,
-    Standing,
+    MemberStatus,
+    ModernHeartbeats,
     fits,
 )
 from pegel.consumer.modern_membership import Find, ModernMembership
@@ -38,27 +38,27 @@ _BEHIND = {ErrorCode.STALE_MEMBER_EPOCH, ErrorCode.ILLEGAL_GENERATION}
 class ModernMember:
     """Carries out what ``ModernMembership`` decides, as far as only this protocol has it."""
 
-    def __init__(self, around: Surroundings, *, may_use_classic: bool) -> None:
-        self._around, self._cluster = around, around.cluster
+    def __init__(self, context: MemberContext, *, may_use_classic: bool) -> None:
+        self._context, self._cluster = context, context.cluster
         self._may_use_classic = may_use_classic
-        options = around.options
-        self.core = ModernMembership(around.group, may_use_classic=may_use_classic)
+        options = context.options
+        self.core = ModernMembership(context.group, may_use_classic=may_use_classic)
         random = self._cluster.random
         self._options = MemberOptions(
-            group=around.group,
+            group=context.group,
             member_id=str(uuid.UUID(int=random.getrandbits(128), version=4)),
-            topics=tuple(sorted(around.topics.names)),
-            pattern=around.topics.for_brokers,
+            topics=tuple(sorted(context.topics.names)),
+            pattern=context.topics.for_brokers,
             assignor=options.server_assignor,
             rebalance_timeout_ms=int(options.max_poll_interval * 1000),
             instance_id=options.instance_id,
             rack=options.rack or None,
         )
-        self._beats = Heartbeats(
+        self._beats = ModernHeartbeats(
             self._options,
             interval=options.heartbeat_interval,
             timeout=self._cluster.options.request_timeout,
-            reader=around.reader,
+            reader=context.reader,
             report=self._on_answer,
         )
         self._heard = asyncio.Event()
@@ -67,7 +67,7 @@ class ModernMember:
 
     def begin(self) -> None:
         self.publish()
-        self._around.hearts.add(self._around.group, self._beats)
+        self._context.heartbeat_runner.add(self._context.group, self._beats)
 
     @property
     def identity(self) -> Identity:
@@ -79,7 +79,7 @@ class ModernMember:
 
     def publish(self) -> None:
         core = self.core
-        self._beats.publish(Standing(core.attempt, core.owned_ids) if core.beats else None)
+        self._beats.publish(MemberStatus(core.attempt, core.owned_ids) if core.beats else None)
 
     def came_back(self) -> None:
         if self._beats.left == self.core.attempt:  # the report may still be on its way
@@ -91,7 +91,7 @@ class ModernMember:
         if error.code not in _BEHIND:
             if who == self.identity:  # otherwise it has joined again since
                 self.core.on_refused(self.core.attempt, error.code, None)
-                self._around.woken()
+                self._context.woken()
             return False
         self._beats.hasten()
         with suppress(TimeoutError):
@@ -145,7 +145,7 @@ class ModernMember:
             raise ClosedError("no coordinator took its last heartbeat")
 
     def end(self) -> None:
-        self._around.hearts.remove(self._beats)
+        self._context.heartbeat_runner.remove(self._beats)
 
     # -- news
 
@@ -156,16 +156,16 @@ class ModernMember:
                 self._left.set()
             case Left() if attempt == core.attempt and core.beats:
                 reason = "its reader did not come back in time"
-                _log.warning("group %r: this member left: %s", self._around.group, reason)
+                _log.warning("group %r: this member left: %s", self._context.group, reason)
                 core.on_left(reason)
             case PegelError(code=ErrorCode.UNSUPPORTED_VERSION):
                 core.on_refused(attempt, ErrorCode.UNSUPPORTED_VERSION, str(answer))
             case PegelError() if not (
                 self._may_use_classic or fits(len(self._options.topics), core.owned_ids)
             ):
-                self._around.fail(_too_many(self._around.group, answer))
+                self._context.fail(_too_many(self._context.group, answer))
             case PegelError() if core.generation == NO_GENERATION:
-                self._around.fail(answer)  # otherwise a later answer tells whether it is a member
+                self._context.fail(answer)  # otherwise a later answer tells whether it is a member
             case ConsumerGroupHeartbeatResponse(error_code=ErrorCode.UNRELEASED_INSTANCE_ID):
                 self._on_unreleased(attempt)
             case ConsumerGroupHeartbeatResponse(error_code=0, assignment=assignment):
@@ -177,7 +177,7 @@ class ModernMember:
             case ConsumerGroupHeartbeatResponse():
                 core.on_refused(attempt, answer.error_code, answer.error_message)
         self._heard.set()
-        self._around.woken()
+        self._context.woken()
 
     def _on_unreleased(self, attempt: int) -> None:
         """The last consumer with this instance id has not left; if it crashed, its session ends."""
@@ -187,10 +187,10 @@ class ModernMember:
             _log.warning(
                 "group %r: the last consumer with instance_id %r did not leave; this one gets its "
                 "place when that one's session ends",
-                self._around.group,
+                self._context.group,
                 self._options.instance_id,
             )
-        elif now - self._refused_since > _TAKEOVER_SESSIONS * self._around.options.session_timeout:
+        elif now - self._refused_since > _TAKEOVER_SESSIONS * self._context.options.session_timeout:
             self.core.on_refused(attempt, ErrorCode.UNRELEASED_INSTANCE_ID, None)
 
 

@@ -15,8 +15,8 @@ from dataclasses import dataclass
 from pegel.consumer.group_protocol import NO_GENERATION
 from pegel.consumer.member_steps import (
     CommonStep,
-    Counts,
     Fail,
+    MemberStats,
     Revoke,
     Take,
     UseClassic,
@@ -71,7 +71,7 @@ class ModernMembership:
         self.attempt = 1
         self.generation = NO_GENERATION
         self.owned: tuple[TopicPartition, ...] = ()
-        self.counts = Counts()
+        self.counts = MemberStats()
         self.owned_ids: dict[uuid.UUID, list[int]] = {}
         self._assigned: Assignment = {}
         self._target: tuple[TopicPartition, ...] = ()

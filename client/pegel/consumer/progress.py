@@ -26,7 +26,7 @@ BY_HAND = None
 _TOO_MANY_LOOPS = 100
 
 
-class Mark(NamedTuple):
+class RewindPoint(NamedTuple):
     """The position to go back to if the transaction is aborted."""
 
     state: PartitionState
@@ -54,7 +54,9 @@ class Progress:
         self._repeats = 0  # loops in a row that got this one first
         self.busy = False
         self.in_transaction = False
-        self._marks: dict[TopicPartition, Mark] = {}  # where reading since the last commit began
+        self._marks: dict[
+            TopicPartition, RewindPoint
+        ] = {}  # where reading since the last commit began
 
     def enter(self, reader: object) -> None:
         """``reader`` wants something.
@@ -193,7 +195,7 @@ class Progress:
     # -- transactions
 
     def _mark(self, state: PartitionState, offset: int) -> None:
-        self._marks[state.topic_partition] = Mark(state, state.generation, offset)
+        self._marks[state.topic_partition] = RewindPoint(state, state.generation, offset)
 
     def begin(self, *, rest_is_committed: bool) -> None:
         """Begin a transaction that includes everything read since the last commit.
@@ -221,7 +223,7 @@ class Progress:
                 found[tp] = CommittedOffset(position, mark.state.position_epoch)
         return found
 
-    def end(self, *, committed: bool) -> list[Mark]:
+    def end(self, *, committed: bool) -> list[RewindPoint]:
         """End the transaction; after an abort, returns the positions to go back to."""
         self.in_transaction = False
         marks = [] if committed else [mark for mark in self._marks.values() if self._reads(mark)]
@@ -238,6 +240,6 @@ class Progress:
         if self._state is not None and self._batch is not None and self._at.holds:
             self._mark(self._state, offset)
 
-    def _reads(self, mark: Mark) -> bool:
+    def _reads(self, mark: RewindPoint) -> bool:
         state = mark.state
         return self._subscription.states.get(state.topic_partition) is state

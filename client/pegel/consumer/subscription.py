@@ -33,16 +33,34 @@ class PartitionState:
         fetch_generation: changes when the data fetched so far is of no use any more: with each
             seek, and when the data of a paused partition is dropped to save memory.
         max_bytes: of one response; grows when a batch is larger.
-        told_epoch: newest epoch whose leader is known; a newer one ends the back-off, once.
+        known_leader_epoch: newest epoch whose leader is known; a newer one ends the back-off, once.
         stopped: why it is not fetched until a seek or resume; ``None`` if it is.
         read_replica: node to fetch from instead of the leader (KIP-392), for a limited time.
     """
 
     __slots__ = (
-        "attempts", "buffered_bytes", "checked_epoch", "fetch_generation", "fetch_offset",
-        "fetched_epoch", "generation", "high_watermark", "last_stable_offset", "log_start_offset",
-        "looking_up", "max_bytes", "paused", "position", "position_epoch", "read_replica",
-        "read_replica_until", "reset_time", "retry_at", "stopped", "told_epoch", "topic_id",
+        "attempts",
+        "buffered_bytes",
+        "checked_epoch",
+        "fetch_generation",
+        "fetch_offset",
+        "fetched_epoch",
+        "generation",
+        "high_watermark",
+        "known_leader_epoch",
+        "last_stable_offset",
+        "log_start_offset",
+        "looking_up",
+        "max_bytes",
+        "paused",
+        "position",
+        "position_epoch",
+        "read_replica",
+        "read_replica_until",
+        "reset_time",
+        "retry_at",
+        "stopped",
+        "topic_id",
         "topic_partition",
     )  # fmt: skip
 
@@ -57,7 +75,7 @@ class PartitionState:
         self.looking_up = False
         self.fetched_epoch = UNKNOWN
         self.checked_epoch = UNKNOWN
-        self.told_epoch = UNKNOWN
+        self.known_leader_epoch = UNKNOWN
         self.generation = self.fetch_generation = next(_generations)
         self.buffered_bytes = 0
         self.max_bytes = max_bytes

@@ -13,7 +13,7 @@ from hashlib import blake2b
 from typing import NamedTuple, Protocol
 
 from pegel.runtime.log_events import Event, LogLimit
-from pegel.security.password_hashing import HashingPlaces
+from pegel.security.password_hashing import HashingLimiter
 
 _log = logging.getLogger("pegel.http")
 
@@ -101,7 +101,7 @@ class HttpAuthenticator:
         self._now, self._key, self._delay = now, key, failure_delay
         self._passwords, self._tokens, self._certificates = passwords, tokens, certificates
         self._may_look, self._login = may_look, login
-        self._hashing = HashingPlaces(1, MAX_SHARE)
+        self._hashing = HashingLimiter(1, MAX_SHARE)
         self._log_limit = LogLimit(now)
         # Until when correct passwords are cached; oldest first.
         self._remembered: dict[bytes, float] = {}

@@ -20,7 +20,7 @@ import h11
 from pegel.metrics.authenticator import AccessDeniedError, HttpAuthenticator, RequestCredentials
 from pegel.metrics.http_types import HttpRequest, Page, Route, json_page, text_page
 from pegel.metrics.listener import ListenerCounters
-from pegel.metrics.site import Asked, Site, Stream
+from pegel.metrics.site import Site, SiteRequest, Stream
 from pegel.runtime import DiskQueue
 from pegel.runtime.network import Listener, Network
 
@@ -227,7 +227,9 @@ class HttpServer:
         self.calling.add(connection)
         connection.wait_for(self._ask_site(api, connection, connection.whole(request)))
 
-    def _ask_site(self, site: Site, connection: _Connection, asked: Asked) -> asyncio.Task[None]:
+    def _ask_site(
+        self, site: Site, connection: _Connection, asked: SiteRequest
+    ) -> asyncio.Task[None]:
         """Respond with ``connection.respond`` or ``connection.stream``, depending on the site."""
 
         async def answer() -> None:
@@ -453,13 +455,15 @@ class _Connection(asyncio.Protocol):
         compress = self._is_far and "gzip" in headers.get(b"accept-encoding", "")
         self._server.receive(self, asked, compress=compress)
 
-    def whole(self, request: HttpRequest) -> Asked:
+    def whole(self, request: HttpRequest) -> SiteRequest:
         """The request with its method, headers and body."""
         assert self._request is not None
         headers = {k.decode("latin-1"): v.decode("latin-1") for k, v in self._request.headers}
         body = bytes(self._body)
         self._body.clear()
-        return Asked(self._request.method.decode("latin-1"), request, headers, body, self._peer)
+        return SiteRequest(
+            self._request.method.decode("latin-1"), request, headers, body, self._peer
+        )
 
     def wait_for(self, task: asyncio.Task[None]) -> None:
         """``task`` responds, at any time; it is cancelled if the client disconnects."""

@@ -11,7 +11,7 @@ from typing import NamedTuple, Protocol
 from pegel.metrics.http_types import HttpRequest, Page
 
 
-class Asked(NamedTuple):
+class SiteRequest(NamedTuple):
     """One request; header names are in lower case. ``peer`` is the client's host:port."""
 
     method: str
@@ -62,4 +62,4 @@ class Site(Protocol):
 
     def serves(self, request: HttpRequest) -> bool: ...
 
-    async def answer(self, asked: Asked) -> Page | Stream: ...
+    async def answer(self, asked: SiteRequest) -> Page | Stream: ...

@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from hashlib import sha256
 
 from pegel.security.password_file import decode_users, parse_users
-from pegel.security.tls import Kept
+from pegel.security.tls import ReloadingValue
 
 _log = logging.getLogger("pegel.http")
 
@@ -51,7 +51,7 @@ class ListedUsers:
             lines = parse_users(decode_users(data, path), path, what)
             return {line.name: sha256(line.secret.encode()).digest() for line in lines}
 
-        self._kept = Kept(look, make)
+        self._kept = ReloadingValue(look, make)
         self._now, self._looked_at = now, now()
 
     async def of_token(self, token: bytes) -> str | None:

@@ -188,7 +188,7 @@ class PartitionQueue:
         return expired
 
 
-class Memory:
+class BufferMemory:
     """The limit on memory for unacknowledged records; callers wait in line when it is used up."""
 
     def __init__(self, limit: int) -> None:

@@ -41,7 +41,7 @@ class SerializedRecord(NamedTuple):
     timestamp: int | None
 
 
-class Placer:
+class RecordAppender:
     """Fills the batches of ``sender``."""
 
     def __init__(self, cluster: Cluster, sender: Sender, batch_bytes: int) -> None:
@@ -78,7 +78,7 @@ class Placer:
         if queue.open is None:
             goes_on = not queue.idle or not self._sticky.may_stay(topic, now)
         else:
-            self._sender.offers.end(queue.open)  # that frees its reserved space
+            self._sender.reservations.end(queue.open)  # that frees its reserved space
             goes_on = queue.open.size + size > self._batch_bytes
         if goes_on:
             return self._sticky.switch(topic, count, now)

@@ -163,7 +163,7 @@ class ProducerBatch:
         self.size += size
         return first
 
-    def offer(self, room: int, now: int) -> None:
+    def reserve(self, room: int, now: int) -> None:
         """Let records with the timestamp ``now`` be added to the columns, in ``room`` bytes.
 
         Nothing else may be done with the batch until ``settle``.
@@ -403,7 +403,7 @@ OnDelivery = Callable[[Exception | None, RecordMetadata | None], object]
 
 
 @mypyc_attr(allow_interpreted_subclasses=True)
-class Watcher:
+class DeliveryWatcher:
     """An ``on_delivery`` that need not be the user's. Not an ``ABC``, whose checks are slow.
 
     Attributes:
@@ -420,7 +420,7 @@ class Watcher:
 
 def takes_errors(on_delivery: OnDelivery) -> bool:
     """Whether ``flush`` need not raise what ``on_delivery`` gets."""
-    return not isinstance(on_delivery, Watcher) or on_delivery.takes_errors
+    return not isinstance(on_delivery, DeliveryWatcher) or on_delivery.takes_errors
 
 
 class Callbacks:

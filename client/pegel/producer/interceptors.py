@@ -8,7 +8,7 @@ from typing import Any, Generic
 
 from pegel.cluster.client_info import ClientInfo
 from pegel.errors import PegelError
-from pegel.producer.batch import OnDelivery, Watcher, call_back
+from pegel.producer.batch import DeliveryWatcher, OnDelivery, call_back
 from pegel.producer.checks import record_size
 from pegel.types import K, ProducerRecord, RecordMetadata, V
 
@@ -81,7 +81,7 @@ def _checked(new: ProducerRecord[K, V], old: ProducerRecord[K, V]) -> ProducerRe
     return new
 
 
-class Intercepted(Watcher, Generic[K, V]):
+class Intercepted(DeliveryWatcher, Generic[K, V]):
     """A record on its way; calling it reports the outcome."""
 
     __slots__ = ("_each", "_on_delivery", "_seen", "record")

@@ -20,8 +20,8 @@ from pegel.config import ProducerOptions
 from pegel.consumer.consumer import Consumer
 from pegel.errors import ClosedError, PegelError, RequestTimeoutError, TransactionError
 from pegel.producer import unclosed
-from pegel.producer.accumulator import Memory
-from pegel.producer.appender import AT_ONCE, Place, Placer, SerializedRecord, pause_before
+from pegel.producer.accumulator import BufferMemory
+from pegel.producer.appender import AT_ONCE, Place, RecordAppender, SerializedRecord, pause_before
 from pegel.producer.batch import (
     Delivery,
     ManyDelivery,
@@ -85,13 +85,13 @@ class Producer(Generic[K, V]):
             find_topic, partial(_no_turn, cluster.metadata, self._sender.memory)
         )
         self._serializers_found = Lookups(self.serializers.find, _no_serializer)
-        self._offers = self._sender.offers
+        self._reservations = self._sender.reservations
         self._keys = self._sender.keys
         self._chooses = callable(options.partitioner)
         self._converts = self.serializers.are_needed
         self._loop = asyncio.get_running_loop()
         self._loop_runs = self._loop.is_running
-        self._placer = Placer(cluster, self._sender, int(options.batch_bytes))
+        self._appender = RecordAppender(cluster, self._sender, int(options.batch_bytes))
         self._closed = False
         unclosed.watch(self._sender)
 
@@ -216,9 +216,9 @@ class Producer(Generic[K, V]):
         Raises:
             TopicNotFoundError, RecordTooLargeError, BufferFullError, ClosedError.
         """
-        offers = self._offers
+        reservations = self._reservations
         # Reservations only exist while this loop runs, and asking for the running one is slow.
-        if get_ident() != offers.thread or not self._loop_runs():
+        if get_ident() != reservations.thread or not self._loop_runs():
             self._check_loop()
         data: Any = value
         key_data: Any = key
@@ -226,10 +226,10 @@ class Producer(Generic[K, V]):
             if self.serializers.depend_on_topics:
                 await self._find_serializers(topic, (value,), (key,), None)
             data, key_data = self.serializers.record(topic, value, key)
-        if timestamp is None and offers.thread:  # it usually follows another record
+        if timestamp is None and reservations.thread:  # it usually follows another record
             if self._chooses and partition is None and key_data is not None:
                 partition = self._partition_of(topic, key_data)
-            delivery = offers.put(topic, data, key_data, partition, headers, on_delivery)
+            delivery = reservations.put(topic, data, key_data, partition, headers, on_delivery)
             if delivery is not None:
                 return delivery
         size = record_size(data, key_data, headers, timestamp)
@@ -245,7 +245,9 @@ class Producer(Generic[K, V]):
         elif timestamp is None and not (self._transactor or queue.attempts):
             count = self.partitions_now(topic)
             if count is not None and not self._lookups.hold(topic):
-                offers.make(batch, index, count, sticky=partition is None and key_data is None)
+                reservations.make(
+                    batch, index, count, sticky=partition is None and key_data is None
+                )
         return delivery
 
     async def _find_serializers(
@@ -287,7 +289,7 @@ class Producer(Generic[K, V]):
             check_partition(topic, partition, count)
         if not self._sender.memory.try_acquire(size):
             return None
-        return self._placer.put_one(record, size, count)
+        return self._appender.put_one(record, size, count)
 
     async def _put_later(self, record: SerializedRecord, size: int, timeout: float | None) -> Place:
         """Put a record into its batch, once the topic is known and there is memory for it."""
@@ -302,7 +304,7 @@ class Producer(Generic[K, V]):
         if not sender.memory.try_acquire(size):
             await sender.wait_for_memory(size, ends - self._loop.time())
         self._check_goes_on(transaction, size)
-        return self._placer.put_one(record, size, count)
+        return self._appender.put_one(record, size, count)
 
     async def send_many(
         self,
@@ -398,10 +400,10 @@ class Producer(Generic[K, V]):
                 check_partition(topic, partition, count)
             groups: Mapping[int | None, Sequence[int]] = {partition: range(len(values))}
             if partition is None and records.keys is not None:
-                groups = await self._placer.by_keys(records.keys, count)
+                groups = await self._appender.by_keys(records.keys, count)
             parts = [(target, chosen, delivery) for target, chosen in groups.items()]
             check_goes_on = partial(self._check_goes_on, transaction)
-            await self._placer.put_parts(topic, count, records, parts, ends, check_goes_on)
+            await self._appender.put_parts(topic, count, records, parts, ends, check_goes_on)
         if self._sender.is_kept_waiting:
             await asyncio.sleep(0)
         return delivery
@@ -457,7 +459,7 @@ class Producer(Generic[K, V]):
         ):
             yield count
         else:
-            self._offers.end_all()
+            self._reservations.end_all()
             async with self._lookups.turn(topic, timeout) as known:
                 yield len(self._view.topics.get(topic, known).partitions)  # it may have grown
 
@@ -525,11 +527,13 @@ class Producer(Generic[K, V]):
     async def _put_row(self, row: Row, count: int, deadline: float, transaction: int) -> None:
         groups: Mapping[int | None, Sequence[int]] = {None: range(len(row))}
         if row.keys or row.partitions:
-            groups = self._placer.by_key(row.keys, count, row.partitions)
+            groups = self._appender.by_key(row.keys, count, row.partitions)
         parts = [(target, chosen, ManyDelivery()) for target, chosen in groups.items()]
         row.parts = [(chosen, delivery) for _, chosen, delivery in parts]
         check_goes_on = partial(self._check_goes_on, transaction)
-        await self._placer.put_parts(row.topic, count, row.columns, parts, deadline, check_goes_on)
+        await self._appender.put_parts(
+            row.topic, count, row.columns, parts, deadline, check_goes_on
+        )
         row.tell()
 
     def lose_row(self, row: Row, error: PegelError) -> None:
@@ -572,7 +576,7 @@ class Producer(Generic[K, V]):
         if self._closed:
             return
         self._closed = True
-        self._sender.offers.end_all()
+        self._sender.reservations.end_all()
         try:
             async with asyncio.timeout(timeout):
                 if self._transactor is not None:
@@ -712,7 +716,7 @@ def _no_serializer(topic: str, waited: float) -> PegelError:
     )
 
 
-def _no_turn(metadata: Metadata, memory: Memory, topic: str, waited: float) -> PegelError:
+def _no_turn(metadata: Metadata, memory: BufferMemory, topic: str, waited: float) -> PegelError:
     """A call has waited for its topic, or behind an earlier one."""
     if topic not in metadata.view.topics:
         return metadata.unknown(topic, waited, needs="write")

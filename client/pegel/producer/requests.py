@@ -52,7 +52,7 @@ _BROKER_SHARE = 0.8
 _FIRST_TURN = 4
 
 
-class Verdict(Enum):
+class BatchAction(Enum):
     """What to do with a batch."""
 
     DONE = "acknowledged"
@@ -64,33 +64,33 @@ class Verdict(Enum):
     FAILED = "give up"
 
 
-_VERDICTS = {
-    ErrorCode.NONE: Verdict.DONE,
+_ACTIONS = {
+    ErrorCode.NONE: BatchAction.DONE,
     # An earlier attempt was written, so long ago that the broker no longer knows the offset.
-    ErrorCode.DUPLICATE_SEQUENCE_NUMBER: Verdict.DONE,
-    ErrorCode.NOT_LEADER_OR_FOLLOWER: Verdict.MOVED,
-    ErrorCode.FENCED_LEADER_EPOCH: Verdict.MOVED,
-    ErrorCode.LEADER_NOT_AVAILABLE: Verdict.MOVED,
-    ErrorCode.UNKNOWN_TOPIC_OR_PARTITION: Verdict.MOVED,
-    ErrorCode.UNKNOWN_TOPIC_ID: Verdict.MOVED,
-    ErrorCode.INCONSISTENT_TOPIC_ID: Verdict.MOVED,
-    ErrorCode.KAFKA_STORAGE_ERROR: Verdict.MOVED,
-    ErrorCode.NETWORK_EXCEPTION: Verdict.MOVED,
-    ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER: Verdict.OUT_OF_ORDER,
-    ErrorCode.UNKNOWN_PRODUCER_ID: Verdict.NEW_EPOCH,
-    ErrorCode.INVALID_PRODUCER_EPOCH: Verdict.NEW_EPOCH,
-    ErrorCode.MESSAGE_TOO_LARGE: Verdict.TOO_LARGE,
-    ErrorCode.RECORD_LIST_TOO_LARGE: Verdict.TOO_LARGE,
+    ErrorCode.DUPLICATE_SEQUENCE_NUMBER: BatchAction.DONE,
+    ErrorCode.NOT_LEADER_OR_FOLLOWER: BatchAction.MOVED,
+    ErrorCode.FENCED_LEADER_EPOCH: BatchAction.MOVED,
+    ErrorCode.LEADER_NOT_AVAILABLE: BatchAction.MOVED,
+    ErrorCode.UNKNOWN_TOPIC_OR_PARTITION: BatchAction.MOVED,
+    ErrorCode.UNKNOWN_TOPIC_ID: BatchAction.MOVED,
+    ErrorCode.INCONSISTENT_TOPIC_ID: BatchAction.MOVED,
+    ErrorCode.KAFKA_STORAGE_ERROR: BatchAction.MOVED,
+    ErrorCode.NETWORK_EXCEPTION: BatchAction.MOVED,
+    ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER: BatchAction.OUT_OF_ORDER,
+    ErrorCode.UNKNOWN_PRODUCER_ID: BatchAction.NEW_EPOCH,
+    ErrorCode.INVALID_PRODUCER_EPOCH: BatchAction.NEW_EPOCH,
+    ErrorCode.MESSAGE_TOO_LARGE: BatchAction.TOO_LARGE,
+    ErrorCode.RECORD_LIST_TOO_LARGE: BatchAction.TOO_LARGE,
 }
 
 
-def verdict(code: ErrorCode, *, idempotent: bool) -> Verdict:
+def action_for(code: ErrorCode, *, idempotent: bool) -> BatchAction:
     """What ``code`` means for a batch."""
-    found = _VERDICTS.get(code)
+    found = _ACTIONS.get(code)
     if found is None:
-        return Verdict.RETRY if code.retriable else Verdict.FAILED
-    if not idempotent and found in {Verdict.OUT_OF_ORDER, Verdict.NEW_EPOCH}:
-        return Verdict.FAILED
+        return BatchAction.RETRY if code.retriable else BatchAction.FAILED
+    if not idempotent and found in {BatchAction.OUT_OF_ORDER, BatchAction.NEW_EPOCH}:
+        return BatchAction.FAILED
     return found
 
 

@@ -10,7 +10,7 @@ import threading
 from contextvars import copy_context
 from typing import Any
 
-from pegel.producer.accumulator import Memory
+from pegel.producer.accumulator import BufferMemory
 from pegel.producer.batch import RECORD_OVERHEAD, Delivery, ProducerBatch, tell
 from pegel.producer.headers import frozen, usual_size
 from pegel.producer.partitioner import KeyPartitioner
@@ -40,7 +40,7 @@ def plain_size(value: Any, key: Any, headers: Any) -> int:
     return size
 
 
-class Space:
+class Reservation:
     """Bytes reserved at the end of a batch, to which nothing else may be done meanwhile."""
 
     __slots__ = ("batch", "room", "size")
@@ -52,14 +52,14 @@ class Space:
 class _Topic:
     """The spaces by partition; that of ``None`` takes records for which any partition will do."""
 
-    __slots__ = ("partitions", "spaces")
+    __slots__ = ("by_partition", "partitions")
 
     def __init__(self, partitions: int) -> None:
         self.partitions = partitions
-        self.spaces: dict[int | None, Space] = {}
+        self.by_partition: dict[int | None, Reservation] = {}
 
 
-class Offers:
+class Reservations:
     """The reservations of one producer. End them before changing anything that they depend on.
 
     Attributes:
@@ -71,7 +71,7 @@ class Offers:
 
     __slots__ = ("_batch_bytes", "_keys", "_memory", "_reserved", "_topics", "thread")
 
-    def __init__(self, memory: Memory, batch_bytes: int, keys: KeyPartitioner | None) -> None:
+    def __init__(self, memory: BufferMemory, batch_bytes: int, keys: KeyPartitioner | None) -> None:
         self.thread = self._reserved = 0
         self._keys = keys
         self._topics: dict[str, _Topic] = {}
@@ -81,9 +81,9 @@ class Offers:
         self, topic: Any, value: Any, key: Any, partition: Any, headers: Any, on_delivery: Any
     ) -> Delivery | None:
         """Add a record; ``None`` if it has to take the long way."""
-        offered = self._topics.get(topic)
+        reserved = self._topics.get(topic)
         size = plain_size(value, key, headers)
-        if offered is None or size < 0:
+        if reserved is None or size < 0:
             return None
         if partition is not None:
             if type(partition) is not int:  # others may be equal to one
@@ -91,12 +91,12 @@ class Offers:
         elif key is not None:
             if self._keys is None:
                 return None
-            partition = self._keys.partition(key, offered.partitions)
-        space = offered.spaces.get(partition)
-        if space is None or size > space.room:
+            partition = self._keys.partition(key, reserved.partitions)
+        reservation = reserved.by_partition.get(partition)
+        if reservation is None or size > reservation.room:
             return None
-        space.room -= size
-        batch = space.batch
+        reservation.room -= size
+        batch = reservation.batch
         index = len(batch.values)
         # As ``deliver``, whose call would take longer than everything else here.
         delivery = Delivery()
@@ -123,32 +123,32 @@ class Offers:
         room = _MOST_BYTES if sticky else max(_LEAST_BYTES, _ALL_BYTES // partitions)
         room = min(room, _MOST_BYTES, self._batch_bytes - batch.size, _ALL_BYTES - self._reserved)
         if room > 0 and self._memory.try_acquire(room):
-            batch.offer(room, now)
+            batch.reserve(room, now)
             self._reserved += room
-            offered = self._topics.setdefault(batch.topic, _Topic(partitions))
-            space = offered.spaces[batch.partition] = Space(batch, room)
+            reserved = self._topics.setdefault(batch.topic, _Topic(partitions))
+            reservation = reserved.by_partition[batch.partition] = Reservation(batch, room)
             if sticky:
-                offered.spaces[None] = space
+                reserved.by_partition[None] = reservation
             self.thread = threading.get_ident()
 
     def end(self, batch: ProducerBatch) -> None:
         """End the reservation in ``batch``, if there is one, so that it can be changed."""
-        offered = self._topics.get(batch.topic)
-        space = None if offered is None else offered.spaces.pop(batch.partition, None)
-        if offered is not None and space is not None:
-            if offered.spaces.get(None) is space:
-                del offered.spaces[None]
-            self._reserved -= space.size
-            self._memory.release(space.batch.settle(space.room))
+        reserved = self._topics.get(batch.topic)
+        reservation = None if reserved is None else reserved.by_partition.pop(batch.partition, None)
+        if reserved is not None and reservation is not None:
+            if reserved.by_partition.get(None) is reservation:
+                del reserved.by_partition[None]
+            self._reserved -= reservation.size
+            self._memory.release(reservation.batch.settle(reservation.room))
 
     def end_all(self) -> None:
         """End all reservations: before sending, and when leaders, topics or the producer change."""
         self.thread = self._reserved = 0
         if self._topics:
             left = [
-                space.batch.settle(space.room)
-                for offered in self._topics.values()
-                for partition, space in offered.spaces.items()
+                reservation.batch.settle(reservation.room)
+                for reserved in self._topics.values()
+                for partition, reservation in reserved.by_partition.items()
                 if partition is not None
             ]
             self._topics.clear()

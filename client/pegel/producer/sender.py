@@ -26,22 +26,22 @@ from pegel.errors import (
     to_error_code,
 )
 from pegel.metrics import clients
-from pegel.producer.accumulator import Memory, PartitionQueue
+from pegel.producer.accumulator import BufferMemory, PartitionQueue
 from pegel.producer.batch import BatchResult, ProducerBatch
 from pegel.producer.idempotence import NO_SEQUENCE, ProducerIdentity, SequenceState
 from pegel.producer.losses import Losses
 from pegel.producer.partitioner import key_partitioner
 from pegel.producer.requests import (
     THROTTLED_FROM,
+    BatchAction,
     BrokerState,
     InFlight,
-    Verdict,
+    action_for,
     ask_identity,
     encode_all,
     expired,
-    verdict,
 )
-from pegel.producer.reservations import Offers
+from pegel.producer.reservations import Reservations
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.produce import (
     NodeEndpoint,
@@ -59,7 +59,7 @@ _ENCODED_AT_ONCE = 15_000
 _LIKE_A_RECORD = 32
 
 
-class Gate(Protocol):
+class TransactionGate(Protocol):
     """The transactions of a producer, as far as they determine what may be sent."""
 
     @property
@@ -91,15 +91,16 @@ class Sender:
     """Owns the queues; ``Producer`` adds records and waits."""
 
     def __init__(
-        self, cluster: Cluster, options: ProducerOptions, gate: Gate | None = None
+        self, cluster: Cluster, options: ProducerOptions, gate: TransactionGate | None = None
     ) -> None:
         self._cluster, self._options, self._gate = cluster, options, gate
         self._view = cluster.metadata.view
         self._loop = asyncio.get_running_loop()
-        self.memory = Memory(options.buffer_bytes)
+        self.memory = BufferMemory(options.buffer_bytes)
         self.keys = key_partitioner(options.partitioner)
         built_in = None if callable(options.partitioner) else self.keys
-        self.offers = Offers(self.memory, int(options.batch_bytes), built_in)  # 1e6 works too
+        batch_bytes = int(options.batch_bytes)  # 1e6 works too
+        self.reservations = Reservations(self.memory, batch_bytes, built_in)
         self._stats = clients.watch_producer()
         self.queues: dict[tuple[str, int], PartitionQueue] = {}
         # Queues with something pending or in flight; a dict keeps them in order of arrival.
@@ -141,7 +142,7 @@ class Sender:
             raise ClosedError("the producer is closed")
         batch = queue.open
         if batch is not None:
-            self.offers.end(batch)
+            self.reservations.end(batch)
         if batch is None or batch.size + size > self._options.batch_bytes:
             now = self._loop.time()
             batch = ProducerBatch(
@@ -152,8 +153,8 @@ class Sender:
         return batch
 
     async def wait_for_memory(self, size: int, timeout: float) -> None:
-        """Like ``Memory.acquire``, after giving back the memory reserved for future records."""
-        self.offers.end_all()
+        """Like ``BufferMemory.acquire``, after ending the reservations for future records."""
+        self.reservations.end_all()
         self.wake()
         await self.memory.acquire(size, timeout)
 
@@ -263,7 +264,7 @@ class Sender:
 
     def _run(self) -> None:
         self._run_scheduled = False
-        self.offers.end_all()
+        self.reservations.end_all()
         if self._closed:
             return
         now = self._loop.time()
@@ -311,7 +312,7 @@ class Sender:
         linger = 0.0 if self._flushing else self._linger
         return queue.due(now, linger, self._options.max_in_flight)
 
-    def _is_admitted(self, queue: PartitionQueue, gate: Gate) -> bool:
+    def _is_admitted(self, queue: PartitionQueue, gate: TransactionGate) -> bool:
         """Whether the queue's records may be sent, as part of the open transaction."""
         assert queue.sequences is not None
         assert self._identity is not None
@@ -324,7 +325,7 @@ class Sender:
         queue.needs_epoch = False  # the end of the transaction takes care of it
         return True
 
-    def _abandon(self, gate: Gate, error: PegelError) -> None:
+    def _abandon(self, gate: TransactionGate, error: PegelError) -> None:
         """Fail batches that were never sent. If necessary, retry those with an unknown outcome."""
         for queue in self._active.values():
             for batch in list(queue.pending):
@@ -530,8 +531,8 @@ class Sender:
         nodes: list[NodeEndpoint],
         now: float,
     ) -> None:
-        what = verdict(to_error_code(answer.error_code), idempotent=self._idempotent)
-        if what is Verdict.DONE:
+        what = action_for(to_error_code(answer.error_code), idempotent=self._idempotent)
+        if what is BatchAction.DONE:
             self._on_written(queue, batch, BatchResult(-1, -1))
             return
         where = f"{queue.topic}-{queue.partition}"
@@ -541,25 +542,25 @@ class Sender:
         error: PegelError = broker_error(
             answer.error_code, where, answer.error_message, needs="write", name=name
         )
-        if what is Verdict.OUT_OF_ORDER and queue.is_first(batch):
-            what = Verdict.NEW_EPOCH
-        if what is Verdict.NEW_EPOCH and self._gate is not None:
-            what = Verdict.FAILED  # the whole transaction has to be repeated
+        if what is BatchAction.OUT_OF_ORDER and queue.is_first(batch):
+            what = BatchAction.NEW_EPOCH
+        if what is BatchAction.NEW_EPOCH and self._gate is not None:
+            what = BatchAction.FAILED  # the whole transaction has to be repeated
             error = self._gate.on_replaced(error)
-        if what is Verdict.TOO_LARGE and len(batch) > 1 and batch.span > 1 and not batch.done:
+        if what is BatchAction.TOO_LARGE and len(batch) > 1 and batch.span > 1 and not batch.done:
             queue.split(batch)
             return
-        if what in {Verdict.FAILED, Verdict.TOO_LARGE}:
+        if what in {BatchAction.FAILED, BatchAction.TOO_LARGE}:
             queue.on_answered(batch)
             for record in answer.record_errors[:3]:
                 error.add_note(f"record {record.batch_index}: {record.batch_index_error_message}")
             self._fail(batch, error, refused=True)
             return
         queue.last_error = error
-        if what is Verdict.NEW_EPOCH:
+        if what is BatchAction.NEW_EPOCH:
             queue.needs_epoch = True
         queue.on_failed(batch)
-        if what is Verdict.MOVED:
+        if what is BatchAction.MOVED:
             leader = answer.current_leader
             endpoints = [Endpoint(node.node_id, node.host, node.port) for node in nodes]
             if not self._cluster.metadata.apply_leader(
@@ -569,7 +570,7 @@ class Sender:
                 known_now = self._view.partition(queue.topic, queue.partition)
                 if known_now is None or known_now.leader_epoch <= queue.tried_epoch:
                     self._pause(queue, now)
-        elif what is Verdict.RETRY:
+        elif what is BatchAction.RETRY:
             self._pause(queue, now)
 
     def _succeed(self, batch: ProducerBatch, result: BatchResult) -> None:
@@ -582,7 +583,7 @@ class Sender:
     def _fail(self, batch: ProducerBatch, error: PegelError, *, refused: bool = False) -> None:
         """``refused``: the broker rejected the batch, so it will not write it later."""
         if not batch.done:
-            self.offers.end(batch)
+            self.reservations.end(batch)
             if self._gate is not None:
                 in_doubt = batch.sequence != NO_SEQUENCE and not refused
                 self._gate.on_lost(error, in_doubt=in_doubt)
@@ -596,7 +597,7 @@ class Sender:
 
     def _on_metadata(self) -> None:
         """Partitions with a new leader need not wait for the end of their back-off."""
-        self.offers.end_all()
+        self.reservations.end_all()
         if self._cluster.metadata.refused is not None:
             self._fail_everything(self._cluster.metadata.refused)
         for key, queue in self._active.items():

@@ -50,7 +50,7 @@ _CLIENTS_JOIN = 3
 
 
 class Transactor:
-    """Begins and ends the transactions of one producer, and is the ``Gate`` of its sender.
+    """Begins and ends the transactions of one producer; the ``TransactionGate`` of its sender.
 
     Attributes:
         sender: writes the records of this producer.
@@ -305,7 +305,9 @@ class Transactor:
                 core.on_group_joined(group_joined.error_code)
             case CommitOffsets():
                 assert self._reads is not None
-                await self._reads.commit(_Keeper(self.transactional_id, step).keep, wait)
+                await self._reads.commit(
+                    _TransactionOffsets(self.transactional_id, step).keep, wait
+                )
                 core.on_offsets_committed()
             case End(request=request, newest=newest):
                 ended = await ask(
@@ -335,7 +337,7 @@ class Transactor:
             self._explaining = False
 
 
-class _Keeper:
+class _TransactionOffsets:
     """Puts offsets into a transaction instead of committing them."""
 
     def __init__(self, transactional_id: str, step: CommitOffsets) -> None:

@@ -43,7 +43,7 @@ _dropped: weakref.WeakSet[Sender] = weakref.WeakSet()
 def _after_fork() -> None:
     """In the child, no event loop runs, whatever was found out before."""
     for sender in list(_open):
-        sender.offers.thread = 0
+        sender.reservations.thread = 0
 
 
 os.register_at_fork(after_in_child=_after_fork)

@@ -58,19 +58,19 @@ class LogLimit:
     def __init__(self, now: Callable[[], float], interval: float = 10.0) -> None:
         self._now, self._interval = now, interval
         # By kind: when it was last logged, and how many were suppressed since; oldest first.
-        self._told: dict[Hashable, tuple[float, int]] = {}
+        self._last_logged: dict[Hashable, tuple[float, int]] = {}
 
     def due(self, kind: Hashable) -> int | None:
         """The number of similar events suppressed before this one; None: suppress this one too."""
         now = self._now()
-        told_at, others = self._told.get(kind, (-math.inf, 0))
-        if now - told_at < self._interval:
-            self._told[kind] = (told_at, others + 1)
+        logged_at, others = self._last_logged.get(kind, (-math.inf, 0))
+        if now - logged_at < self._interval:
+            self._last_logged[kind] = (logged_at, others + 1)
             return None
-        self._told.pop(kind, None)
-        self._told[kind] = (now, 0)
-        if len(self._told) > MAX_KINDS:
-            del self._told[next(iter(self._told))]
+        self._last_logged.pop(kind, None)
+        self._last_logged[kind] = (now, 0)
+        if len(self._last_logged) > MAX_KINDS:
+            del self._last_logged[next(iter(self._last_logged))]
         return others
 
 

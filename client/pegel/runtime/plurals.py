@@ -26,7 +26,7 @@ def span(seconds: float) -> str:
     return f"{seconds:.3g} s" if seconds < 100 else f"{seconds:.0f} s"
 
 
-def told_apart(names: Mapping[str, str]) -> dict[str, str]:
+def disambiguate(names: Mapping[str, str]) -> dict[str, str]:
     """A unique name for each id: duplicates get as much of their id as distinguishes them.
 
     A group member's id starts with its name: ``rdkafka-4f`` and ``rdkafka-41``.

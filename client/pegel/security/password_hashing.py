@@ -6,7 +6,7 @@ import asyncio
 from collections.abc import Callable
 
 
-class HashingPlaces:
+class HashingLimiter:
     """Runs a limited number of checks at a time, off the event loop; others wait for a place.
 
     After each check, its place pauses, so that it is in use for at most ``share`` of the time.

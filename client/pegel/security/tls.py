@@ -78,7 +78,7 @@ def as_tls(chosen: bool | str | Tls | None) -> Tls | None:
     return Tls() if chosen else None
 
 
-class Kept(Generic[I, T]):
+class ReloadingValue(Generic[I, T]):
     """A value derived from files and settings, which is rebuilt when they change.
 
     Attributes:
@@ -165,12 +165,12 @@ def client_contexts(tls: Tls) -> Callable[[], ssl.SSLContext]:
 
     read = RealDisk().read_small
     places = (tls.ca, tls.certificate, tls.key or tls.certificate)
-    kept = Kept(lambda: [read_pem(place, read) for place in places], make)
+    kept = ReloadingValue(lambda: [read_pem(place, read) for place in places], make)
 
     return _newest(kept)
 
 
-def _newest(kept: Kept[list[str], ssl.SSLContext]) -> Callable[[], ssl.SSLContext]:
+def _newest(kept: ReloadingValue[list[str], ssl.SSLContext]) -> Callable[[], ssl.SSLContext]:
     def current() -> ssl.SSLContext:
         try:
             kept.refresh()
@@ -221,5 +221,7 @@ def page_contexts(certificate: str, authorities: str | None) -> Callable[[], ssl
 
     read = RealDisk().read_small
     return _newest(
-        Kept(lambda: [read_pem(place, read) for place in (certificate, authorities)], make)
+        ReloadingValue(
+            lambda: [read_pem(place, read) for place in (certificate, authorities)], make
+        )
     )

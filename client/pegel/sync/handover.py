@@ -24,7 +24,7 @@ from pegel.producer.row import Row
 from pegel.runtime.clock import RealClock
 from pegel.runtime.plurals import span
 from pegel.sync.open_rows import OpenRows
-from pegel.sync.pending_record import handed
+from pegel.sync.pending_record import pending_record
 from pegel.sync.portal import Caller, Pending, Portal
 from pegel.types import Headers, ProducerRecord, RecordMetadata
 
@@ -220,7 +220,7 @@ class Handover(Caller):
                     check_partition(topic, partition, row.partition_count)
                 index = row.add(value, key, partition, headers, timestamp, on_delivery, size)
                 self._open.room -= size
-                return handed(self._portal, row, index)
+                return pending_record(self._portal, row, index)
         self._portal.check(waits=False)
         count = self._producer.partitions_now(topic)
         # A callback cannot wait for a look-up, so ``put_row`` does that.
@@ -234,7 +234,7 @@ class Handover(Caller):
         row = Row(topic, count, self._clock.wall_ms())
         row.add(value, key, partition, headers, timestamp, on_delivery, size)
         self._begin(row, size)
-        return handed(self._portal, row, 0)
+        return pending_record(self._portal, row, 0)
 
     def _begin(self, row: Row, size: int) -> None:
         """Add a new row, once there is room for it. Raises BufferFullError."""

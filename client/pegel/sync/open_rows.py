@@ -9,7 +9,7 @@ from typing import Any
 from pegel.producer.reservations import plain_size
 from pegel.producer.row import Row
 from pegel.protocol.record_batch.fields import IS_COMPILED
-from pegel.sync.pending_record import handed
+from pegel.sync.pending_record import pending_record
 from pegel.sync.portal import Caller
 
 
@@ -68,4 +68,4 @@ class OpenRows:
             return None
         index = row.add(value, key, partition, headers, None, on_delivery, size)
         self.room -= size
-        return handed(self._portal, row, index)
+        return pending_record(self._portal, row, index)

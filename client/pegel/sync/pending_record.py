@@ -9,12 +9,13 @@ from pegel.sync.portal import Caller, Pending, outcome_within
 from pegel.types import RecordMetadata
 
 
-class Handed:
+class PendingRecord:
     """A ``Pending`` of a record that was handed over. Compiled, it cannot derive from that."""
 
     __slots__ = ("_index", "_portal", "_row")
 
-    # Set by ``handed``: calling a constructor in Python would take a sixth of ``send_soon``.
+    # Set by ``pending_record``: calling a constructor in Python would take a sixth of
+    # ``send_soon``.
     _portal: Caller
     _row: Row
     _index: int
@@ -35,11 +36,11 @@ class Handed:
         return await self._row.outcome(self._index)
 
 
-Pending.register(Handed)
+Pending.register(PendingRecord)
 
 
-def handed(portal: Caller, row: Row, index: int) -> Pending[RecordMetadata]:
+def pending_record(portal: Caller, row: Row, index: int) -> Pending[RecordMetadata]:
     """The ``Pending`` of the record with this index in ``row``."""
-    found = Handed()
+    found = PendingRecord()
     found._portal, found._row, found._index = portal, row, index
     return found  # type: ignore[return-value]  # it is registered

@@ -12,10 +12,10 @@ from collections import defaultdict
 from dataclasses import dataclass, field
 from enum import Enum
 
-from pegel.testing.delivery import Place, Verdict
+from pegel.testing.delivery import DeliveryVerdict, Place
 
 
-class Outcome(Enum):
+class TransactionOutcome(Enum):
     """The outcome known to the producer. OPEN: it never ended, so nobody may see its records."""
 
     OPEN = "open"
@@ -31,7 +31,7 @@ class Transaction:
     name: str
     written: dict[bytes, Place] = field(default_factory=dict)
     read: dict[Place, list[int]] = field(default_factory=dict)
-    outcome: Outcome = Outcome.OPEN
+    outcome: TransactionOutcome = TransactionOutcome.OPEN
 
 
 @dataclass(slots=True)
@@ -58,9 +58,9 @@ class Ledger:
         return transaction
 
 
-def judge(ledger: Ledger) -> Verdict:
+def judge(ledger: Ledger) -> DeliveryVerdict:
     """Find everything that violates a guarantee of transactions."""
-    verdict = Verdict()
+    verdict = DeliveryVerdict()
     seen: dict[bytes, tuple[Place, int]] = {}
     for place, log in sorted(ledger.final.items()):
         for offset, value in log:
@@ -87,26 +87,26 @@ def _at(place: Place, offset: int) -> str:
 
 
 def _check_whole(
-    ledger: Ledger, verdict: Verdict, one: Transaction, seen: dict[bytes, tuple[Place, int]]
+    ledger: Ledger, verdict: DeliveryVerdict, one: Transaction, seen: dict[bytes, tuple[Place, int]]
 ) -> bool:
     """Whether the records of the transaction are expected to be visible."""
     verdict.sent += len(one.written)
     wanted = {value: place for value, place in one.written.items() if place in ledger.final}
     there = [value for value, place in wanted.items() if value in seen and seen[value][0] == place]
     missing = [value for value in wanted if value not in there]
-    if one.outcome is Outcome.COMMITTED:
+    if one.outcome is TransactionOutcome.COMMITTED:
         verdict.acknowledged += len(one.written)
         if missing:
             verdict.add("lost", f"{missing[0]!r} of {one.name}, which was committed")
         return True
-    if there and one.outcome is not Outcome.UNKNOWN:
+    if there and one.outcome is not TransactionOutcome.UNKNOWN:
         verdict.add("not isolated", f"{there[0]!r} of {one.name}, which is {one.outcome.value}")
     if there and missing:
         verdict.add("torn", f"{one.name}: {there[0]!r} is there, and {missing[0]!r} is not")
     return bool(there)
 
 
-def _check_offsets(ledger: Ledger, verdict: Verdict, visible: list[Transaction]) -> None:
+def _check_offsets(ledger: Ledger, verdict: DeliveryVerdict, visible: list[Transaction]) -> None:
     """Offsets are committed together with the output, so each record is processed exactly once."""
     through: dict[Place, dict[int, str]] = defaultdict(dict)
     for one in visible:
@@ -135,7 +135,7 @@ def _check_offsets(ledger: Ledger, verdict: Verdict, visible: list[Transaction])
 
 
 def _check_read(
-    verdict: Verdict,
+    verdict: DeliveryVerdict,
     reader: str,
     place: Place,
     read: list[tuple[int, bytes]],

@@ -31,7 +31,7 @@ T = TypeVar("T")
 
 
 @dataclass(slots=True)
-class _Door:
+class _ProxyPort:
     """A listening port that forwards to one listener of one node.
 
     ``source`` is the node that connects through it; None if the first request reveals it.
@@ -60,7 +60,7 @@ class FaultyNetwork:
             target=self._loop.run_forever, name="faulty-network", daemon=True
         )
         self._thread.start()
-        self._doors: list[_Door] = []
+        self._doors: list[_ProxyPort] = []
         # A direction is open while its event is set; directions that were never cut are absent.
         self._ways: dict[tuple[int, int, Kind], asyncio.Event] = {}
         self._delays: dict[tuple[int, int, Kind], float] = {}
@@ -81,7 +81,7 @@ class FaultyNetwork:
         Raises:
             OSError: the port is in use.
         """
-        door = _Door(port, target, kind, to, source)
+        door = _ProxyPort(port, target, kind, to, source)
         self._do(self._open(door))
         self._doors.append(door)
 
@@ -171,7 +171,7 @@ class FaultyNetwork:
 
     # -- in the network's own thread
 
-    async def _open(self, door: _Door) -> None:
+    async def _open(self, door: _ProxyPort) -> None:
         async def on_connection(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
             task = asyncio.current_task()
             assert task is not None
@@ -183,7 +183,7 @@ class FaultyNetwork:
 
         door.server = await asyncio.start_server(on_connection, HOST, door.port)
 
-    def _await(self, door: _Door) -> None:
+    def _await(self, door: _ProxyPort) -> None:
         """Reopen the port once its target is listening."""
 
         async def watch() -> None:
@@ -206,7 +206,7 @@ class FaultyNetwork:
                 door.server = None
 
     async def _pass(
-        self, door: _Door, reader: asyncio.StreamReader, writer: asyncio.StreamWriter
+        self, door: _ProxyPort, reader: asyncio.StreamReader, writer: asyncio.StreamWriter
     ) -> None:
         """Forward one connection from beginning to end."""
         onward: asyncio.StreamWriter | None = None

@@ -15,7 +15,7 @@ from dev.simulation.cluster.cluster import Cluster
 from dev.simulation.cluster.workload import MAIN
 from pegel.admin.types import ConfigResourceType
 from pegel.errors import PegelError, TransactionAbortedError
-from pegel.testing.atomicity import Ledger, Outcome, Transaction, judge
+from pegel.testing.atomicity import Ledger, Transaction, TransactionOutcome, judge
 from pegel.testing.delivery import Place
 from pegel_broker.coordinator.runtime.kinds import GROUPS, TRANSACTIONS
 from pegel_broker.coordinator.transaction.level import abilities
@@ -118,7 +118,7 @@ class Copying:
         one: Transaction,
         r: Random,
     ) -> None:
-        one.outcome = Outcome.ABORTED  # until a commit is requested
+        one.outcome = TransactionOutcome.ABORTED  # until a commit is requested
         try:
             async with producer.transaction(consumer):
                 for partition in r.sample(range(OUT_PARTITIONS), r.randint(1, OUT_PARTITIONS)):
@@ -132,11 +132,11 @@ class Copying:
                     raise _ChangedMind
                 if trouble < 0.2:
                     await asyncio.sleep(1.5 * TIMEOUT)
-                one.outcome = Outcome.UNKNOWN
-            one.outcome = Outcome.COMMITTED
+                one.outcome = TransactionOutcome.UNKNOWN
+            one.outcome = TransactionOutcome.COMMITTED
             self._begin(producer)
         except TransactionAbortedError:
-            one.outcome = Outcome.ABORTED
+            one.outcome = TransactionOutcome.ABORTED
         except _ChangedMind:
             pass
 
@@ -186,7 +186,7 @@ class Copying:
             done = [
                 offset
                 for one in self.ledger.transactions
-                if one.outcome is Outcome.COMMITTED
+                if one.outcome is TransactionOutcome.COMMITTED
                 for offset in one.read.get(place, ())[-1:]
             ]
             if place[0] == MAIN and max(done, default=-1) + 1 < end:

@@ -26,16 +26,16 @@ from pegel_bench.chaos import load as load_module
 from pegel_bench.chaos import page, report
 from pegel_bench.chaos.campaign import (
     Campaign,
+    CampaignResult,
     Election,
     Gap,
     Options,
-    Outcome,
     Round,
     elections,
     gaps,
 )
 from pegel_bench.chaos.cli import chaos
-from pegel_bench.chaos.faults import FAULTS, Happening
+from pegel_bench.chaos.faults import FAULTS, InjectedFault
 from pegel_bench.chaos.load import Load
 from pegel_bench.cli import bench
 from pegel_controller.metadata.history import Event, History
@@ -94,7 +94,7 @@ def test_the_printed_command_repeats_a_round() -> None:
 
 def test_each_fault_of_a_round_with_two_can_be_tried_separately() -> None:
     options = Options(seed=3, rounds=200, brokers=5)
-    happened = [Happening(name, name, 0.0) for name in ("kill-all", "flapping")]
+    happened = [InjectedFault(name, name, 0.0) for name in ("kill-all", "flapping")]
     assert options.alone(Round(1, 0.0, faults=happened[:1])) == []
     assert options.alone(Round(1, 0.0, faults=[happened[0], happened[0]])) == []
     assert options.alone(Round(1, 0.0, faults=happened)) == [
@@ -183,7 +183,7 @@ def _round(number: int, name: str, ms: float, *findings: str) -> Round:
     return Round(
         number,
         100.0,
-        [Happening(name, f"{name} happens", 101.0, 103.0)],
+        [InjectedFault(name, f"{name} happens", 101.0, 103.0)],
         [Election(101.5, 0, 1, 2, "killed")],
         [Gap(0, 101.0, 101.0 + ms / 1000)],
         ms,
@@ -197,8 +197,8 @@ def _round(number: int, name: str, ms: float, *findings: str) -> Round:
     )
 
 
-def _outcome(*rounds: Round) -> Outcome:
-    return Outcome(Options(seed=4), list(rounds), {"disk": "needs <root>"}, "/kept")
+def _outcome(*rounds: Round) -> CampaignResult:
+    return CampaignResult(Options(seed=4), list(rounds), {"disk": "needs <root>"}, "/kept")
 
 
 GOOD = _outcome(

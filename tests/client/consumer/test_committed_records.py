@@ -7,7 +7,7 @@ import random
 
 import pytest
 
-from pegel.consumer.completed_fetch import Fetched
+from pegel.consumer.completed_fetch import CompletedFetch
 from pegel.consumer.subscription import Subscription
 from pegel.protocol.messages.fetch import AbortedTransaction
 from pegel.protocol.record_batch import read_header
@@ -102,7 +102,7 @@ def test_exactly_the_committed_records_are_returned(seed: int) -> None:
         rng.shuffle(aborted)
         if not buffer:
             break
-        fetched = Fetched(state, buffer, aborted)
+        fetched = CompletedFetch(state, buffer, aborted)
         while (columns := fetched.next_columns(rng.randrange(1, 9), rng.randrange(9))) is not None:
             seen += zip(columns.offsets, columns.values, strict=True)
     assert seen == [(o, v) for o, v in sorted(log.committed.items()) if o >= start]

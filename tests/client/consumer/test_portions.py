@@ -11,7 +11,7 @@ from dev.support.node import NodeUnderTest, run
 from pegel import AsyncClient, TopicPartition
 from pegel.cluster import request_splitting
 from pegel.cluster.request_splitting import AT_ONCE, in_portions
-from pegel.consumer import fetch_session as session
+from pegel.consumer import fetch_session
 from pegel.producer import sender
 from pegel.protocol import codec
 
@@ -20,7 +20,7 @@ PARTITIONS = 10
 
 def test_every_api_accepts_a_part_with_one_partition_per_topic() -> None:
     assert 2 * AT_ONCE < codec.MAX_REQUEST_ELEMENTS
-    assert 2 * (AT_ONCE + session._FORGOTTEN_AT_ONCE) < codec.MAX_REQUEST_ELEMENTS
+    assert 2 * (AT_ONCE + fetch_session._FORGOTTEN_AT_ONCE) < codec.MAX_REQUEST_ELEMENTS
     assert list(in_portions(range(5), 2)) == [[0, 1], [2, 3], [4]]
     assert list(in_portions([])) == []
 
@@ -29,9 +29,9 @@ def test_a_client_with_more_partitions_than_fit_into_a_request(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     """Otherwise the broker closes the connection, again and again."""
-    for module in (request_splitting, session, sender):
+    for module in (request_splitting, fetch_session, sender):
         monkeypatch.setattr(module, "AT_ONCE", 3)
-    monkeypatch.setattr(session, "_FORGOTTEN_AT_ONCE", 1)
+    monkeypatch.setattr(fetch_session, "_FORGOTTEN_AT_ONCE", 1)
     for key in codec.MORE_REQUEST_ELEMENTS:
         monkeypatch.setitem(codec.MORE_REQUEST_ELEMENTS, key, 8)
 

@@ -16,13 +16,13 @@ from pegel import AsyncClient, ConsumerRecord
 from pegel.consumer.cursor import Cursor
 from pegel.protocol.mypyc_support import Forwarded
 from pegel.protocol.record_batch import encode_batch
-from pegel.types import record_maker
+from pegel.types import record_factory
 from tests.client.consumer.test_small_batches import T0, state_at
 
 
 def test_after_an_interrupt_no_record_is_skipped():
     def records():
-        yield record_maker(*T0).make(0, 0, None, None, ())
+        yield record_factory(*T0).make(0, 0, None, None, ())
         raise KeyboardInterrupt
 
     cursor = Cursor(state_at(0), 0, 5)
@@ -119,7 +119,7 @@ def test_sizes_may_be_floats():
 
 
 def test_a_record_is_a_frozen_dataclass():
-    record = record_maker("t", 1).make(2, 3, b"k", b"v", ())
+    record = record_factory("t", 1).make(2, 3, b"k", b"v", ())
     assert record == ConsumerRecord("t", 1, 2, 3, b"k", b"v", ())
     assert hash(record) == hash(copy.deepcopy(record))
     for protocol in range(pickle.HIGHEST_PROTOCOL + 1):

@@ -10,8 +10,8 @@ import pytest
 from dev.support.fake_broker import FakeCluster
 from dev.support.seeds import quick_first
 from pegel import AsyncClient
-from pegel.consumer.batch_sizing import Pace
-from pegel.consumer.completed_fetch import Fetched
+from pegel.consumer.batch_sizing import BatchSizer
+from pegel.consumer.completed_fetch import CompletedFetch
 from pegel.consumer.subscription import Subscription
 from pegel.protocol.record_batch import Codec, CorruptBatchError, encode_batch, read_header
 from pegel.protocol.record_batch.batch import HEADER_SIZE, set_log_append_time, write_header
@@ -59,7 +59,7 @@ def read_all(data, start, most, wanted):
     state = state_at(start)
     records, sizes, error = [], [], None
     try:
-        fetched = Fetched(state, memoryview(data), None)
+        fetched = CompletedFetch(state, memoryview(data), None)
         while (columns := fetched.next_columns(most, wanted)) is not None:
             assert 0 < len(columns) <= most
             assert len(columns.headers) == len(columns.keys) == len(columns.values) == len(columns)
@@ -109,7 +109,7 @@ def test_batches_that_decompress_to_much_are_not_joined_without_end():
 
 def test_a_reader_gets_as_many_as_it_handles_in_a_second():
     def sizes(seconds_each):
-        found, now, reader = [], 0.0, Pace()
+        found, now, reader = [], 0.0, BatchSizer()
         for each in seconds_each:
             found.append(max(1, min(reader.wanted, 1000)))
             reader.on_taken(found[-1], now)
@@ -128,7 +128,9 @@ def test_the_epoch_that_is_committed_belongs_to_the_position():
     marker = encode_marker(EndMarker(1, 0, True, 0), 0)
     write_header(marker, 0, read_header(marker)._replace(base_offset=1, partition_leader_epoch=1))
     state = state_at(0)
-    fetched = Fetched(state, encode_batch([b""], timestamps=0, leader_epoch=0) + marker, None)
+    fetched = CompletedFetch(
+        state, encode_batch([b""], timestamps=0, leader_epoch=0) + marker, None
+    )
     assert fetched.next_columns(10, 10).offsets == [0]
     assert (state.position, state.position_epoch) == (1, 0)
     assert fetched.next_columns(10, 10) is None

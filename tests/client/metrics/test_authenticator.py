@@ -23,7 +23,7 @@ from pegel.metrics.http import HttpRequest, HttpServer, text_page
 from pegel.metrics.users_file import REFRESH_INTERVAL, ListedUsers
 from pegel.runtime.disk import ThreadDiskQueue
 from pegel.runtime.network import RealNetwork
-from pegel.security.password_hashing import HashingPlaces
+from pegel.security.password_hashing import HashingLimiter
 from tests.client.metrics.test_http import Served, run, until
 
 
@@ -187,7 +187,7 @@ def test_the_time_spent_on_hashing_is_limited() -> None:
     import time
 
     async def work() -> None:
-        places, began = HashingPlaces(1, 1 / 3), time.monotonic()
+        places, began = HashingLimiter(1, 1 / 3), time.monotonic()
         await asyncio.gather(*(places.run(lambda: time.sleep(0.005) is None) for _ in range(10)))
         assert time.monotonic() - began >= 0.14
 

@@ -7,7 +7,7 @@ import asyncio
 import pytest
 
 from pegel.errors import BufferFullError
-from pegel.producer.accumulator import Memory, PartitionQueue
+from pegel.producer.accumulator import BufferMemory, PartitionQueue
 from pegel.producer.batch import ProducerBatch
 from pegel.producer.idempotence import MAX_EPOCH, ProducerIdentity, SequenceState
 
@@ -161,7 +161,7 @@ def test_deadlines_take_what_waits_and_leave_what_is_in_flight_in_place() -> Non
 
 def test_memory_is_bounded_and_granted_in_order() -> None:
     async def main() -> None:
-        memory = Memory(100)
+        memory = BufferMemory(100)
         await memory.acquire(80, 1.0)
         large = asyncio.create_task(memory.acquire(60, 10.0))
         small = asyncio.create_task(memory.acquire(10, 10.0))
@@ -176,7 +176,7 @@ def test_memory_is_bounded_and_granted_in_order() -> None:
 
 def test_a_wait_for_memory_ends_with_an_error_and_leaves_no_trace() -> None:
     async def main() -> None:
-        memory = Memory(100)
+        memory = BufferMemory(100)
         await memory.acquire(100, 1.0)
         with pytest.raises(BufferFullError, match="buffer_bytes"):
             await memory.acquire(1, 0.01)
@@ -192,7 +192,7 @@ def test_a_wait_for_memory_ends_with_an_error_and_leaves_no_trace() -> None:
 
 
 def test_a_record_larger_than_all_memory_goes_alone() -> None:
-    memory = Memory(10)
+    memory = BufferMemory(10)
     assert memory.try_acquire(50)
     assert not memory.try_acquire(1)
     memory.release(50)

@@ -91,7 +91,7 @@ def test_where_nobody_leads_another_partition_is_looked_for_with_new_metadata_on
             while not all(queue.attempts for queue in producer._sender.queues.values()):
                 await asyncio.sleep(0.005)
                 sending.append(await producer.send_soon("t", b"x"))
-            sticky = producer._placer._sticky
+            sticky = producer._appender._sticky
             with mock.patch.object(sticky, "switch", wraps=sticky.switch) as switch:
                 sending += [await producer.send_soon("t", b"x") for _ in range(200)]
             assert switch.call_count <= 1

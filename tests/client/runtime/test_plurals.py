@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from pegel.runtime.plurals import counted, span, told_apart
+from pegel.runtime.plurals import counted, disambiguate, span
 
 
 @pytest.mark.parametrize(
@@ -33,6 +33,11 @@ def test_a_time(seconds: float, said: str) -> None:
 
 def test_members_with_the_same_name_show_enough_of_their_ids_to_tell_them_apart() -> None:
     names = {"app-1f": "app", "rdkafka-4f7": "rdkafka", "rdkafka-41a": "rdkafka", "41b": "rdkafka"}
-    assert list(told_apart(names).values()) == ["app", "rdkafka-4f7", "rdkafka-41a", "rdkafka-41b"]
-    assert told_apart({"a-b": "a", "b": "a"}) == {"a-b": "a-b", "b": "a-b"}  # no end of ids does
-    assert told_apart({}) == {}
+    assert list(disambiguate(names).values()) == [
+        "app",
+        "rdkafka-4f7",
+        "rdkafka-41a",
+        "rdkafka-41b",
+    ]
+    assert disambiguate({"a-b": "a", "b": "a"}) == {"a-b": "a-b", "b": "a-b"}  # no end of ids does
+    assert disambiguate({}) == {}

@@ -6,7 +6,7 @@ from collections.abc import Callable
 
 import pytest
 
-from pegel.testing.atomicity import Ledger, Outcome, judge
+from pegel.testing.atomicity import Ledger, TransactionOutcome, judge
 
 SOURCE, A, B = ("source", 0), ("out", 0), ("out", 1)
 
@@ -14,7 +14,12 @@ SOURCE, A, B = ("source", 0), ("out", 0), ("out", 1)
 def right() -> Ledger:
     """Of four transactions the first was committed, as the last may be; the others were not."""
     ledger = Ledger()
-    outcomes = (Outcome.COMMITTED, Outcome.ABORTED, Outcome.OPEN, Outcome.UNKNOWN)
+    outcomes = (
+        TransactionOutcome.COMMITTED,
+        TransactionOutcome.ABORTED,
+        TransactionOutcome.OPEN,
+        TransactionOutcome.UNKNOWN,
+    )
     for number, outcome in enumerate(outcomes):
         one = ledger.begin(f"t{number}")
         one.written = {b"%d-a" % number: A, b"%d-b" % number: B}

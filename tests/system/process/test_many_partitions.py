@@ -9,7 +9,7 @@ import pytest
 import pegel
 from dev.support.processes import PATIENT, WAIT
 from pegel.testing import LocalCluster
-from pegel_bench.load.blocking_client import Asker
+from pegel_bench.load.blocking_client import BlockingClient
 
 PARTITIONS = 600
 
@@ -21,7 +21,7 @@ def test_a_new_topic_can_be_used_as_soon_as_it_is_confirmed() -> None:
             await client.create_topic("many", partitions=PARTITIONS, replication=3, timeout=WAIT)
 
     with LocalCluster(brokers=3, settings=PATIENT) as cluster:
-        asker = Asker(cluster.bootstrap)
+        asker = BlockingClient(cluster.bootstrap)
         asker.addresses()  # already connected: the first request is sent at once
         asyncio.run(create(cluster.bootstrap))
         asker.leaders("many", PARTITIONS, wait=0.0)

@@ -17,13 +17,13 @@ from pegel.admin.types import (
 )
 from pegel_tools.health.health import GroupState
 from pegel_tools.health.problem import Health, Problem
-from pegel_tools.health.verdict import Facts, judge
+from pegel_tools.health.verdict import ClusterFacts, judge
 from tests.tools.health.test_losses import NOW, cluster, quorum, topic, voter
 
 
 def _judge(*topics: TopicDescription, of: ClusterDescription | None = None, **more: object):
     minimum = {one.name: 2 for one in topics}
-    facts = Facts(of or cluster(), topics, minimum, **more)  # type: ignore[arg-type]
+    facts = ClusterFacts(of or cluster(), topics, minimum, **more)  # type: ignore[arg-type]
     return judge(facts)
 
 
@@ -137,7 +137,7 @@ def test_replicas_that_share_a_rack_needlessly_degrade_the_cluster(
 
 def test_a_rack_can_be_lost_only_if_enough_replicas_and_voters_are_elsewhere() -> None:
     def safe(of: ClusterDescription, *topics: TopicDescription) -> list[str]:
-        losses = Facts(of, topics, {"t": 2}, quorum=quorum()).losses(by_rack=True)
+        losses = ClusterFacts(of, topics, {"t": 2}, quorum=quorum()).losses(by_rack=True)
         return [loss.rack for loss in losses if not loss.stops_something]
 
     assert safe(_in_racks(*"abcabc"), topic(1, (1, 2, 3))) == ["a", "b", "c"]

@@ -50,7 +50,7 @@ class Progress:
 
 
 @dataclass(slots=True)
-class Outcome:
+class ExecutionResult:
     """By partition, why it was rejected or did not end up as planned."""
 
     failed: dict[TopicPartition, str] = field(default_factory=dict)
@@ -93,7 +93,7 @@ async def carry_out(
     *,
     concurrent: int = CONCURRENT_MOVES,
     limit: float | None = None,
-) -> Outcome:
+) -> ExecutionResult:
     """Execute the moves, wait for them, then elect the intended leaders.
 
     Args:
@@ -104,7 +104,7 @@ async def carry_out(
     """
     if limit is not None:
         await read_limit(admin, timeout)
-    outcome = Outcome()
+    outcome = ExecutionResult()
     # Moves without copying take effect at once and unblock others.
     waiting = deque(sorted(moves, key=lambda move: bool(move.added)))
     running: dict[TopicPartition, Move] = {}
@@ -148,7 +148,9 @@ def _copies(running: dict[TopicPartition, Move]) -> bool:
     return any(move.added for move in running.values())
 
 
-async def _check(admin: Admin, moves: Sequence[Move], timeout: float, outcome: Outcome) -> None:
+async def _check(
+    admin: Admin, moves: Sequence[Move], timeout: float, outcome: ExecutionResult
+) -> None:
     """Moves that somebody else cancelled or changed have ended as well."""
     topics = {t.name: t for t in await admin.list_topics(internal=True, timeout=timeout)}
     for move in moves:

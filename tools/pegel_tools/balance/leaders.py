@@ -5,13 +5,13 @@ from __future__ import annotations
 from collections import deque
 
 from pegel.runtime.plurals import counted
-from pegel_tools.balance.placement import Placing
+from pegel_tools.balance.placement import Placement
 
 # Maximum number of searches for chains of exchanges; each may examine every partition.
 CHAINS_MAX = 2_000
 
 
-def spread_leaders(state: Placing, *, everywhere: bool) -> None:
+def spread_leaders(state: Placement, *, everywhere: bool) -> None:
     """Reorder replicas so that preferred leaders are balanced.
 
     Without ``everywhere``, only for partitions that the plan moves anyway.
@@ -46,7 +46,7 @@ def _uneven(leads: dict[int, dict[int, None]]) -> bool:
     return bool(counts) and max(counts) - min(counts) > 1
 
 
-def _exchange_once(state: Placing, leads: dict[int, dict[int, None]], movable: set[int]) -> bool:
+def _exchange_once(state: Placement, leads: dict[int, dict[int, None]], movable: set[int]) -> bool:
     changed = False
     for broker in sorted(leads, key=lambda b: (-len(leads[b]), b)):
         for number in list(leads[broker]):
@@ -61,7 +61,7 @@ def _exchange_once(state: Placing, leads: dict[int, dict[int, None]], movable: s
 
 
 def _lead(
-    state: Placing, leads: dict[int, dict[int, None]], number: int, giver: int, receiver: int
+    state: Placement, leads: dict[int, dict[int, None]], number: int, giver: int, receiver: int
 ) -> None:
     reason = (
         f"broker {giver} leads {counted(len(leads[giver]), 'partition')}, broker {receiver} "
@@ -76,7 +76,7 @@ def _lead(
 
 
 def _chain(
-    state: Placing,
+    state: Placement,
     leads: dict[int, dict[int, None]],
     movable: set[int],
     sources: list[int],

@@ -8,7 +8,7 @@ from heapq import heapify, heappop, heappush
 from pegel_tools.balance.model import BrokerLoad, PartitionLoad
 
 
-class Placing:
+class Placement:
     """Partitions are identified by their index in ``partitions``.
 
     Invariants: no broker has two replicas of a partition; the number of replicas of a partition

@@ -30,7 +30,7 @@ from pegel_tools.balance.model import (
     PlanError,
     shares,
 )
-from pegel_tools.balance.placement import Placing
+from pegel_tools.balance.placement import Placement
 
 # Exchanges to consider for each broker with too many bytes; planning must take only seconds.
 EXCHANGES_PER_BROKER_MAX = 20
@@ -63,7 +63,7 @@ def plan(
     if unknown:
         known = ", ".join(str(b.node_id) for b in sorted(brokers, key=lambda b: b.node_id))
         raise PlanError(f"there is no broker {min(unknown)}; the brokers are {known}")
-    state = Placing(brokers, partitions, gone)
+    state = Placement(brokers, partitions, gone)
     _check_room(state, partitions, gone)
     _evacuate(state, gone)
     # An exchange may make others possible, so repeat until nothing changes.
@@ -94,7 +94,7 @@ def plan(
     )
 
 
-def _check_room(state: Placing, partitions: Sequence[PartitionLoad], leaving: set[int]) -> None:
+def _check_room(state: Placement, partitions: Sequence[PartitionLoad], leaving: set[int]) -> None:
     """Check that enough brokers remain for the replicas of every partition."""
     if not leaving:
         return
@@ -115,14 +115,14 @@ def _check_room(state: Placing, partitions: Sequence[PartitionLoad], leaving: se
         )
 
 
-def _evacuate(state: Placing, leaving: set[int]) -> None:
+def _evacuate(state: Placement, leaving: set[int]) -> None:
     for number, replicas in enumerate(state.replicas):
         for giver in [b for b in replicas if b in leaving]:
             receiver = _receiver(state, number, giver)
             state.move(number, giver, receiver, f"broker {giver} is being emptied")
 
 
-def _receiver(state: Placing, number: int, giver: int) -> int:
+def _receiver(state: Placement, number: int, giver: int) -> int:
     """The least loaded broker without this partition, preferably in a rack without a replica."""
     replicas, fallback = state.replicas[number], -1
     # The highest possible number of racks: further search would not improve it.
@@ -140,7 +140,7 @@ def _receiver(state: Placing, number: int, giver: int) -> int:
     return fallback
 
 
-def _part_racks(state: Placing) -> None:
+def _part_racks(state: Placement) -> None:
     if len(state.racks) < 2:
         return
     for number, replicas in enumerate(state.replicas):
@@ -164,7 +164,7 @@ def _part_racks(state: Placing) -> None:
             state.move(number, giver, receiver, f"rack {rack} held two of its replicas")
 
 
-def _even_counts(state: Placing) -> None:
+def _even_counts(state: Placement) -> None:
     """Balance until no broker has two more replicas than another that could take one."""
     givers = [(-count, broker) for broker, count in state.count.items()]
     heapify(givers)
@@ -185,7 +185,7 @@ def _even_counts(state: Placing) -> None:
 
 
 def _give_one(
-    state: Placing, giver: int, numbers: Sequence[int], share: float, mean: float
+    state: Placement, giver: int, numbers: Sequence[int], share: float, mean: float
 ) -> bool:
     """Move one replica to the least loaded broker that can take one.
 
@@ -214,7 +214,7 @@ def _give_one(
     return False
 
 
-def _even_bytes(state: Placing, tolerance: float, slack: int) -> None:
+def _even_bytes(state: Placement, tolerance: float, slack: int) -> None:
     if not state.total_size or len(state.staying) < 2:
         return
     mean = state.total_size / len(state.staying)
@@ -235,7 +235,7 @@ def _even_bytes(state: Placing, tolerance: float, slack: int) -> None:
             return
 
 
-def _exchange(state: Placing, giver: int, receiver: int) -> bool:
+def _exchange(state: Placement, giver: int, receiver: int) -> bool:
     """Exchange a large partition for a small one, so that the sizes of both brokers converge."""
     gap = state.size[giver] - state.size[receiver]
     sizes = state.partitions

@@ -16,7 +16,7 @@ from pegel_tools.cli.output import echo, highlight, numbers, print_json, print_t
 from pegel_tools.cli.rates import rate_text, size_text
 from pegel_tools.cli.value_types import NODE, PARTITION, RATE, SECONDS
 from pegel_tools.dry_run.quorum_impact import files_of_removed
-from pegel_tools.health.optional_apis import where_told
+from pegel_tools.health.optional_apis import if_supported
 
 if TYPE_CHECKING:
     from pegel.admin.types import Reassignment
@@ -397,7 +397,7 @@ async def remove(node: int, bootstrap: str, timeout: float) -> None:
         assert broker is not None
         if broker.live:
             fail(f"broker {node} is running and would register again: stop it first")
-        quorum = await where_told(client.admin.describe_quorum(timeout=timeout), None)
+        quorum = await if_supported(client.admin.describe_quorum(timeout=timeout), None)
         voters = {voter.node_id for voter in quorum.voters} if quorum else set()
         await client.admin.unregister_broker(node, timeout=timeout)
         await _until_forgotten(client, node, timeout)

@@ -19,7 +19,7 @@ from pegel_tools.cli.kill_leader import kill_leader
 from pegel_tools.cli.options import cluster_options, connect, json_option
 from pegel_tools.cli.output import echo, highlight, print_json, print_table
 from pegel_tools.cli.quorum import quorum
-from pegel_tools.health.optional_apis import where_told
+from pegel_tools.health.optional_apis import if_supported
 
 if TYPE_CHECKING:
     from pegel.admin.types import ClusterDescription, Reassignment, TopicDescription
@@ -100,7 +100,7 @@ async def describe(bootstrap: str, timeout: float, as_json: bool) -> None:
         found, undecided = await fresh_cluster(client, timeout)
         topics, moves = await asyncio.gather(
             client.admin.list_topics(internal=True, timeout=timeout),
-            where_told(client.admin.list_reassignments(timeout=timeout), []),
+            if_supported(client.admin.list_reassignments(timeout=timeout), []),
         )
         # Only a controller knows them. Without one, this request would hold up the others.
         versions = {} if undecided else await versions_of(client, timeout / 3)

@@ -41,7 +41,7 @@ _SILENCE = 3.0
 _NAMED_MAX = 5
 
 
-class Said(NamedTuple):
+class DecodedColumns(NamedTuple):
     """Keys and values of a batch decoded to JSON; None where they stay as they are."""
 
     keys: Sequence[str | None]
@@ -288,7 +288,7 @@ class _Reader:
         self._schemas = schemas
         self._told: set[tuple[int | str, str]] = set()
 
-    async def __call__(self, batch: ConsumerBatch, count: int) -> Said:
+    async def __call__(self, batch: ConsumerBatch, count: int) -> DecodedColumns:
         from pegel.addons.schemas.framing import KEY_HEADER, VALUE_HEADER, framed
 
         headers = batch.headers[:count]
@@ -304,7 +304,7 @@ class _Reader:
         def said(written: Framed | None) -> str | None:
             return None if written is None else found[written].text or None
 
-        return Said([said(each) for each in keys], [said(each) for each in values])
+        return DecodedColumns([said(each) for each in keys], [said(each) for each in values])
 
 
 async def _print(
@@ -392,7 +392,9 @@ def write_out(data: bytes) -> None:
         leave_broken_pipe()
 
 
-def format_batch(batch: ConsumerBatch, count: int, style: Style, said: Said | None = None) -> bytes:
+def format_batch(
+    batch: ConsumerBatch, count: int, style: Style, said: DecodedColumns | None = None
+) -> bytes:
     """The first ``count`` records as lines, with decoded data (``said``) instead of bytes."""
     if style == "json":
         text = "".join(_json_lines(batch, count, said))
@@ -416,7 +418,7 @@ def _instead(column: Sequence[bytes], said: Sequence[str | None]) -> list[bytes]
     ]
 
 
-def _json_lines(batch: ConsumerBatch, count: int, said: Said | None) -> list[str]:
+def _json_lines(batch: ConsumerBatch, count: int, said: DecodedColumns | None) -> list[str]:
     lines: list[str] = []
     for i in range(count):
         document: dict[str, object] = {

@@ -296,7 +296,7 @@ async def carry_out(job: Import, lines: InputLines, timeout: float) -> None:
 async def _watch(job: Import, writing: asyncio.Future[None], timeout: float) -> None:
     """Wait until writing ends. Raises DeliveryTimeoutError."""
     oldest, waited, told = None, 0.0, ""
-    told_quota = False
+    reported_quota = False
     looked = time.monotonic()
     while not (await asyncio.wait({writing}, timeout=_LOOK_EVERY))[0]:
         before, looked = looked, time.monotonic()
@@ -306,14 +306,14 @@ async def _watch(job: Import, writing: asyncio.Future[None], timeout: float) -> 
             continue
         if job.is_throttled():  # it will continue, however long that takes
             waited = 0.0
-            if not told_quota:
+            if not reported_quota:
                 job.hide_progress()
                 echo(
                     "pegel: throttled, as this client is above its quota; it will continue by "
                     "itself (see `pegel quotas list`)",
                     err=True,
                 )
-                told_quota = True
+                reported_quota = True
             continue
         waited, why = waited + min(looked - before, _LOOK_MAX), job.obstacle()
         if waited >= timeout:

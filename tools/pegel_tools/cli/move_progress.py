@@ -14,14 +14,14 @@ from pegel_tools.cli.rates import rate_text, size_text
 
 if TYPE_CHECKING:
     from pegel.client import AsyncClient
-    from pegel_tools.balance.execution import Outcome, Progress
+    from pegel_tools.balance.execution import ExecutionResult, Progress
     from pegel_tools.balance.model import Move
 
 # Between two lines if there is no terminal for a progress bar.
 _LINE_INTERVAL = 30.0
 _DAY = 24 * 60 * 60
 
-Go = Callable[[Callable[["Progress"], None]], Coroutine[None, None, "Outcome"]]
+Go = Callable[[Callable[["Progress"], None]], Coroutine[None, None, "ExecutionResult"]]
 
 
 async def apply(
@@ -37,7 +37,7 @@ async def apply(
     from pegel.runtime.clock import RealClock
     from pegel_tools.balance.execution import carry_out
 
-    async def go(on_progress: Callable[[Progress], None]) -> Outcome:
+    async def go(on_progress: Callable[[Progress], None]) -> ExecutionResult:
         return await carry_out(
             client.admin,
             RealClock(),
@@ -72,7 +72,7 @@ async def apply(
     return ""
 
 
-async def _with_bar(go: Go) -> Outcome:
+async def _with_bar(go: Go) -> ExecutionResult:
     # Imported here because loading rich takes longer than most commands take to run.
     from rich import progress
     from rich.console import Console
@@ -101,7 +101,7 @@ async def _with_bar(go: Go) -> Outcome:
         return await go(show)
 
 
-async def _with_lines(go: Go) -> Outcome:
+async def _with_lines(go: Go) -> ExecutionResult:
     """Print an occasional line, for logs; none for a short move."""
     next_at = time.monotonic() + _LINE_INTERVAL
 

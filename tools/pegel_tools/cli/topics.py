@@ -23,7 +23,7 @@ from pegel_tools.cli.options import cluster_options, connect, json_option, parse
 from pegel_tools.cli.output import echo, highlight, numbers, print_json, print_table
 from pegel_tools.cli.trim import trim
 from pegel_tools.cli.value_types import PARTITIONS, REPLICAS
-from pegel_tools.health.optional_apis import where_told
+from pegel_tools.health.optional_apis import if_supported
 
 if TYPE_CHECKING:
     from pegel import AsyncClient
@@ -289,7 +289,7 @@ async def _short(
 
     if not under_replicated(topics, ()):
         return frozenset()
-    moves = await where_told(client.admin.list_reassignments(timeout=timeout), [])
+    moves = await if_supported(client.admin.list_reassignments(timeout=timeout), [])
     return under_replicated(topics, moves)
 
 

@@ -10,7 +10,7 @@ from pegel.runtime.plurals import counted, no_partition
 from pegel_tools.cli.options import cluster_options, connect, json_option
 from pegel_tools.cli.output import echo, print_json, print_table
 from pegel_tools.cli.value_types import PARTITION, PAST_TIME
-from pegel_tools.health.optional_apis import where_told
+from pegel_tools.health.optional_apis import if_supported
 
 if TYPE_CHECKING:
     from pegel.admin.types import PartitionDescription
@@ -135,7 +135,7 @@ async def _check_dated(
     from pegel.types import TopicPartition
 
     times = {TopicPartition(name, p.partition): MAX_TIMESTAMP for p in partitions}
-    youngest = await where_told(client.admin.list_offsets(times, timeout=timeout), {})
+    youngest = await if_supported(client.admin.list_offsets(times, timeout=timeout), {})
     undated = [tp for tp, found in youngest.items() if found.timestamp < 0]
     if undated:
         raise PegelError(

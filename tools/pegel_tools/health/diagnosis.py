@@ -49,11 +49,11 @@ from pegel_tools.health.explain_group import Finding, explain_group
 from pegel_tools.health.health import GroupState, is_full, loss_problems, rack_loss_problems
 from pegel_tools.health.local_nodes import local_nodes
 from pegel_tools.health.losses import Loss
-from pegel_tools.health.lost_members import NOT_TOLD
-from pegel_tools.health.optional_apis import where_told
+from pegel_tools.health.lost_members import NO_ACTIVITY
+from pegel_tools.health.optional_apis import if_supported
 from pegel_tools.health.problem import Health, Problem
 from pegel_tools.health.stalled_commits import find_waiting, read_levels
-from pegel_tools.health.verdict import Facts, Verdict, judge
+from pegel_tools.health.verdict import ClusterFacts, HealthVerdict, judge
 
 _OFFSETS, _SHARE_STATE = "__consumer_offsets", "__share_group_state"
 # Groups whose lag is checked; each takes a few requests.
@@ -186,7 +186,7 @@ async def _activity(
     try:
         return await client.admin.group_activity(group, sorted(topics), timeout=timeout)
     except PegelError:  # only Pegel's brokers tell
-        return NOT_TOLD
+        return NO_ACTIVITY
 
 
 async def _open_transactions(
@@ -301,7 +301,7 @@ class Examination:
 
     problems: list[Problem]
     losses: list[Loss] | None = None
-    verdict: Verdict | None = None
+    verdict: HealthVerdict | None = None
     rack_losses: Sequence[Loss] = ()
 
     @property
@@ -335,13 +335,13 @@ async def examine(client: AsyncClient, timeout: float) -> Examination:
         PegelError: the cluster does not respond.
     """
     cluster, undecided = await fresh_cluster(client, timeout)
-    facts = Facts(cluster, undecided=undecided, here=local_nodes(cluster.cluster_id))
+    facts = ClusterFacts(cluster, undecided=undecided, here=local_nodes(cluster.cluster_id))
     try:
         topics, moves = await asyncio.gather(
             client.admin.list_topics(
                 internal=True, timeout=timeout if undecided is None else timeout / 3
             ),
-            moves_if_told(client, timeout / 3) if undecided is None else _nothing(),
+            moves_if_supported(client, timeout / 3) if undecided is None else _nothing(),
         )
     except PegelError:
         if undecided is None:
@@ -370,7 +370,7 @@ async def examine(client: AsyncClient, timeout: float) -> Examination:
     return _examined(judge(facts), facts.losses(), facts.losses(by_rack=True))
 
 
-async def _ask_brokers(client: AsyncClient, facts: Facts, timeout: float) -> Facts:
+async def _ask_brokers(client: AsyncClient, facts: ClusterFacts, timeout: float) -> ClusterFacts:
     """Add what only each broker itself knows: its progress, its settings and its disks."""
     live = {broker.node_id for broker in facts.cluster.brokers if not broker.fenced}
     levels, silent = await read_levels(client, live, timeout)
@@ -383,7 +383,7 @@ async def _ask_brokers(client: AsyncClient, facts: Facts, timeout: float) -> Fac
     facts = replace(facts, silent=silent, settings=settings, reserved=_reserved(settings))
     try:  # last: other requests would have to wait behind one for a disk that hangs
         asking = client.admin.describe_log_dirs(brokers=sorted(live - silent), timeout=timeout)
-        return replace(facts, log_dirs=await where_told(asking, []))
+        return replace(facts, log_dirs=await if_supported(asking, []))
     except PegelError as error:
         if facts.undecided is not None:  # dead brokers still count as live, and that is reported
             return facts
@@ -393,7 +393,7 @@ async def _ask_brokers(client: AsyncClient, facts: Facts, timeout: float) -> Fac
 
 
 def _examined(
-    verdict: Verdict, losses: list[Loss] | None = None, rack_losses: Sequence[Loss] = ()
+    verdict: HealthVerdict, losses: list[Loss] | None = None, rack_losses: Sequence[Loss] = ()
 ) -> Examination:
     problems = list(verdict.problems)
     if verdict.health is Health.HEALTHY:
@@ -497,10 +497,10 @@ async def _read_past(
     return failed_replicas(history) if offline else {}, fence_reasons(history)
 
 
-async def moves_if_told(client: AsyncClient, timeout: float) -> list[Reassignment]:
+async def moves_if_supported(client: AsyncClient, timeout: float) -> list[Reassignment]:
     """Only controllers know these; if none responds, that is reported as a separate problem."""
     try:
-        return await where_told(client.admin.list_reassignments(timeout=timeout), [])
+        return await if_supported(client.admin.list_reassignments(timeout=timeout), [])
     except AuthorizationError:
         raise
     except PegelError:

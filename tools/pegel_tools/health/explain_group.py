@@ -16,7 +16,7 @@ from pegel.admin.types import (
 from pegel.runtime.plurals import counted, span
 from pegel.types import TopicPartition
 from pegel_tools.health.explain import explain_held_back
-from pegel_tools.health.lost_members import NOT_TOLD, Members
+from pegel_tools.health.lost_members import NO_ACTIVITY, Members
 
 _SPELT = 5  # partitions that are listed in a sentence
 # How long unread records are normal: readers fetch and process in batches.
@@ -42,7 +42,7 @@ class Finding:
 def explain_group(
     group: GroupDescription,
     lags: Sequence[PartitionLag],
-    activity: GroupActivity = NOT_TOLD,
+    activity: GroupActivity = NO_ACTIVITY,
     held_back: Mapping[TopicPartition, HeldBack] | None = None,
 ) -> list[Finding]:
     """The causes, the most important first; if there is none, how the group is doing.
@@ -175,7 +175,7 @@ def _late(
     unchanged: Mapping[TopicPartition, float],
     held: HeldBack | None,
 ) -> _Late:
-    if not members.is_told(member):
+    if not members.has_activity(member):
         return _Late(_Why.UNKNOWN, lag, member)
     at = lag.start_offset if lag.committed is None else lag.committed.offset
     begins = None if held is None else held.producer.open_since_offset

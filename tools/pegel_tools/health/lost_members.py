@@ -10,7 +10,7 @@ from collections.abc import Collection, Sequence
 from pegel.admin.types import GroupActivity, GroupDescription, GroupMember
 from pegel.runtime.plurals import span
 
-NOT_TOLD = GroupActivity({}, {})  # only Pegel's brokers tell
+NO_ACTIVITY = GroupActivity({}, {})  # only Pegel's brokers tell
 _SPELT = 5  # members that are listed in a sentence
 
 
@@ -47,7 +47,7 @@ class Members:
     def _silence(self, member: GroupMember) -> float:
         return self._activity[member.member_id].silence
 
-    def is_told(self, member: GroupMember) -> bool:
+    def has_activity(self, member: GroupMember) -> bool:
         """Whether it is known that a member is alive or not."""
         return member.member_id in self._activity
 

@@ -8,7 +8,7 @@ from typing import TypeVar
 T = TypeVar("T")
 
 
-async def where_told(answer: Awaitable[T], otherwise: T) -> T:
+async def if_supported(answer: Awaitable[T], otherwise: T) -> T:
     """The result of ``answer``, or ``otherwise`` if the brokers are too old."""
     from pegel.errors import UnsupportedFeatureError, UnsupportedVersionError
 

@@ -42,7 +42,7 @@ from pegel_tools.health.writes import Brokers, Writes, count, name_brokers
 
 
 @dataclass(frozen=True, slots=True)
-class Facts:
+class ClusterFacts:
     """What is known about a cluster; anything but ``cluster`` may be missing.
 
     Attributes:
@@ -116,7 +116,7 @@ class Facts:
 
 
 @dataclass(frozen=True, slots=True)
-class Verdict:
+class HealthVerdict:
     """``headline`` says who can write what; its health is that of writes alone."""
 
     headline: Problem
@@ -128,7 +128,7 @@ class Verdict:
         return worst(self.problems)
 
 
-def judge(facts: Facts) -> Verdict:
+def judge(facts: ClusterFacts) -> HealthVerdict:
     cluster, undecided = facts.cluster, facts.undecided
     topics = without_moves(facts.topics, facts.moves)
     brokers = _brokers(facts, topics)
@@ -159,14 +159,14 @@ def judge(facts: Facts) -> Verdict:
         found += [*hanging_problems(facts.held), *group_problems(facts.groups)]
     found += facts.others
     writes = count(topics, facts.min_insync_replicas, brokers)
-    return Verdict(
+    return HealthVerdict(
         _headline(writes) if undecided is None else _headline_without_controller(brokers),
         writes,
         tuple(sorted(found, key=lambda problem: -problem.health)),
     )
 
 
-def _brokers(facts: Facts, topics: Sequence[TopicDescription]) -> Brokers:
+def _brokers(facts: ClusterFacts, topics: Sequence[TopicDescription]) -> Brokers:
     cluster = facts.cluster
     full = facts.full_dirs
     # A broker with a damaged replica does not copy that one, which is reported by itself.
@@ -237,7 +237,7 @@ def _of(number: int, partitions: int) -> str:
     )
 
 
-def verdict_document(verdict: Verdict) -> dict[str, object]:
+def verdict_document(verdict: HealthVerdict) -> dict[str, object]:
     """The JSON form, as the live page gets it."""
     return {
         "health": verdict.health.name.lower(),

@@ -8,7 +8,7 @@ import time
 _PERIOD = 0.001
 
 
-class Standstill:
+class LoopLagMeter:
     """Has a timer go off every millisecond, and measures how late the latest one was.
 
     Counts the processor time of the event loop's thread: other programs on the machine would add

@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterator, Sequence
 from itertools import cycle, islice
 
 from pegel_bench.demo.corpus import standard_library
-from pegel_bench.load.libraries.loop_lag import Standstill
+from pegel_bench.load.libraries.loop_lag import LoopLagMeter
 from pegel_bench.load.spec import LoadResult, LoadSpec
 
 # Records written or read by one call, if it takes many.
@@ -24,7 +24,7 @@ class Meter:
         standstill: watches the event loop meanwhile, if there is one.
     """
 
-    standstill: Standstill | None = None
+    standstill: LoopLagMeter | None = None
 
     def __init__(self, spec: LoadSpec) -> None:
         self.result = LoadResult()

@@ -9,7 +9,7 @@ from typing import Any
 
 import pegel
 from pegel_bench.load.access import access
-from pegel_bench.load.libraries.loop_lag import Standstill
+from pegel_bench.load.libraries.loop_lag import LoopLagMeter
 from pegel_bench.load.libraries.meter import CALL, Meter, Tasks
 from pegel_bench.load.spec import LoadSpec
 
@@ -100,7 +100,7 @@ def in_loop(work: _Work) -> Callable[[LoadSpec, Meter], None]:
 
     async def watched(spec: LoadSpec, meter: Meter) -> None:
         if spec.doing != "send":  # its timer would cost more than the few records of that
-            meter.standstill = Standstill(asyncio.get_running_loop())
+            meter.standstill = LoopLagMeter(asyncio.get_running_loop())
         await work(spec, meter)
 
     def run(spec: LoadSpec, meter: Meter) -> None:

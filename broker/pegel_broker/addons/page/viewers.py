@@ -13,7 +13,7 @@ from collections.abc import Callable
 from contextlib import AbstractAsyncContextManager
 
 from pegel.client import AsyncClient
-from pegel.metrics.site import Asked
+from pegel.metrics.site import SiteRequest
 from pegel.security.credentials import (
     Credentials,
     Plain,
@@ -23,7 +23,7 @@ from pegel.security.credentials import (
 from pegel_broker.config.node_config import NodeConfig
 from pegel_broker.monitoring.http.access import asks_who
 from pegel_tools.addons.page.guard import Access
-from pegel_tools.addons.page.shared_client import Desk, NotForYouError
+from pegel_tools.addons.page.shared_client import NotAllowedError, SharedClient
 
 USERS_MAX = 16
 _WAYS: dict[str, Callable[[str, str], Credentials]] = {
@@ -53,18 +53,20 @@ class ViewersClients:
     ) -> None:
         self._config = config
         self._open_client = open_client
-        self._own = Desk(open_own)
+        self._own = SharedClient(open_own)
         # Most recently used last.
-        self._users: dict[str, Desk] = {}
+        self._users: dict[str, SharedClient] = {}
 
-    def client(self, asked: Asked, access: Access) -> AbstractAsyncContextManager[AsyncClient]:
+    def client(
+        self, asked: SiteRequest, access: Access
+    ) -> AbstractAsyncContextManager[AsyncClient]:
         if access is Access.LOOK:
             return self._own.client(asked, access)
         shown = asked.headers.get("authorization", "") if asks_who(self._config) else ""
         desk = self._users.pop(shown, None)
         if desk is None:
             credentials = self._credentials(shown) if asks_who(self._config) else None
-            desk = Desk(lambda: self._open_client(credentials))
+            desk = SharedClient(lambda: self._open_client(credentials))
         self._users[shown] = desk
         return desk.client(asked, access)
 
@@ -73,15 +75,15 @@ class ViewersClients:
         way = password_way(self._config)
         kind, _, text = shown.partition(" ")
         if way is None or kind.lower() != "basic":
-            raise NotForYouError(_LOG_IN)
+            raise NotAllowedError(_LOG_IN)
         try:
             user, _, password = base64.b64decode(text, validate=True).decode().partition(":")
         except (binascii.Error, UnicodeDecodeError):
-            raise NotForYouError(_LOG_IN) from None
+            raise NotAllowedError(_LOG_IN) from None
         if len(self._users) >= USERS_MAX:
             idle = next((name for name, desk in self._users.items() if not desk.is_open), None)
             if idle is None:
-                raise NotForYouError(f"{USERS_MAX} users are at work here already")
+                raise NotAllowedError(f"{USERS_MAX} users are at work here already")
             del self._users[idle]
         return way(user, password)
 

@@ -20,7 +20,7 @@ from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.sasl_authenticate import SaslAuthenticateResponse
 from pegel.protocol.messages.sasl_handshake import SaslHandshakeResponse
 from pegel.runtime.log_events import Event, LogLimit
-from pegel.security.password_hashing import HashingPlaces
+from pegel.security.password_hashing import HashingLimiter
 from pegel.security.scram import Mechanism
 from pegel_broker.config.principal import ANONYMOUS, BROKER, named
 from pegel_broker.security.errors import CloseConnectionError
@@ -88,7 +88,7 @@ class SaslServer:
         self._issuer = issuer
         self.counters = LoginCounters()
         self.log_limit = LogLimit(now)
-        self._hashing = HashingPlaces(CHECKS_AT_A_TIME)
+        self._hashing = HashingLimiter(CHECKS_AT_A_TIME)
 
     async def fits(self, check: PasswordCheck) -> bool:
         return await self._hashing.run(check.run)

@@ -12,7 +12,7 @@ from contextlib import suppress
 from pegel.addons.locks.requests import ATTEMPT_TIMEOUT, StateRequests, learn_brokers
 from pegel.addons.locks.session_clock import SessionClock
 from pegel.cluster.cluster import Cluster
-from pegel.cluster.keep_alive import Hearts
+from pegel.cluster.keep_alive import HeartbeatRunner
 from pegel.errors import ClosedError, PegelError, to_error_code
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.state_session import StateSessionRequest, StateSessionResponse
@@ -165,7 +165,7 @@ class Sessions:
     """One session for each time to live that the client's locks have, usually one in all."""
 
     def __init__(
-        self, cluster: Cluster, requests: StateRequests, hearts: Callable[[], Hearts]
+        self, cluster: Cluster, requests: StateRequests, hearts: Callable[[], HeartbeatRunner]
     ) -> None:
         self._cluster, self._requests, self._hearts = cluster, requests, hearts
         self._open: dict[int, Session] = {}

@@ -16,7 +16,7 @@ from pegel.addons.locks.requests import StateRequests
 from pegel.addons.locks.session import Session, Sessions
 from pegel.addons.locks.watching import Watch, Watches
 from pegel.cluster.cluster import Cluster
-from pegel.cluster.keep_alive import Hearts
+from pegel.cluster.keep_alive import HeartbeatRunner
 from pegel.errors import ClosedError, LockError, LockTimeoutError, OffsetOutOfRangeError, PegelError
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.state_transaction import (
@@ -61,7 +61,7 @@ class _Block(NamedTuple):
 class Turns:
     """Takes part in queues, with the sessions of one client."""
 
-    def __init__(self, cluster: Cluster, hearts: Callable[[], Hearts]) -> None:
+    def __init__(self, cluster: Cluster, hearts: Callable[[], HeartbeatRunner]) -> None:
         self.requests, self.watches = StateRequests(cluster), Watches(cluster)
         self._cluster = cluster
         self._sessions = Sessions(cluster, self.requests, hearts)

@@ -15,7 +15,7 @@ _log = logging.getLogger("pegel.consumer")
 Headers = tuple[tuple[str, bytes | None], ...]
 
 
-class Outcome(IntEnum):
+class AcknowledgeType(IntEnum):
     """With the numbers of the protocol. GAP: there is no record at this offset."""
 
     GAP = 0
@@ -44,7 +44,7 @@ class Job(Generic[V]):
     value: V | None
     headers: Headers
     deliveries: int
-    outcome: Outcome = field(default=Outcome.ACCEPT, repr=False)
+    outcome: AcknowledgeType = field(default=AcknowledgeType.ACCEPT, repr=False)
     is_settled: bool = field(default=False, repr=False)
 
     @property
@@ -54,13 +54,13 @@ class Job(Generic[V]):
 
     def release(self) -> None:
         """Give it back: another worker, or this one, gets it again."""
-        self._choose(Outcome.RELEASE)
+        self._choose(AcknowledgeType.RELEASE)
 
     def reject(self) -> None:
         """Nobody gets it again. If the queue has a topic for dead letters, it goes there."""
-        self._choose(Outcome.REJECT)
+        self._choose(AcknowledgeType.REJECT)
 
-    def _choose(self, outcome: Outcome) -> None:
+    def _choose(self, outcome: AcknowledgeType) -> None:
         if not self.is_settled:
             self.outcome = outcome
         elif outcome is not self.outcome:

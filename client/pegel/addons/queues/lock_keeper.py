@@ -13,9 +13,9 @@ import logging
 from contextlib import suppress
 from dataclasses import dataclass
 
-from pegel.addons.queues.job import Job, Outcome
+from pegel.addons.queues.job import AcknowledgeType, Job
 from pegel.addons.queues.member import Place
-from pegel.addons.queues.share_session import Said, ShareSession
+from pegel.addons.queues.share_session import Acknowledgement, ShareSession
 from pegel.errors import PegelError
 from pegel.runtime.timeouts import BroadcastEvent
 
@@ -28,7 +28,7 @@ _RENEWED_AFTER = 1 / 3
 
 
 @dataclass(slots=True, eq=False)
-class Held:
+class AcquiredJob:
     """A job that a broker has locked for this worker.
 
     Attributes:
@@ -38,7 +38,7 @@ class Held:
     """
 
     job: Job
-    keeper: Keeper
+    keeper: LockKeeper
     losses: int
     is_waiting: bool
     has_waited: bool
@@ -57,51 +57,53 @@ class Held:
         return not self.keeper.holds(self)
 
 
-class Keeper:
+class LockKeeper:
     """The jobs of one session; ``run`` it in a task."""
 
     def __init__(self, session: ShareSession) -> None:
         self.session = session
-        self._held: dict[tuple[Place, int], Held] = {}
+        self._held: dict[tuple[Place, int], AcquiredJob] = {}
         # Jobs that have begun or ceased to wait, and the broker does not know yet.
-        self._changed: dict[tuple[Place, int], Held] = {}
+        self._changed: dict[tuple[Place, int], AcquiredJob] = {}
         # How many changes the broker has to know before the next job begins, and how many it does.
         self._urgent = self._told = 0
         self._has_news = asyncio.Event()
-        self._on_told = BroadcastEvent()
+        self._on_acknowledged = BroadcastEvent()
         self._is_stopped = False
 
-    def add(self, job: Job, *, is_waiting: bool) -> Held:
+    def add(self, job: Job, *, is_waiting: bool) -> AcquiredJob:
         """A job that has just come. If it was here before, that delivery is lost."""
         losses = self.session.losses_in((job.topic_id, job.partition))
-        held = Held(job, self, losses, is_waiting, has_waited=is_waiting)
+        held = AcquiredJob(job, self, losses, is_waiting, has_waited=is_waiting)
         self._held[held.key] = held
         return held
 
-    def holds(self, held: Held) -> bool:
+    def holds(self, held: AcquiredJob) -> bool:
         is_latest = self._held.get(held.key) is held
         return is_latest and held.losses == self.session.losses_in(held.place)
 
-    def set_waiting(self, held: Held, *, is_waiting: bool) -> None:
+    def set_waiting(self, held: AcquiredJob, *, is_waiting: bool) -> None:
         if held.is_waiting != is_waiting and not held.is_lost:
             held.is_waiting, held.has_waited = is_waiting, True
             self._changed[held.key] = held
             self._urge()
 
-    def settle(self, held: Held, outcome: Outcome, *, is_waiting: bool = False) -> None:
+    def settle(
+        self, held: AcquiredJob, outcome: AcknowledgeType, *, is_waiting: bool = False
+    ) -> None:
         """A broker refuses all that it is told about a partition if one of the jobs is lost."""
         if held.is_lost:
             _log.info("%s has given %s to others meanwhile", self.session.node, held.job.origin)
             return
         del self._held[held.key]
-        self.session.say(held.place, held.job.offset, Said(outcome, is_waiting))
+        self.session.say(held.place, held.job.offset, Acknowledgement(outcome, is_waiting))
         if held.has_waited:  # or a crash in the next job would count against this one
             self._urge()
 
     def give_back_all(self) -> None:
         """Nobody has failed at them, so these deliveries do not count."""
         for held in list(self._held.values()):
-            self.settle(held, Outcome.RELEASE, is_waiting=True)
+            self.settle(held, AcknowledgeType.RELEASE, is_waiting=True)
 
     def tell_soon(self) -> None:
         """Otherwise, outcomes go with the next request for jobs or the next renewal."""
@@ -120,7 +122,7 @@ class Keeper:
         """Wait until the broker knows what is urgent now, or the jobs are lost."""
         urgent = self._urgent
         while self._told < urgent and not self._is_stopped:
-            await self._on_told.wait()
+            await self._on_acknowledged.wait()
 
     async def run(self) -> None:
         """Long work, and jobs that wait for it, must not look as if this worker had died.
@@ -150,7 +152,7 @@ class Keeper:
         except PegelError as error:
             _log.info("cannot renew locks at %s: %s", self.session.node, error)
         self._told = urgent
-        self._on_told.notify_all()
+        self._on_acknowledged.notify_all()
 
     def _take_renewals(self, *, everything: bool) -> list[tuple[Place, int, bool]]:
         chosen, self._changed = self._changed, {}
@@ -162,4 +164,4 @@ class Keeper:
         """Let ``run`` end after the request that is on its way."""
         self._is_stopped = True
         self._has_news.set()
-        self._on_told.notify_all()
+        self._on_acknowledged.notify_all()

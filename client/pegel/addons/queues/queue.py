@@ -13,10 +13,10 @@ from contextlib import suppress
 from types import TracebackType
 
 from pegel.addons.queues.dead_letters import describe_error
-from pegel.addons.queues.job import Job, Outcome
-from pegel.addons.queues.lock_keeper import Held
+from pegel.addons.queues.job import AcknowledgeType, Job
+from pegel.addons.queues.lock_keeper import AcquiredJob
 from pegel.addons.queues.loop import AsyncJobIterator, Loop, Progress
-from pegel.addons.queues.supply import Supply
+from pegel.addons.queues.supply import JobSupply
 from pegel.errors import ClosedError, ConcurrentReadError, PegelError
 from pegel.runtime.timeouts import retrieve
 
@@ -48,10 +48,10 @@ class Queue:
     So do not hand jobs to tasks or threads: ``client.work`` runs several at a time.
     """
 
-    def __init__(self, supply: Supply, *, prefetch: int) -> None:
+    def __init__(self, supply: JobSupply, *, prefetch: int) -> None:
         self._supply = supply
         self._prefetch = prefetch
-        self._current: Held | None = None  # being worked on
+        self._current: AcquiredJob | None = None  # being worked on
         self._loop = Loop()  # that has it
         self._event_loop: asyncio.AbstractEventLoop | None = None  # None: it was never used
         self._is_reading = False
@@ -105,7 +105,7 @@ class Queue:
         finally:
             self._is_reading = False
 
-    async def _begin_next(self) -> Held:
+    async def _begin_next(self) -> AcquiredJob:
         supply = self._supply
         while not self._stopped:
             if not supply.fetched:
@@ -142,15 +142,19 @@ class Queue:
             return
         job, supply = held.job, self._supply
         why = (
-            "the worker rejected it" if job.outcome is Outcome.REJECT else "the worker released it"
+            "the worker rejected it"
+            if job.outcome is AcknowledgeType.REJECT
+            else "the worker released it"
         )
-        if job.outcome is Outcome.ACCEPT and (doubt or error is not None):
-            job.outcome, why = Outcome.RELEASE, doubt
+        if job.outcome is AcknowledgeType.ACCEPT and (doubt or error is not None):
+            job.outcome, why = AcknowledgeType.RELEASE, doubt
             if error is None:
                 _log.warning("the job %s does not count as done: %s", job.origin, doubt)
         job.is_settled = True
         is_used_up = supply.has_dead_letters and supply.is_last_delivery(held)
-        if job.outcome is Outcome.REJECT or (job.outcome is Outcome.RELEASE and is_used_up):
+        if job.outcome is AcknowledgeType.REJECT or (
+            job.outcome is AcknowledgeType.RELEASE and is_used_up
+        ):
             try:
                 why = why if error is None else describe_error(error)
                 await supply.give_up(held, why, job.deliveries)

@@ -13,7 +13,7 @@ from collections import Counter
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any, NamedTuple
 
-from pegel.addons.queues.job import Job, Outcome
+from pegel.addons.queues.job import AcknowledgeType, Job
 from pegel.addons.queues.member import Place
 from pegel.cluster.cluster import Cluster
 from pegel.cluster.network.pool import Endpoint
@@ -53,10 +53,10 @@ _MOVED = (
 )
 
 
-class Said(NamedTuple):
+class Acknowledgement(NamedTuple):
     """About one job. ``is_waiting``: nobody works on it, so its delivery need not count."""
 
-    outcome: Outcome
+    outcome: AcknowledgeType
     is_waiting: bool = False
 
 
@@ -81,7 +81,7 @@ class ShareSession:
         self._epoch = _FIRST
         self._places: frozenset[Place] = frozenset()
         # By partition and offset: what to tell the broker.
-        self._said: dict[Place, dict[int, Said]] = {}
+        self._said: dict[Place, dict[int, Acknowledgement]] = {}
         # How often the broker has refused to renew the locks in a partition.
         self._refusals: Counter[Place] = Counter()
         self._turn = asyncio.Lock()
@@ -92,7 +92,7 @@ class ShareSession:
         """When this changes, the jobs from that partition are lost."""
         return self.losses + self._refusals[place]
 
-    def say(self, place: Place, offset: int, said: Said) -> None:
+    def say(self, place: Place, offset: int, said: Acknowledgement) -> None:
         """Tell the broker with the next request."""
         self._said.setdefault(place, {})[offset] = said
 
@@ -208,9 +208,11 @@ class ShareSession:
         ``held`` returns the partition and offset of each, and whether it is waiting.
         """
         async with self._turn:
-            said: dict[Place, dict[int, Said]] = {}
+            said: dict[Place, dict[int, Acknowledgement]] = {}
             for place, offset, is_waiting in held():
-                said.setdefault(place, {})[offset] = Said(Outcome.RENEW, is_waiting)
+                said.setdefault(place, {})[offset] = Acknowledgement(
+                    AcknowledgeType.RENEW, is_waiting
+                )
             if self._epoch == _FIRST or not said or not self._renews:
                 return
             request = a.ShareAcknowledgeRequest(
@@ -236,7 +238,7 @@ class ShareSession:
 
     # -- requests
 
-    def _take_news(self) -> dict[Place, dict[int, Said]]:
+    def _take_news(self) -> dict[Place, dict[int, Acknowledgement]]:
         said, self._said = self._said, {}
         if self._epoch == _FIRST and said:
             _log.info("%s has given %s to others", self.node, counted(_count(said), "job"))
@@ -320,7 +322,7 @@ class ShareSession:
                         )
                     )
         for offset in deliveries:
-            self.say(place, offset, Said(Outcome.GAP))
+            self.say(place, offset, Acknowledgement(AcknowledgeType.GAP))
         return jobs
 
 
@@ -331,13 +333,13 @@ def _check_moved(place: Place, names: Mapping[Any, str], error: int) -> None:
         raise broker_error(error, f"{name or 'a topic'}-{place[1]}", needs="read", name=name)
 
 
-def _count(said: Mapping[Place, Mapping[int, Said]]) -> int:
+def _count(said: Mapping[Place, Mapping[int, Acknowledgement]]) -> int:
     return sum(map(len, said.values()))
 
 
-def _together(said: Mapping[int, Said]) -> list[tuple[int, int, Said]]:
+def _together(said: Mapping[int, Acknowledgement]) -> list[tuple[int, int, Acknowledgement]]:
     """Neighbouring offsets with the same outcome: brokers limit how much a request may list."""
-    found: list[tuple[int, int, Said]] = []
+    found: list[tuple[int, int, Acknowledgement]] = []
     for offset, outcome in sorted(said.items()):
         if found and found[-1][1:] == (offset - 1, outcome):
             found[-1] = (found[-1][0], offset, outcome)
@@ -351,7 +353,7 @@ def _topics(
     partition: Any,
     module: Any,
     places: Iterable[Place],
-    said: Mapping[Place, Mapping[int, Said]],
+    said: Mapping[Place, Mapping[int, Acknowledgement]],
 ) -> list[Any]:
     """These partitions, and all that have news."""
     found: dict[uuid.UUID, list[Any]] = {}

@@ -14,8 +14,8 @@ from contextlib import suppress
 
 from pegel.addons.queues.configs import begins_at_the_end
 from pegel.addons.queues.dead_letters import DeadLetters
-from pegel.addons.queues.job import Outcome
-from pegel.addons.queues.lock_keeper import Held, Keeper
+from pegel.addons.queues.job import AcknowledgeType
+from pegel.addons.queues.lock_keeper import AcquiredJob, LockKeeper
 from pegel.addons.queues.member import Place, ShareMember
 from pegel.addons.queues.offsets import share_positions
 from pegel.addons.queues.share_session import ShareSession
@@ -34,7 +34,7 @@ _LOOK = 1.0
 _BEGIN = 5.0
 
 
-class Supply:
+class JobSupply:
     """Fetches jobs, and keeps each one locked until it is settled, given up or given back.
 
     Args:
@@ -55,7 +55,7 @@ class Supply:
         find_last_delivery: Callable[[], Awaitable[int]],
         on_new: Callable[[Collection[TopicPartition]], Awaitable[None]],
     ) -> None:
-        self.fetched: deque[Held] = deque()
+        self.fetched: deque[AcquiredJob] = deque()
         self._cluster = cluster
         self._topics = topics
         self._member = ShareMember(cluster, group, topics)
@@ -63,8 +63,8 @@ class Supply:
         self._find_last_delivery = find_last_delivery
         self._last_delivery: int | None = None  # not known before the first job
         self._on_new = on_new
-        self._keepers: dict[int, Keeper] = {}  # by leader
-        self._keeping: dict[Keeper, asyncio.Task[None]] = {}  # also those of former addresses
+        self._keepers: dict[int, LockKeeper] = {}  # by leader
+        self._keeping: dict[LockKeeper, asyncio.Task[None]] = {}  # also those of former addresses
         self._fetches: dict[int, asyncio.Task[None]] = {}
         self._asked = -1  # the leader that was asked last
         self._begun: set[Place] = set()  # where the group was not new
@@ -87,14 +87,14 @@ class Supply:
 
     # -- a job
 
-    def is_last_delivery(self, held: Held) -> bool:
+    def is_last_delivery(self, held: AcquiredJob) -> bool:
         return 0 < (self._last_delivery or 0) <= held.job.deliveries
 
-    def is_used_up(self, held: Held) -> bool:
+    def is_used_up(self, held: AcquiredJob) -> bool:
         """Whether it has come only to become a dead letter: its last worker did not live to."""
         return self.has_dead_letters and 0 < (self._last_delivery or 0) < held.job.deliveries
 
-    async def begin(self, held: Held) -> bool:
+    async def begin(self, held: AcquiredJob) -> bool:
         """Call this before working on a job; False if it is lost.
 
         Afterwards, the brokers know whose deliveries count if this worker dies. Only those that do
@@ -108,18 +108,18 @@ class Supply:
                     await keeper.catch_up()
         return not held.is_lost
 
-    def pause(self, held: Held) -> None:
+    def pause(self, held: AcquiredJob) -> None:
         """Nobody works on it until the next ``begin``."""
         held.keeper.set_waiting(held, is_waiting=True)
 
-    def settle(self, held: Held, outcome: Outcome) -> None:
+    def settle(self, held: AcquiredJob, outcome: AcknowledgeType) -> None:
         held.keeper.settle(held, outcome)
 
-    def give_back(self, held: Held) -> None:
+    def give_back(self, held: AcquiredJob) -> None:
         """Release it, and do not count this delivery."""
-        held.keeper.settle(held, Outcome.RELEASE, is_waiting=True)
+        held.keeper.settle(held, AcknowledgeType.RELEASE, is_waiting=True)
 
-    async def give_up(self, held: Held, error: str, attempts: int) -> None:
+    async def give_up(self, held: AcquiredJob, error: str, attempts: int) -> None:
         """Write its dead letter, if there is a topic for them, and then reject it.
 
         Raises:
@@ -127,9 +127,9 @@ class Supply:
         """
         if self._dead_letters is not None and not held.is_lost:
             await self._dead_letters.write(held.job, error, attempts)
-        self.settle(held, Outcome.REJECT)
+        self.settle(held, AcknowledgeType.REJECT)
 
-    async def give_up_lost(self, held: Held) -> None:
+    async def give_up_lost(self, held: AcquiredJob) -> None:
         """As ``give_up``, for a job that ``is_used_up``."""
         before = held.job.deliveries - 1
         error = (
@@ -256,7 +256,7 @@ class Supply:
             if known is None or known.session.node != leader:
                 member = self._member
                 session = ShareSession(self._cluster, member.group, member.member_id, leader)
-                self._keepers[leader.node_id] = keeper = Keeper(session)
+                self._keepers[leader.node_id] = keeper = LockKeeper(session)
                 self._keeping[keeper] = asyncio.create_task(keeper.run(), name="keep jobs locked")
             found.setdefault(leader.node_id, set()).add(place)
         return {node_id: frozenset(places) for node_id, places in found.items()}

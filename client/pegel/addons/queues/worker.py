@@ -22,9 +22,9 @@ from random import Random
 from typing import Any, Protocol
 
 from pegel.addons.queues.handler import Failure, Handler
-from pegel.addons.queues.job import Outcome
-from pegel.addons.queues.lock_keeper import Held
-from pegel.addons.queues.supply import Supply
+from pegel.addons.queues.job import AcknowledgeType
+from pegel.addons.queues.lock_keeper import AcquiredJob
+from pegel.addons.queues.supply import JobSupply
 from pegel.addons.queues.work_options import WorkOptions
 from pegel.errors import ClosedError, PegelError, TopicNotFoundError
 from pegel.runtime.plurals import counted, span
@@ -55,7 +55,7 @@ class StopEvent(Protocol):
 class _Work:
     """A job, and how often it has failed in this worker."""
 
-    held: Held
+    held: AcquiredJob
     failures: int = 0
 
 
@@ -64,7 +64,7 @@ class Worker:
 
     def __init__(
         self,
-        supply: Supply,
+        supply: JobSupply,
         handler: Handler,
         options: WorkOptions,
         *,
@@ -233,7 +233,7 @@ class Worker:
         if self._is_aborted:  # the function may have caught its cancellation, and returned
             return
         if failure is None:
-            self._supply.settle(held, Outcome.ACCEPT)
+            self._supply.settle(held, AcknowledgeType.ACCEPT)
             held.keeper.tell_soon()
         else:
             await self._on_failure(work, failure)

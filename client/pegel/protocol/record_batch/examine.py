@@ -32,7 +32,7 @@ _ONE_BYTE, _CONTINUED = bytes(range(128)), bytes(range(128, 256))
 _ZIGZAG = [(n >> 1) ^ -(n & 1) for n in range(256)]
 
 
-class Facts(NamedTuple):
+class BatchProperties(NamedTuple):
     """Timestamps are in ms since the Unix epoch; -1 for a record without one.
 
     ``consecutive``: the offset deltas are 0, 1, 2, …, as required from producers. ``has_keys``:
@@ -45,7 +45,7 @@ class Facts(NamedTuple):
     has_keys: bool
 
 
-def examine(section: bytes, header: BatchHeader) -> Facts:
+def examine(section: bytes, header: BatchHeader) -> BatchProperties:
     """Check every record of a batch; ``section`` contains the decompressed records.
 
     Raises:
@@ -81,7 +81,7 @@ def examine(section: bytes, header: BatchHeader) -> Facts:
         has_keys = has_keys and keyed
     if position != len(section):
         raise invalid(f"{len(section) - position} bytes after the last of {count} records")
-    return Facts(base_time + time_min, base_time + time_max, consecutive, has_keys)
+    return BatchProperties(base_time + time_min, base_time + time_max, consecutive, has_keys)
 
 
 def skim(batch: Buffer, header: BatchHeader) -> tuple[int, int] | Literal[False] | None:

@@ -10,7 +10,7 @@ IS_COMPILED: Final = not __file__.endswith(".py")
 
 
 @mypyc_attr(allow_interpreted_subclasses=True)
-class Fields:
+class RecordFields:
     """Where a record keeps its fields. Compiled, setting one takes a single instruction."""
 
     __slots__ = ("headers", "key", "offset", "partition", "timestamp", "topic", "value")
@@ -24,11 +24,11 @@ class Fields:
     headers: Any
 
 
-class Maker:
+class RecordFactory:
     """Makes the records of one partition.
 
     Args:
-        frozen: their class, derived from ``Fields``.
+        frozen: their class, derived from ``RecordFields``.
         thawed: a subclass of that whose fields can be set. Python fills one and changes its class,
             in a quarter of the time of setting frozen fields; compiled code needs no such detour.
     """
@@ -41,7 +41,7 @@ class Maker:
 
     def make(self, offset: Any, timestamp: Any, key: Any, value: Any, headers: Any) -> Any:
         new = self._new
-        record: Fields = new(self._frozen) if IS_COMPILED else self._thawed()
+        record: RecordFields = new(self._frozen) if IS_COMPILED else self._thawed()
         record.topic = self.topic
         record.partition = self.partition
         record.offset = offset

@@ -70,7 +70,7 @@ def iter_stored(buffer: Buffer, position: int = 0) -> Iterator[tuple[int, BatchH
         position += size
 
 
-class OldReader:
+class LegacyReader:
     """The records of a message or wrapper, with the interface of ``BatchReader``.
 
     These are decoded at once: a client only meets them in logs that are many years old.
@@ -90,7 +90,7 @@ class OldReader:
         return found
 
 
-StoredReader = BatchReader | OldReader
+StoredReader = BatchReader | LegacyReader
 
 
 def open_stored(
@@ -103,7 +103,7 @@ def open_stored(
     """
     if header.magic >= MAGIC:
         return BatchReader(buffer, position, max_bytes=max_bytes)
-    return OldReader(_decode_old(buffer, position, header, max_bytes))
+    return LegacyReader(_decode_old(buffer, position, header, max_bytes))
 
 
 def decode_stored(

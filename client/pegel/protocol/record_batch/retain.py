@@ -116,7 +116,7 @@ def retain_records(
     return _batch(header, attributes, base_timestamp, max_timestamp, len(kept), payload)
 
 
-class BatchParts:
+class BatchSlicer:
     """Parts of one batch, for readers who take its records in turn.
 
     Records are looked for only as far as somebody has asked.

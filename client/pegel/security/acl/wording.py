@@ -44,7 +44,7 @@ _VERBS = {
 }
 
 
-class Named(NamedTuple):
+class ResourceSelection(NamedTuple):
     """One resource, or several of a type, as a rule specifies them."""
 
     resource: Resource
@@ -84,7 +84,7 @@ def named(
     *,
     cluster: bool = False,
     exact: bool = False,
-) -> list[Named]:
+) -> list[ResourceSelection]:
     """The resources: ``orders``, ``orders-*`` for all with this prefix, ``*`` for all.
 
     ``exact``: an asterisk is part of the name. Raises ValueError.
@@ -97,16 +97,16 @@ def named(
         if not name:
             raise ValueError(f"the name of the {KINDS[resource]} is empty")
         if name != WILDCARD and name.endswith(WILDCARD) and not exact:
-            found.append(Named(resource, Pattern.PREFIXED, name[:-1]))
+            found.append(ResourceSelection(resource, Pattern.PREFIXED, name[:-1]))
         else:
-            found.append(Named(resource, Pattern.LITERAL, name))
+            found.append(ResourceSelection(resource, Pattern.LITERAL, name))
     if cluster:
-        found.append(Named(Resource.CLUSTER, Pattern.LITERAL, CLUSTER_NAME))
+        found.append(ResourceSelection(Resource.CLUSTER, Pattern.LITERAL, CLUSTER_NAME))
     return found
 
 
 def rules(
-    user: str, what: Operation, on: list[Named], host: str, permission: Permission
+    user: str, what: Operation, on: list[ResourceSelection], host: str, permission: Permission
 ) -> Iterator[Rule]:
     """One rule per resource. Raises ValueError if the operation does not apply to one of them."""
     if not on:

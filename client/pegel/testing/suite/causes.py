@@ -15,7 +15,7 @@ from itertools import pairwise
 from pegel.protocol.errors import ErrorCode
 from pegel.runtime.plurals import counted, span
 from pegel.testing.suite import jobs
-from pegel.testing.suite.commits import TakenBack, in_effect
+from pegel.testing.suite.commits import CommitRewind, in_effect
 from pegel.testing.suite.events import (
     Begin,
     Commit,
@@ -48,36 +48,36 @@ _UNKNOWN = ErrorCode.UNKNOWN_MEMBER_ID
 
 
 @dataclass(frozen=True, slots=True)
-class Case:
+class Evidence:
     """Everything that is known. ``events`` excludes those of deleted topics."""
 
     history: History
     events: Sequence[Event]
     logs: Mapping[Place, Log]
     sends: Sequence[Send]
-    taken_back: Sequence[TakenBack]
+    taken_back: Sequence[CommitRewind]
 
 
-def find(case: Case) -> list[str]:
+def find(case: Evidence) -> list[str]:
     """Every sentence that applies, the most informative first."""
     return _apply(_ALL, case)
 
 
-def find_roots(case: Case) -> list[str]:
+def find_roots(case: Evidence) -> list[str]:
     """Those that also explain why records were refused, or why nothing was written at all."""
     return _apply(_ROOTS, case)
 
 
-def find_possible(case: Case) -> list[str]:
+def find_possible(case: Evidence) -> list[str]:
     """Those for which nothing speaks but that the test has made them possible."""
     return _apply(_POSSIBLE, case)
 
 
-def _apply(looks: Sequence[Callable[[Case], Iterator[str]]], case: Case) -> list[str]:
+def _apply(looks: Sequence[Callable[[Evidence], Iterator[str]]], case: Evidence) -> list[str]:
     return [sentence for look in looks for sentence in dict.fromkeys(look(case))]
 
 
-def _polls_too_late(case: Case) -> Iterator[str]:
+def _polls_too_late(case: Evidence) -> Iterator[str]:
     """A client leaves its group (max.poll.interval.ms) while the program is still processing."""
     joined: dict[str, Join] = {}
     gone: dict[tuple[str, str], tuple[Leave, Join]] = {}  # by group and client
@@ -106,7 +106,7 @@ def _polls_too_late(case: Case) -> Iterator[str]:
             joined[event.member] = event
 
 
-def _is_silent(case: Case) -> Iterator[str]:
+def _is_silent(case: Evidence) -> Iterator[str]:
     """A client sends no heartbeats (session.timeout.ms): the program blocks its event loop."""
     if any(
         isinstance(e, Note) and e.is_fault and e.text.startswith("broker ") for e in case.events
@@ -131,7 +131,7 @@ def _is_silent(case: Case) -> Iterator[str]:
             silent.clear()
 
 
-def _is_fenced(case: Case) -> Iterator[str]:
+def _is_fenced(case: Evidence) -> Iterator[str]:
     """Two producers with the same transactional id abort each other's transactions."""
     users: Counter[str] = Counter()
     for event in case.events:
@@ -147,7 +147,7 @@ def _is_fenced(case: Case) -> Iterator[str]:
             )
 
 
-def _commits_outside(case: Case) -> Iterator[str]:
+def _commits_outside(case: Evidence) -> Iterator[str]:
     """Offsets are committed outside the transaction that writes the results."""
     made = {send.place[0] for send in case.sends if send.is_transactional}
     inside = any(isinstance(event, Commit) and event.transaction for event in case.events)
@@ -162,7 +162,7 @@ def _commits_outside(case: Case) -> Iterator[str]:
         )
 
 
-def _is_not_fenced(case: Case) -> Iterator[str]:
+def _is_not_fenced(case: Evidence) -> Iterator[str]:
     """Offsets are committed in a transaction without group metadata, after a rebalance."""
     joined = 0
     for event in case.events:
@@ -180,7 +180,7 @@ def _is_not_fenced(case: Case) -> Iterator[str]:
             return
 
 
-def _reads_on_after_abort(case: Case) -> Iterator[str]:
+def _reads_on_after_abort(case: Evidence) -> Iterator[str]:
     """After an abort, the consumer does not seek back to the records of the aborted transaction."""
     committed: dict[Place, int] = {}
     pending: dict[str, list[Commit]] = defaultdict(list)
@@ -212,7 +212,7 @@ def _named(place: Place) -> str:
     return f"{place[0]}-{place[1]}"
 
 
-def _killed_behind_commit(case: Case) -> Iterator[str]:
+def _killed_behind_commit(case: Evidence) -> Iterator[str]:
     """The program died after committing its offsets but before finishing its work.
 
     Offsets in a transaction are committed together with its results.
@@ -239,7 +239,7 @@ def _killed_behind_commit(case: Case) -> Iterator[str]:
             )
 
 
-def _revoked_in_hand(case: Case) -> Iterator[str]:
+def _revoked_in_hand(case: Evidence) -> Iterator[str]:
     """Partitions were revoked while some of their records were only in the program's memory.
 
     No history shows that. Under ``kafka_faults`` the test has passed without a rebalance; one that
@@ -249,16 +249,16 @@ def _revoked_in_hand(case: Case) -> Iterator[str]:
         yield from _revoked(case)
 
 
-def _perhaps_revoked_in_hand(case: Case) -> Iterator[str]:
+def _perhaps_revoked_in_hand(case: Evidence) -> Iterator[str]:
     if _is_asked_for(case):
         yield from (f"possible cause: {sentence}" for sentence in _revoked(case))
 
 
-def _is_asked_for(case: Case) -> bool:
+def _is_asked_for(case: Evidence) -> bool:
     return any(isinstance(event, Note) and BY_HAND in event.text for event in case.events)
 
 
-def _revoked(case: Case) -> Iterator[str]:
+def _revoked(case: Evidence) -> Iterator[str]:
     committed: Commit | None = None
     told = False
     for event in case.events:
@@ -277,7 +277,7 @@ def _revoked(case: Case) -> Iterator[str]:
         )
 
 
-def _nobody_takes_over(case: Case) -> Iterator[str]:
+def _nobody_takes_over(case: Evidence) -> Iterator[str]:
     """A broker was broken for a while in a cluster that is too small to replace it."""
     over = {event.text: event.at for event in case.events if isinstance(event, Note)}
     for event in case.events:
@@ -289,7 +289,7 @@ def _nobody_takes_over(case: Case) -> Iterator[str]:
             yield f"{event.text}: that takes three brokers (--kafka-brokers)"
 
 
-def _sent_anew(case: Case) -> Iterator[str]:
+def _sent_anew(case: Evidence) -> Iterator[str]:
     """The program sent a record again while the first attempt had long been unanswered."""
     first: dict[tuple[Place, bytes | None, bytes | None], Send] = {}
     for send in case.sends:
@@ -308,7 +308,7 @@ def _made(history: History, send: Send) -> float:
     return history.began + (send.record.timestamp - history.began_ms) / 1000
 
 
-def _never_written(case: Case) -> Iterator[str]:
+def _never_written(case: Evidence) -> Iterator[str]:
     written = {event.place[0] for event in case.events if isinstance(event, Write)}
     read = {event.place[0] for event in case.events if isinstance(event, Read)}
     filled = {place[0] for place, log in case.logs.items() if log.records}
@@ -319,7 +319,7 @@ def _never_written(case: Case) -> Iterator[str]:
         )
 
 
-def _stuck(case: Case) -> Iterator[str]:
+def _stuck(case: Evidence) -> Iterator[str]:
     """The program crashes at the same record again and again."""
     ends: list[tuple[str, int | None]] = []
     offsets: dict[Place, int] = {}
@@ -341,7 +341,7 @@ def _stuck(case: Case) -> Iterator[str]:
             )
 
 
-def _began_at_the_end(case: Case) -> Iterator[str]:
+def _began_at_the_end(case: Evidence) -> Iterator[str]:
     """A group without committed offsets starts according to auto.offset.reset."""
     seen: set[Place] = set()
     committed = {place for _, place in case.history.committed}
@@ -359,7 +359,7 @@ def _began_at_the_end(case: Case) -> Iterator[str]:
             seen.add(event.place)
 
 
-def _reads_aborted(case: Case) -> Iterator[str]:
+def _reads_aborted(case: Evidence) -> Iterator[str]:
     for event in case.events:
         if isinstance(event, Read) and not event.committed_only:
             log = case.logs.get(event.place)
@@ -373,7 +373,7 @@ def _reads_aborted(case: Case) -> Iterator[str]:
                 return
 
 
-def _commits_late(case: Case) -> Iterator[str]:
+def _commits_late(case: Evidence) -> Iterator[str]:
     """The partition's owner commits an older offset after a newer one."""
     for one in case.taken_back:
         if not one.owner:
@@ -385,7 +385,7 @@ def _commits_late(case: Case) -> Iterator[str]:
             )
 
 
-def _commits_the_last(case: Case) -> Iterator[str]:
+def _commits_the_last(case: Evidence) -> Iterator[str]:
     """The committed offset is that of the last record instead of the next one."""
     last: dict[tuple[str, Place], Commit] = {}
     read: dict[Place, int] = {}
@@ -403,7 +403,7 @@ def _commits_the_last(case: Case) -> Iterator[str]:
             )
 
 
-def _never_ends(case: Case) -> Iterator[str]:
+def _never_ends(case: Evidence) -> Iterator[str]:
     """A producer writes in a transaction, and neither commits nor aborts it."""
     open_since: dict[str, Write] = {}
     for event in case.events:
@@ -426,7 +426,7 @@ def _never_ends(case: Case) -> Iterator[str]:
         )
 
 
-def _never_commits(case: Case) -> Iterator[str]:
+def _never_commits(case: Evidence) -> Iterator[str]:
     """A group reads, and no member ever commits: records come again, or a test waits in vain."""
     if any(isinstance(event, Commit) for event in case.events) or any(
         send.is_transactional for send in case.sends
@@ -449,7 +449,9 @@ def _never_commits(case: Case) -> Iterator[str]:
             return
 
 
-def _on_jobs(look: Callable[[Sequence[Event]], Iterator[str]]) -> Callable[[Case], Iterator[str]]:
+def _on_jobs(
+    look: Callable[[Sequence[Event]], Iterator[str]],
+) -> Callable[[Evidence], Iterator[str]]:
     return lambda case: look(case.events)
 
 
@@ -457,12 +459,12 @@ _JOBS = [
     _on_jobs(jobs.worked_too_long),
     _on_jobs(partial(jobs.never_accepts, waits_in_vain=NOT_DONE)),
 ]
-_ROOTS: Sequence[Callable[[Case], Iterator[str]]] = (_is_fenced, _reads_on_after_abort)
-_ALL: Sequence[Callable[[Case], Iterator[str]]] = (
+_ROOTS: Sequence[Callable[[Evidence], Iterator[str]]] = (_is_fenced, _reads_on_after_abort)
+_ALL: Sequence[Callable[[Evidence], Iterator[str]]] = (
     _polls_too_late, _is_silent, _is_fenced, _is_not_fenced, _reads_on_after_abort,
     _commits_outside, _sent_anew, _killed_behind_commit, _on_jobs(jobs.died_after_accepting),
     _revoked_in_hand, _stuck, *_JOBS,
     _never_written, _reads_aborted, _began_at_the_end, _commits_late, _commits_the_last,
     _never_ends, _never_commits, _nobody_takes_over,
 )  # fmt: skip
-_POSSIBLE: Sequence[Callable[[Case], Iterator[str]]] = (_perhaps_revoked_in_hand,)
+_POSSIBLE: Sequence[Callable[[Evidence], Iterator[str]]] = (_perhaps_revoked_in_hand,)

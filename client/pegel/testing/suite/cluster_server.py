@@ -1,8 +1,8 @@
 """The process that runs a test suite's shared cluster for as long as test processes use it.
 
-``python -m pegel.testing.suite.cluster_server KEY SOCKET BROKERS VERSION [NAME=VALUE …]``; started by
-``home``. Without a version of Apache Kafka, the brokers are Pegel's. It forks immediately to detach
-from its parent. Each JSON line that it receives is answered with another.
+``python -m pegel.testing.suite.cluster_server KEY SOCKET BROKERS VERSION [NAME=VALUE …]``; started
+by ``home``. Without a version of Apache Kafka, the brokers are Pegel's. It forks immediately to
+detach from its parent. Each JSON line that it receives is answered with another.
 """
 
 from __future__ import annotations
@@ -22,8 +22,8 @@ from typing import Any, Protocol
 
 from pegel.testing.breakable import BreakableCluster
 from pegel.testing.cluster import ClusterError
-from pegel.testing.suite.home import Home
-from pegel.testing.suite.scheduling import Turns
+from pegel.testing.suite.home import ClusterHome
+from pegel.testing.suite.scheduling import Scheduler
 
 # How long a healed broker may take to catch up.
 _CATCH_UP_TIMEOUT = 20.0
@@ -104,10 +104,10 @@ class _Member:
             self.connection.sendall(json.dumps({"id": self.asked, **found}).encode() + b"\n")
 
 
-class Keeper:
+class ClusterServer:
     """Serves its members until ``keep`` seconds after the last one has left."""
 
-    def __init__(self, home: Home, listener: socket.socket, cluster: Brokers) -> None:
+    def __init__(self, home: ClusterHome, listener: socket.socket, cluster: Brokers) -> None:
         self._home = home
         self._listener = listener
         self._cluster = cluster
@@ -115,7 +115,7 @@ class Keeper:
         self._selector.register(listener, selectors.EVENT_READ)
         self._members: dict[int, _Member] = {}
         self._joined = 0
-        self._turns = Turns()
+        self._turns = Scheduler()
         self._keep = 0.0
         # Each is called with the broker and its other arguments.
         self._deeds: dict[str, Callable[..., None]] = {
@@ -281,10 +281,10 @@ def main(arguments: list[str]) -> None:
     key, number, brokers, version, *settings = arguments
     if os.fork():
         os._exit(0)  # the process that started this waits no longer
-    home, listener = Home(key), socket.socket(fileno=int(number))
+    home, listener = ClusterHome(key), socket.socket(fileno=int(number))
     chosen = dict(one.split("=", 1) for one in settings)
     cluster = _brokers(version, int(brokers), home.data / "cluster", _SETTINGS | chosen)
-    keeper = Keeper(home, listener, cluster)
+    keeper = ClusterServer(home, listener, cluster)
     try:
         cluster.start()
     except Exception as error:

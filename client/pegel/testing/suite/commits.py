@@ -40,7 +40,7 @@ def in_effect(events: Iterable[Event]) -> Iterator[Commit]:
 
 
 @dataclass(frozen=True, slots=True)
-class TakenBack:
+class CommitRewind:
     """A commit lower than the group's previous one; ``owner`` is the partition's current owner."""
 
     commit: Commit
@@ -54,7 +54,7 @@ class _Group:
     owners: dict[Place, str] = field(default_factory=dict)  # member ids
 
 
-def taken_back(events: Iterable[Event]) -> list[TakenBack]:
+def taken_back(events: Iterable[Event]) -> list[CommitRewind]:
     """Find offsets that a group committed again although it had already passed them.
 
     Excludes tools that reset offsets, and clients that went back with a seek and read from there.
@@ -89,7 +89,7 @@ def taken_back(events: Iterable[Event]) -> list[TakenBack]:
             if event.offset < before and event.member:
                 owner = groups[event.group].owners.get(event.place, event.member)
                 if owner != event.member:
-                    found.append(TakenBack(event, before, clients.get(owner, "another member")))
+                    found.append(CommitRewind(event, before, clients.get(owner, "another member")))
                 elif not went_back:
-                    found.append(TakenBack(event, before, ""))
+                    found.append(CommitRewind(event, before, ""))
     return found

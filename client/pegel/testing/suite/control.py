@@ -10,7 +10,7 @@ from pegel.protocol.error_responses import refusal
 from pegel.protocol.messages import RESPONSES
 from pegel.protocol.schema import Message
 from pegel.testing.suite.argument_checks import checked
-from pegel.testing.suite.plan import Deed, Rule
+from pegel.testing.suite.plan import RequestAction, Rule
 from pegel.testing.suite.responses import error_named
 
 
@@ -41,15 +41,15 @@ class Request:
 
     def fail(self, error: str | int) -> None:
         """Reject the request with this error, by Kafka's name or number; it is not executed."""
-        self._decide(Deed.FAIL, error=error)
+        self._decide(RequestAction.FAIL, error=error)
 
     def delay(self, seconds: float) -> None:
         """Execute the request immediately, but delay the response."""
-        self._decide(Deed.LATE, seconds=seconds)
+        self._decide(RequestAction.LATE, seconds=seconds)
 
     def lose_answer(self) -> None:
         """Execute the request, but break the connection before the response."""
-        self._decide(Deed.LOSE)
+        self._decide(RequestAction.LOSE)
 
     def refusal(self, error: str | int) -> Message:
         """A response with this error for every item of the request, to modify and ``answer``."""
@@ -65,9 +65,9 @@ class Request:
             )
         self.response = response
 
-    def _decide(self, deed: Deed, error: str | int = 0, seconds: float = 0.0) -> None:
+    def _decide(self, action: RequestAction, error: str | int = 0, seconds: float = 0.0) -> None:
         key = ApiKey(self.message.api_key)
-        self.rule = Rule(key, deed, 1, error_named(error), seconds)
+        self.rule = Rule(key, action, 1, error_named(error), seconds)
 
     def __repr__(self) -> str:
         return f"<{self.name} of {self.client}>"

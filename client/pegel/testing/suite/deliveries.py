@@ -13,7 +13,7 @@ from functools import cached_property
 
 from pegel.runtime.plurals import counted
 from pegel.testing.suite import causes, jobs, timeline
-from pegel.testing.suite.commits import TakenBack, in_effect, taken_back
+from pegel.testing.suite.commits import CommitRewind, in_effect, taken_back
 from pegel.testing.suite.events import (
     Acquire,
     AnyRecord,
@@ -33,7 +33,7 @@ from pegel.testing.suite.jobs import Jobs, Problem
 from pegel.testing.suite.sends import Send, identity, lasting, sends
 from pegel.testing.suite.timeline import shown
 
-_TOLD = "; the program was told, by its delivery callback or future, and has to act on that"
+_WAS_REPORTED = "; the program was told, by its delivery callback or future, and has to act on that"
 _AT_LEAST_ONCE = "Kafka delivers at least once, so the handler must tolerate duplicates"
 _NAMED = 3  # of findings that are normal for a handler with at-least-once delivery
 
@@ -175,7 +175,9 @@ class Deliveries:
                 continue
             tries = counted(len(send.tries), "attempt")
             text = f"{value} was not written ({send.why_again}), and given up after {tries}"
-            found.append(_finding(send, text + (self._committed_before(send.tries[0].at) or _TOLD)))
+            found.append(
+                _finding(send, text + (self._committed_before(send.tries[0].at) or _WAS_REPORTED))
+            )
         return found
 
     def _is_made_good(self, send: Send) -> bool:
@@ -366,7 +368,7 @@ class Deliveries:
         return False
 
     @cached_property
-    def _taken_back(self) -> list[TakenBack]:
+    def _taken_back(self) -> list[CommitRewind]:
         return taken_back(self._events)
 
     @cached_property
@@ -444,8 +446,10 @@ class Deliveries:
         return next(later, None) or next(earlier, "")
 
     @cached_property
-    def _case(self) -> causes.Case:
-        return causes.Case(self._history, self._events, self._logs, self._sends, self._taken_back)
+    def _case(self) -> causes.Evidence:
+        return causes.Evidence(
+            self._history, self._events, self._logs, self._sends, self._taken_back
+        )
 
     @property
     def hints(self) -> list[str]:

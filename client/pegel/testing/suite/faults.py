@@ -26,9 +26,9 @@ from pegel.testing.suite.frame_pipe import Link
 from pegel.testing.suite.leaders import leader_of
 from pegel.testing.suite.members import coordinator_of, expel
 from pegel.testing.suite.names import Names
-from pegel.testing.suite.plan import Deed, Moment, Plan, Rule
+from pegel.testing.suite.plan import Plan, RequestAction, RequestInTransit, Rule
 from pegel.testing.suite.programs import Programs
-from pegel.testing.suite.proxy import View
+from pegel.testing.suite.proxy import Proxy
 from pegel.testing.suite.responses import api_named, error_named
 from pegel.testing.suite.retention import let_time_pass
 from pegel.testing.suite.session import CALL_TIMEOUT, Session
@@ -159,14 +159,14 @@ class Broker:
 
     def _break(
         self,
-        deed: str,
+        action: str,
         how: str,
         healed_by: str = "mend",
         more: Sequence[object] = (),
         to_heal: Sequence[object] = (),
     ) -> Fault:
         faults = self._faults
-        node_id = faults.session.break_node(faults.view, deed, self._find, more)
+        node_id = faults.session.break_node(faults.view, action, self._find, more)
         text = f"broker {node_id}{self._what} {how}"
         if not (faults.session.can_replace_brokers or "away" in how):
             text += f", and {ALONE}"
@@ -205,7 +205,7 @@ class Faults:
     def __init__(
         self,
         session: Session,
-        view: View,
+        view: Proxy,
         names: Names,
         on_note: Callable[[str, bool], None],
         on_restart: Callable[[str, bool], None],
@@ -356,15 +356,17 @@ class Faults:
             after: how many requests to let through first, here and below.
         """
         code = error_named(error)
-        return self._rule(Rule(api_named(request), Deed.FAIL, times, code, after=after))
+        return self._rule(Rule(api_named(request), RequestAction.FAIL, times, code, after=after))
 
     def delay(self, request: str, seconds: float, times: int = 1, *, after: int = 0) -> Fault:
         """Execute the next requests of this kind immediately, but delay their responses."""
-        return self._rule(Rule(api_named(request), Deed.LATE, times, seconds=seconds, after=after))
+        return self._rule(
+            Rule(api_named(request), RequestAction.LATE, times, seconds=seconds, after=after)
+        )
 
     def lose_answer(self, request: str, times: int = 1, *, after: int = 0) -> Fault:
         """Execute the next requests of this kind, but break the connection before the response."""
-        return self._rule(Rule(api_named(request), Deed.LOSE, times, after=after))
+        return self._rule(Rule(api_named(request), RequestAction.LOSE, times, after=after))
 
     def during(
         self,
@@ -387,7 +389,7 @@ class Faults:
     def when(
         self,
         request: str,
-        do: Callable[[Moment], object],
+        do: Callable[[RequestInTransit], object],
         times: int = 1,
         *,
         after: int = 0,
@@ -400,7 +402,7 @@ class Faults:
             fits: only requests for which it is true count.
         """
 
-        def act(moment: Moment) -> None:
+        def act(moment: RequestInTransit) -> None:
             try:
                 do(moment)
             except BaseException as error:  # nobody would see it in another thread
@@ -408,8 +410,8 @@ class Faults:
                 rule.trouble = str(error)
                 self._on_note(f"what was to happen during {request} did not: {error}", False)
 
-        deed = Deed.AFTER if done else Deed.CALL
-        rule = Rule(api_named(request), deed, times, call=act, after=after, fits=fits)
+        action = RequestAction.AFTER if done else RequestAction.CALL
+        rule = Rule(api_named(request), action, times, call=act, after=after, fits=fits)
         return self._rule(rule)
 
     def control(self, request: str, look: Callable[[Request], object]) -> Fault:
@@ -437,7 +439,7 @@ class Faults:
                 self.errors.append(error)
                 self._on_note(f"{getattr(look, '__name__', 'the test')} raised {error!r}", False)
 
-        return self._rule(Rule(api_named(request), Deed.CONTROL, _ALWAYS, control=act))
+        return self._rule(Rule(api_named(request), RequestAction.CONTROL, _ALWAYS, control=act))
 
     def _rule(self, rule: Rule) -> Fault:
         plan: Plan = self.view.plan
@@ -482,7 +484,9 @@ class Faults:
             found = self._run(self.session.client.admin.describe_group(name))
             members = max(1, len(found.members))
         rules = [
-            Rule(api_key, Deed.FAIL, members, code, group=name, only_if=only_if, after=after)
+            Rule(
+                api_key, RequestAction.FAIL, members, code, group=name, only_if=only_if, after=after
+            )
             # As each of the group protocols expresses it.
             for api_key, code in (
                 (ApiKey.HEARTBEAT, ErrorCode.REBALANCE_IN_PROGRESS),
@@ -532,7 +536,7 @@ class Faults:
 
         # Clients send acknowledgements with either of them.
         rules += [
-            Rule(api_key, Deed.LATE_JOBS, 1, group=group, after=after, fits=fits)
+            Rule(api_key, RequestAction.LATE_JOBS, 1, group=group, after=after, fits=fits)
             for api_key in (ApiKey.SHARE_FETCH, ApiKey.SHARE_ACKNOWLEDGE)
         ]
         faults = [self._rule(rule) for rule in rules]

@@ -18,14 +18,14 @@ class Link:
     def __init__(self) -> None:
         self.cut = False
         self.delay = 0.0  # seconds, each way
-        self.lanes: set[Lane] = set()
+        self.lanes: set[FramePipe] = set()
 
     def changed(self) -> None:
         for lane in list(self.lanes):
             lane.go_on()
 
 
-class Lane:
+class FramePipe:
     """Delivers frames from ``source`` to ``deliver``, subject to the state of the link."""
 
     def __init__(

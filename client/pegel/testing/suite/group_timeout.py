@@ -8,7 +8,7 @@ from collections.abc import Collection
 _START_SECONDS = 30.0
 
 
-def patience(group: str, known: Collection[str], timeout: float) -> float:
+def group_timeout(group: str, known: Collection[str], timeout: float) -> float:
     """Seconds to wait for the group, if clients have asked for the ``known`` ones so far.
 
     Whoever gives more than the usual ``timeout`` expects a slow start.

@@ -251,13 +251,13 @@ class History:
             group = self._own(request.group_id)
             self.events.append(Leave(one.at, group, one.client, one.connection, members - {""}))
         elif isinstance(request, HeartbeatRequest):
-            self._add_told(one, request.group_id, getattr(answer, "error_code", 0))
+            self._add_group_error(one, request.group_id, getattr(answer, "error_code", 0))
         elif isinstance(request, ConsumerGroupHeartbeatRequest):
             self._add_heartbeat(one, request, answer)
         elif isinstance(request, ShareGroupHeartbeatRequest):
             self._add_worker(one, request, answer)
 
-    def _add_told(self, one: Exchange, group: str, code: int) -> None:
+    def _add_group_error(self, one: Exchange, group: str, code: int) -> None:
         """The response to a heartbeat, if it has an error."""
         if code:
             told = f"{one.client} was told {to_error_code(code).name}"
@@ -273,7 +273,7 @@ class History:
             self.events.append(Leave(one.at, group, one.client, one.connection, gone))
             return
         if not isinstance(answer, ConsumerGroupHeartbeatResponse) or answer.error_code:
-            self._add_told(one, request.group_id, getattr(answer, "error_code", 0))
+            self._add_group_error(one, request.group_id, getattr(answer, "error_code", 0))
             return
         member = answer.member_id or request.member_id
         if request.member_epoch == 0:
@@ -293,7 +293,7 @@ class History:
             gone = frozenset([request.member_id or ""])
             self.events.append(Leave(one.at, group, one.client, one.connection, gone))
         elif not isinstance(answer, ShareGroupHeartbeatResponse) or answer.error_code:
-            self._add_told(one, request.group_id, getattr(answer, "error_code", 0))
+            self._add_group_error(one, request.group_id, getattr(answer, "error_code", 0))
         else:
             self._add_assignment(one, group, request.member_id or "", answer.assignment)
 

@@ -39,7 +39,7 @@ HomeError = SharedClusterError  # its former name
 
 
 @dataclass(frozen=True, slots=True)
-class Wanted:
+class ClusterSpec:
     """The cluster that a suite asks for. Suites that ask for the same one share it.
 
     Attributes:
@@ -68,7 +68,7 @@ class Wanted:
         return hashlib.sha256(json.dumps(found).encode()).hexdigest()[:12]
 
 
-class Home:
+class ClusterHome:
     """The files of one shared cluster, which are removed with it."""
 
     def __init__(self, key: str) -> None:
@@ -152,7 +152,7 @@ class Membership:
         self._connection.close()
 
 
-def join(wanted: Wanted) -> tuple[Membership, dict[str, Any]]:
+def join(wanted: ClusterSpec) -> tuple[Membership, dict[str, Any]]:
     """Join the shared cluster, starting it if it is not running.
 
     Returns the membership and the cluster: its ``bootstrap`` and ``nodes``.
@@ -160,7 +160,7 @@ def join(wanted: Wanted) -> tuple[Membership, dict[str, Any]]:
     Raises:
         SharedClusterError: with the output of the cluster.
     """
-    home = Home(wanted.key)
+    home = ClusterHome(wanted.key)
     with home.locked():
         connection = _connect(home) or _start(home, wanted)
     connection.settimeout(KAFKA_JOIN_TIMEOUT if wanted.version else JOIN_TIMEOUT)
@@ -174,7 +174,7 @@ def join(wanted: Wanted) -> tuple[Membership, dict[str, Any]]:
     return membership, found
 
 
-def _connect(home: Home) -> socket.socket | None:
+def _connect(home: ClusterHome) -> socket.socket | None:
     connection = socket.socket(socket.AF_UNIX)
     try:
         connection.connect(str(home.socket))
@@ -184,7 +184,7 @@ def _connect(home: Home) -> socket.socket | None:
     return connection
 
 
-def _start(home: Home, wanted: Wanted) -> socket.socket:
+def _start(home: ClusterHome, wanted: ClusterSpec) -> socket.socket:
     """Start a keeper, and be the first to connect to it."""
     shutil.rmtree(home.data, ignore_errors=True)  # left behind by one that was killed
     home.socket.unlink(missing_ok=True)

@@ -16,7 +16,7 @@ from pegel.errors import PegelError
 from pegel.runtime.free_ports import HOST
 from pegel.testing.suite.calls import CallError, call
 from pegel.testing.suite.faults import Fault
-from pegel.testing.suite.home import SharedClusterError, Wanted
+from pegel.testing.suite.home import ClusterSpec, SharedClusterError
 from pegel.testing.suite.kafka import Kafka, Snapshot
 from pegel.testing.suite.session import Session
 
@@ -26,7 +26,7 @@ _BODY_MAX = 16 * 1024 * 1024
 class Tests:
     """The running tests. Each is a separate user of the cluster, so many can run at once."""
 
-    def __init__(self, wanted: Wanted, bootstrap: str = "") -> None:
+    def __init__(self, wanted: ClusterSpec, bootstrap: str = "") -> None:
         self._wanted, self._bootstrap = wanted, bootstrap
         self._lock = threading.Lock()
         self._begun = 0

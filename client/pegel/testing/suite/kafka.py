@@ -23,7 +23,7 @@ from pegel.testing.suite.data import FILE_MAX, by_partition, records
 from pegel.testing.suite.deliveries import Deliveries
 from pegel.testing.suite.events import Assign, Commit, Exchange, Log, Note, Place
 from pegel.testing.suite.faults import Faults
-from pegel.testing.suite.group_timeout import patience
+from pegel.testing.suite.group_timeout import group_timeout
 from pegel.testing.suite.history import History
 from pegel.testing.suite.leaders import newest_epochs
 from pegel.testing.suite.matrix import CALM, HURTS, told
@@ -34,8 +34,8 @@ from pegel.testing.suite.programs import Service
 from pegel.testing.suite.queues import jobs_left, share_starts
 from pegel.testing.suite.sends import acknowledged
 from pegel.testing.suite.session import Session
-from pegel.testing.suite.settings import ClientSettings, User, Who
-from pegel.testing.suite.snapshots import Kept, State, new_names, take
+from pegel.testing.suite.settings import ClientSettings, User, UserLogin
+from pegel.testing.suite.snapshots import CachedState, State, new_names, take
 from pegel.types import ConsumerRecord, TopicPartition
 
 __tracebackhide__ = True  # pytest shows the line of the test instead
@@ -72,7 +72,7 @@ class Snapshot:
     As a context manager, it restores that state at the end.
     """
 
-    def __init__(self, kafka: Kafka, kept: Kept) -> None:
+    def __init__(self, kafka: Kafka, kept: CachedState) -> None:
         self._kafka = kafka
         self._background = kafka.session.background
         self.kept = kept
@@ -148,7 +148,7 @@ class Kafka(ClientSettings, Faults):
         """
         if not name:
             raise ValueError("a user has a name")
-        who = Who(name, password or secrets.token_hex(8))
+        who = UserLogin(name, password or secrets.token_hex(8))
         self._run(self.session.client.admin.set_user(self.names.prefix + name, who.password))
 
         async def add() -> None:
@@ -218,7 +218,7 @@ class Kafka(ClientSettings, Faults):
             if left and not alive:
                 raise TimeoutError(f"the program has ended, and {group} is not done: {left}")
             known = set(self._history.groups)
-            most = timeout if self.is_broken else patience(group, known, timeout)
+            most = timeout if self.is_broken else group_timeout(group, known, timeout)
             if time.monotonic() - began > most:
                 text = f"{group} {NOT_DONE} after {span(most)}: {left}"
                 # Otherwise ``deliveries`` would look for a reason in the other groups.
@@ -425,18 +425,18 @@ class Kafka(ClientSettings, Faults):
             kept = self.session.prepared[prepare] = self._keep()
         self._restore(kept)
 
-    def _keep(self) -> Kept:
+    def _keep(self) -> CachedState:
         background = self.session.background
 
-        async def keep() -> Kept:
+        async def keep() -> CachedState:
             state = await take(background.client, self.names)
-            kept = Kept(background.client, state, background.discard_soon)
+            kept = CachedState(background.client, state, background.discard_soon)
             kept.begin()
             return kept
 
         return self._told_its_names(lambda: background.run(keep()))
 
-    def _restore(self, kept: Kept, *, again: bool = True) -> None:
+    def _restore(self, kept: CachedState, *, again: bool = True) -> None:
         copy = self.session.background.run(kept.copy(again=again))
         self._begin_anew(copy, kept.state)
 

@@ -34,7 +34,7 @@ MECHANISMS = [PLAIN, *(mechanism.sasl_name for mechanism in Mechanism)]
 _BEFORE = {ApiKey.API_VERSIONS, ApiKey.SASL_HANDSHAKE, ApiKey.SASL_AUTHENTICATE}
 
 
-class _Kept(NamedTuple):
+class _StoredUser(NamedTuple):
     salt: bytes
     keys: Keys
     iterations: int
@@ -45,7 +45,7 @@ class Users:
 
     def __init__(self) -> None:
         self.needed = False
-        self._kept: dict[tuple[str, Mechanism], _Kept] = {}
+        self._kept: dict[tuple[str, Mechanism], _StoredUser] = {}
 
     def add(self, user: str, password: str) -> None:
         self.needed = True
@@ -57,7 +57,7 @@ class Users:
     def _keep(
         self, user: str, mechanism: Mechanism, salt: bytes, salted: bytes, iterations: int
     ) -> None:
-        self._kept[user, mechanism] = _Kept(salt, derive_keys(mechanism, salted), iterations)
+        self._kept[user, mechanism] = _StoredUser(salt, derive_keys(mechanism, salted), iterations)
 
     def on_altered(
         self,
@@ -75,7 +75,7 @@ class Users:
                 mechanism = Mechanism(new.mechanism)
                 self._keep(name, mechanism, new.salt, new.salted_password, new.iterations)
 
-    def find(self, user: str, mechanism: Mechanism) -> _Kept | None:
+    def find(self, user: str, mechanism: Mechanism) -> _StoredUser | None:
         return self._kept.get((user, mechanism))
 
     def fits(self, user: str, password: str) -> bool:

@@ -13,7 +13,7 @@ from threading import Timer
 from pegel.protocol.api_keys import APIS, ApiKey
 from pegel.runtime.plurals import ordinal
 from pegel.testing.suite.faults import Faults
-from pegel.testing.suite.plan import Moment
+from pegel.testing.suite.plan import RequestInTransit
 from pegel.testing.suite.session import FaultUnavailableError
 from pegel.testing.suite.shares import accepts
 
@@ -27,7 +27,7 @@ _ACKNOWLEDGEMENTS = ("ShareFetch", "ShareAcknowledge")
 
 
 @dataclass(frozen=True, slots=True)
-class Hurt:
+class MatrixFault:
     """One fault. ``arm`` injects it into the next request after skipping ``after`` of them.
 
     ``breaks``: it breaks a broker, which not every cluster allows. A test that makes none of the
@@ -41,12 +41,12 @@ class Hurt:
     skips: Sequence[ApiKey] = ()
 
 
-def _kill(faults: Faults) -> Callable[[Moment], object]:
+def _kill(faults: Faults) -> Callable[[RequestInTransit], object]:
     return lambda moment: faults.at(moment.host, moment.port).kill()
 
 
-def _cut_off(faults: Faults) -> Callable[[Moment], object]:
-    def cut_off(moment: Moment) -> None:
+def _cut_off(faults: Faults) -> Callable[[RequestInTransit], object]:
+    def cut_off(moment: RequestInTransit) -> None:
         fault = faults.at(moment.host, moment.port).cut_link()
 
         def heal() -> None:
@@ -60,8 +60,8 @@ def _cut_off(faults: Faults) -> Callable[[Moment], object]:
     return cut_off
 
 
-def _expel(faults: Faults) -> Callable[[Moment], object]:
-    def expel(moment: Moment) -> None:
+def _expel(faults: Faults) -> Callable[[RequestInTransit], object]:
+    def expel(moment: RequestInTransit) -> None:
         if not faults.expel(faults.names.stripped(moment.group)):
             raise FaultUnavailableError("the group has no members")
 
@@ -75,7 +75,7 @@ def _kill_program(faults: Faults, after: int) -> None:
     """
     killed: list[int] = []
 
-    def kill(_: Moment) -> None:
+    def kill(_: RequestInTransit) -> None:
         if killed:
             return
         killed.append(faults.programs.kill())
@@ -96,39 +96,39 @@ def _repeat(faults: Faults, after: int) -> None:
 
 
 HURTS = {
-    "write-refused": Hurt(
+    "write-refused": MatrixFault(
         "a write is refused for the moment, while others may be on their way",
         [ApiKey.PRODUCE],
         lambda faults, after: faults.fail("Produce", "NOT_ENOUGH_REPLICAS", after=after),
     ),
-    "write-failed": Hurt(
+    "write-failed": MatrixFault(
         "a write fails for good",
         [ApiKey.PRODUCE],
         lambda faults, after: faults.fail("Produce", "INVALID_RECORD", after=after),
     ),
-    "answer-lost": Hurt(
+    "answer-lost": MatrixFault(
         "a write is done, and its answer never comes",
         [ApiKey.PRODUCE],
         lambda faults, after: faults.lose_answer("Produce", after=after),
     ),
-    "answer-late": Hurt(
+    "answer-late": MatrixFault(
         "a write is done, and its answer takes three seconds",
         [ApiKey.PRODUCE],
         lambda faults, after: faults.delay("Produce", 3.0, after=after),
     ),
-    "leader-killed": Hurt(
+    "leader-killed": MatrixFault(
         "the broker that leads is killed while a write is on its way",
         [ApiKey.PRODUCE],
         lambda faults, after: faults.when("Produce", _kill(faults), after=after),
         breaks=True,
     ),
-    "leader-cut-off": Hurt(
+    "leader-cut-off": MatrixFault(
         "for five seconds the broker that leads reaches no other one, while a write is on its way",
         [ApiKey.PRODUCE],
         lambda faults, after: faults.when("Produce", _cut_off(faults), after=after),
         breaks=True,
     ),
-    "disk-full": Hurt(
+    "disk-full": MatrixFault(
         "the disk of the broker that leads is full when a write arrives",
         [ApiKey.PRODUCE],
         lambda faults, after: faults.when(
@@ -136,7 +136,7 @@ HURTS = {
         ),
         breaks=True,
     ),
-    "disk-hangs": Hurt(
+    "disk-hangs": MatrixFault(
         "the disk of the broker that leads answers nothing from a write on",
         [ApiKey.PRODUCE],
         lambda faults, after: faults.when(
@@ -144,7 +144,7 @@ HURTS = {
         ),
         breaks=True,
     ),
-    "reader-cut-off": Hurt(
+    "reader-cut-off": MatrixFault(
         "the broker that is read from is killed while it is asked for more",
         [ApiKey.FETCH, ApiKey.SHARE_FETCH],
         lambda faults, after: [
@@ -152,7 +152,7 @@ HURTS = {
         ],
         breaks=True,
     ),
-    "coordinator-moves": Hurt(
+    "coordinator-moves": MatrixFault(
         "another broker coordinates the group when it commits",
         [ApiKey.OFFSET_COMMIT, ApiKey.TXN_OFFSET_COMMIT, ApiKey.SHARE_GROUP_HEARTBEAT],
         lambda faults, after: [
@@ -160,18 +160,18 @@ HURTS = {
             for request in (*_COMMITS, "ShareGroupHeartbeat")
         ],
     ),
-    "duplicate-delivery": Hurt(
+    "duplicate-delivery": MatrixFault(
         "between processing and commit the group gives up its member: the records come again",
         [ApiKey.OFFSET_COMMIT, ApiKey.TXN_OFFSET_COMMIT, ApiKey.SHARE_FETCH],
         _repeat,
     ),
-    "rebalance": Hurt(
+    "rebalance": MatrixFault(
         "the group shares out its partitions anew while its members have records in hand",
         [ApiKey.JOIN_GROUP, ApiKey.SHARE_GROUP_HEARTBEAT],
         lambda faults, after: faults.begin_rebalance("", faults.has_read, after=after),
         skips=[ApiKey.HEARTBEAT, ApiKey.CONSUMER_GROUP_HEARTBEAT, ApiKey.SHARE_GROUP_HEARTBEAT],
     ),
-    "program-dies": Hurt(
+    "program-dies": MatrixFault(
         "the program dies right after its offsets are committed, and is started again",
         [ApiKey.OFFSET_COMMIT, ApiKey.END_TXN, ApiKey.SHARE_FETCH],
         _kill_program,

@@ -13,7 +13,7 @@ from pegel.protocol.schema import Message
 from pegel.runtime.plurals import span
 
 
-class Deed(Enum):
+class RequestAction(Enum):
     """What happens to a request."""
 
     FAIL = "fails"  # not executed, and the client gets an error
@@ -25,7 +25,7 @@ class Deed(Enum):
     LATE_JOBS = "comes too late: the locks of its jobs have run out"
 
 
-class Moment(NamedTuple):
+class RequestInTransit(NamedTuple):
     """A request in transit: its broker, and its group (by the cluster's name)."""
 
     host: str
@@ -42,11 +42,11 @@ class Rule:
     """
 
     api_key: ApiKey
-    deed: Deed
+    action: RequestAction
     left: int
     code: ErrorCode = ErrorCode.NONE
     seconds: float = 0.0
-    call: Callable[[Moment], object] | None = None
+    call: Callable[[RequestInTransit], object] | None = None
     group: str = ""
     after: int = 0
     only_if: Callable[[], bool] | None = None
@@ -57,9 +57,9 @@ class Rule:
 
     def __str__(self) -> str:
         how = {
-            Deed.FAIL: f"fails: {self.code.name}",
-            Deed.LATE: f"is answered {span(self.seconds)} late",
-        }.get(self.deed, self.deed.value)
+            RequestAction.FAIL: f"fails: {self.code.name}",
+            RequestAction.LATE: f"is answered {span(self.seconds)} late",
+        }.get(self.action, self.action.value)
         return f"{APIS[self.api_key].name} {how}"
 
 

@@ -50,7 +50,7 @@ class Stopped(KeyboardInterrupt):
 
 
 @dataclass(eq=False, slots=True)
-class _Life:
+class _Run:
     """One run of a program, from start to end."""
 
     thread: int
@@ -159,7 +159,7 @@ class Programs:
     def __init__(self, on_end: Callable[[str, bool], None], is_broken: Callable[[], bool]) -> None:
         self._on_end = on_end
         self._is_broken = is_broken
-        self._lives: set[_Life] = set()
+        self._lives: set[_Run] = set()
         # Whether a fault may kill a program: supporting that slows the program down.
         self.may_die = False
         self._begun: dict[Coroutine[Any, Any, Any], str] = {}
@@ -221,7 +221,7 @@ class Programs:
         """
         pauses = self._pauses(program, restarts)
         while True:
-            life = _Life(threading.get_ident())
+            life = _Run(threading.get_ident())
             before = sys.getprofile()
             self._lives.add(life)
             try:
@@ -250,7 +250,7 @@ class Programs:
         while True:
             task = asyncio.ensure_future(program(*arguments))
             assert isinstance(task, asyncio.Task)
-            life = _Life(threading.get_ident(), task)
+            life = _Run(threading.get_ident(), task)
             self._lives.add(life)
             try:
                 return await task

@@ -45,10 +45,10 @@ from pegel.runtime.free_ports import HOST, Ports
 from pegel.runtime.timeouts import end_tasks
 from pegel.testing.suite.control import Request
 from pegel.testing.suite.events import Exchange
-from pegel.testing.suite.frame_pipe import Lane, Link
+from pegel.testing.suite.frame_pipe import FramePipe, Link
 from pegel.testing.suite.logins import Login, Users
 from pegel.testing.suite.names import Names, RefusedError
-from pegel.testing.suite.plan import Deed, Moment, Plan, Rule
+from pegel.testing.suite.plan import Plan, RequestAction, RequestInTransit, Rule
 from pegel.testing.suite.rejoins import SOFTWARE, Rejoins
 from pegel.testing.suite.responses import is_question, refusal, spoil
 from pegel.testing.suite.sequence_gaps import Gaps
@@ -59,7 +59,7 @@ _BACKLOG = 100
 
 
 @dataclass(slots=True)
-class _Door:
+class _ProxyPort:
     """The port that leads to one broker."""
 
     port: int
@@ -69,7 +69,7 @@ class _Door:
     closed: bool = False  # the broker refuses connections
 
 
-class View:
+class Proxy:
     """All ports of one test. Use it only in the event loop in which it was created.
 
     Args:
@@ -98,7 +98,7 @@ class View:
         self.on_note = on_note
         self.connections = 0
         self._ports = Ports()
-        self._doors: dict[tuple[str, int], _Door] = {}
+        self._doors: dict[tuple[str, int], _ProxyPort] = {}
         self._tasks: set[asyncio.Task[Any]] = set()
         self._clients: set[_Client] = set()
         self.ids: dict[tuple[str, int], int] = {}  # node ids of brokers, by address
@@ -109,7 +109,7 @@ class View:
         """Where this test can reach the broker; opened on first use."""
         door = self._doors.get((host, port))
         if door is None:
-            door = self._doors[host, port] = _Door(self._ports.find(1)[0], (host, port))
+            door = self._doors[host, port] = _ProxyPort(self._ports.find(1)[0], (host, port))
             self._open(door)
         return HOST, door.port
 
@@ -182,7 +182,7 @@ class View:
         if self._held:
             await asyncio.wait(self._held, timeout=timeout)
 
-    def _open(self, door: _Door) -> None:
+    def _open(self, door: _ProxyPort) -> None:
         """Listen immediately; connections wait until the event loop accepts them."""
         listener = socket.socket()
         listener.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
@@ -200,7 +200,7 @@ class View:
 
         self.do(serve())
 
-    def refused(self, door: _Door) -> None:
+    def refused(self, door: _ProxyPort) -> None:
         """The broker is down: refuse further connections too, until it is back."""
         if door.closed:
             return
@@ -209,7 +209,7 @@ class View:
             door.server.close()
         self.do(self._watch(door))
 
-    async def _watch(self, door: _Door) -> None:
+    async def _watch(self, door: _ProxyPort) -> None:
         while True:
             await asyncio.sleep(_WATCH_INTERVAL)
             with contextlib.suppress(OSError):
@@ -218,7 +218,7 @@ class View:
                 self._open(door)
                 return
 
-    async def look(self, door: _Door) -> None:
+    async def look(self, door: _ProxyPort) -> None:
         """Check whether the broker is still up after it has closed a connection."""
         try:
             _, writer = await asyncio.open_connection(*door.to)
@@ -250,15 +250,15 @@ class _Pending:
 class _Client(FrameProtocol):
     """A connection of the tested code."""
 
-    def __init__(self, view: View, door: _Door) -> None:
+    def __init__(self, view: Proxy, door: _ProxyPort) -> None:
         super().__init__()
         self._view = view
         self._door = door
         self._broker: _Broker | None = None
         self._asked: deque[_Pending] = deque()  # requests sent to the broker, in order
         self._owed: deque[_Pending] = deque()  # responses due to the client, in order
-        self._requests: Lane
-        self.answers: Lane
+        self._requests: FramePipe
+        self.answers: FramePipe
         self._number = 0
         self.name = ""  # its client id
         self._rejoins: Rejoins | None = None  # if this client needs it
@@ -271,7 +271,7 @@ class _Client(FrameProtocol):
         view.connections += 1
         self._number = view.connections
         view.joined(self)
-        self._requests = Lane(self._door.link, self, self._on_request)
+        self._requests = FramePipe(self._door.link, self, self._on_request)
         self.pause_reading()
         view.do(self._reach())
 
@@ -287,7 +287,7 @@ class _Client(FrameProtocol):
             broker.abort()
             return
         self._broker = broker
-        self.answers = Lane(self._door.link, broker, self._on_answer)
+        self.answers = FramePipe(self._door.link, broker, self._on_answer)
         self.resume_reading()
 
     def on_disconnected(self, exc: Exception | None) -> None:
@@ -407,26 +407,30 @@ class _Client(FrameProtocol):
         self, header: RequestHeader, request: Message, frame: memoryview, rule: Rule | None
     ) -> None:
         """Forward the request, or return it to the client, as the rule says."""
-        if rule is not None and rule.deed == Deed.FAIL and not is_question(header.api_key):
+        if (
+            rule is not None
+            and rule.action == RequestAction.FAIL
+            and not is_question(header.api_key)
+        ):
             if isinstance(request, ProduceRequest):
                 self._view.gaps.open(request)
             self._refuse(header, decode_request(header, frame), rule.code, None)
             return
         pending = _Pending(header, request, rule)
-        is_late = rule is not None and rule.deed == Deed.LATE_JOBS
+        is_late = rule is not None and rule.action == RequestAction.LATE_JOBS
         with given_back(request) if is_late else contextlib.nullcontext():
             buffers = encode_request(
                 request, header.api_version, header.correlation_id, header.client_id
             )
-        if rule is not None and rule.deed == Deed.CALL and rule.call is not None:
+        if rule is not None and rule.action == RequestAction.CALL and rule.call is not None:
             self._requests.hold()
             call = partial(rule.call, self._moment(request))
             self._view.hold(self._call(call, pending, buffers))
         else:
             self._forward(pending, buffers)
 
-    def _moment(self, request: Message | None) -> Moment:
-        return Moment(*self._door.to, getattr(request, "group_id", None) or "")
+    def _moment(self, request: Message | None) -> RequestInTransit:
+        return RequestInTransit(*self._door.to, getattr(request, "group_id", None) or "")
 
     async def _ask_test(
         self,
@@ -495,9 +499,13 @@ class _Client(FrameProtocol):
             self.end()
             return
         rule = pending.rule
-        if rule is not None and rule.deed == Deed.FAIL:
+        if rule is not None and rule.action == RequestAction.FAIL:
             spoil(answer, rule.code)
-        elif rule is not None and rule.deed == Deed.LATE_JOBS and pending.request is not None:
+        elif (
+            rule is not None
+            and rule.action == RequestAction.LATE_JOBS
+            and pending.request is not None
+        ):
             refuse_late(pending.request, answer)
         if isinstance(answer, MetadataResponse):
             self._view.ids |= {(b.host, b.port): b.node_id for b in answer.brokers}
@@ -513,13 +521,13 @@ class _Client(FrameProtocol):
             asked = cast(AlterUserScramCredentialsRequest, pending.request)
             self._view.users.on_altered(asked, answer, names.stripped)
         pending.message = answer
-        if rule is not None and rule.deed == Deed.LOSE:
+        if rule is not None and rule.action == RequestAction.LOSE:
             self.end()
             return
-        if rule is not None and rule.deed == Deed.LATE:
+        if rule is not None and rule.action == RequestAction.LATE:
             pending.not_before = self._loop.time() + rule.seconds
         ready = encode_response(answer, version, pending.header.correlation_id)
-        if rule is not None and rule.deed == Deed.AFTER and rule.call is not None:
+        if rule is not None and rule.action == RequestAction.AFTER and rule.call is not None:
             call = partial(rule.call, self._moment(pending.request))
             self._view.hold(self._answer_after(call, pending, ready))
             return

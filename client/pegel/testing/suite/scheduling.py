@@ -8,7 +8,7 @@ from typing import Literal
 Wish = Literal["use", "break"]
 
 
-class Turns:
+class Scheduler:
     """Turns are granted in the order of requests; nobody waits for a later request.
 
     A user who wants to break the cluster gives up its current turn. So two such users never wait

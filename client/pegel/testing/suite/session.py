@@ -15,11 +15,11 @@ from pegel.errors import PegelError
 from pegel.runtime.parsing.addresses import write_address
 from pegel.runtime.timeouts import end_tasks
 from pegel.testing.suite.events import Exchange
-from pegel.testing.suite.home import Membership, Wanted, join
+from pegel.testing.suite.home import ClusterSpec, Membership, join
 from pegel.testing.suite.names import Names
-from pegel.testing.suite.proxy import View
+from pegel.testing.suite.proxy import Proxy
 from pegel.testing.suite.queues import begin_with_the_first
-from pegel.testing.suite.snapshots import Kept
+from pegel.testing.suite.snapshots import CachedState
 from pegel.testing.suite.values import delete_values
 
 __tracebackhide__ = True  # pytest shows the line of the test instead
@@ -52,7 +52,7 @@ class Session:
 
     def __init__(
         self,
-        wanted: Wanted,
+        wanted: ClusterSpec,
         bootstrap: str = "",
         skip: Callable[[str], NoReturn] = unavailable,
         background: Session | None = None,
@@ -76,10 +76,10 @@ class Session:
         self._cleaning: set[asyncio.Task[None]] = set()
         self._turn = threading.Lock()  # guards requests to the keeper
         # Those of the running test, and of fixtures that several tests share.
-        self._views: set[View] = set()
-        self._breakers: set[View] = set()
+        self._views: set[Proxy] = set()
+        self._breakers: set[Proxy] = set()
         # Initial states of tests, by the function that prepared them.
-        self.prepared: dict[Callable[..., object], Kept] = {}
+        self.prepared: dict[Callable[..., object], CachedState] = {}
         try:
             self.client = self.run(self._connect())
         except BaseException:
@@ -108,13 +108,13 @@ class Session:
         on_exchange: Callable[[Exchange], None],
         on_note: Callable[[str, bool], None],
         on_warning: Callable[[str], None] = lambda _text: None,
-    ) -> tuple[View, str]:
+    ) -> tuple[Proxy, str]:
         """Create a view for one test, and its bootstrap. Waits while another breaks the cluster."""
         self.take_turn()
 
-        async def open_view() -> tuple[View, str]:
+        async def open_view() -> tuple[Proxy, str]:
             prepare = partial(begin_with_the_first, self.client, names, on_warning)
-            view = View(names, on_exchange, on_note, prepare)
+            view = Proxy(names, on_exchange, on_note, prepare)
             doors = [view.door(host, port) for host, port in self._addresses]
             return view, ",".join(write_address(*door) for door in doors)
 
@@ -134,7 +134,7 @@ class Session:
             if self._membership is not None and not self._breakers:
                 self._membership.ask(do="use")
 
-    def end(self, view: View, topics: Iterable[str]) -> None:
+    def end(self, view: Proxy, topics: Iterable[str]) -> None:
         """End a test: disconnect its clients, and delete its topics in the background."""
         self.run(view.close())
         with self._turn:  # a fault may still be in progress in another thread
@@ -148,7 +148,7 @@ class Session:
                     self._membership.ask(do="use")
         self.background.discard(view.names, topics)
 
-    def heal(self, view: View) -> None:
+    def heal(self, view: Proxy) -> None:
         """End all faults, and wait until each broker has caught up."""
 
         async def mend() -> None:
@@ -175,7 +175,7 @@ class Session:
         """Like ``discard``, in the session's thread."""
         self._in_background(self._clean(names, {names.prefix + topic for topic in topics}))
 
-    def forget(self, kept: Kept) -> None:
+    def forget(self, kept: CachedState) -> None:
         """Discard a state to which nobody will return. From any thread; does not wait."""
         if not self._loop.is_closed():
             self._loop.call_soon_threadsafe(lambda: self._in_background(kept.drop()))
@@ -212,7 +212,7 @@ class Session:
             self._skip("only Pegel's own brokers can be broken, and --kafka-bootstrap names others")
 
     def break_node(
-        self, view: View, deed: str, node_id: Callable[[], int], more: Sequence[object] = ()
+        self, view: Proxy, action: str, node_id: Callable[[], int], more: Sequence[object] = ()
     ) -> int:
         """Break a broker of the shared cluster, while no other test is using it; returns which.
 
@@ -231,7 +231,7 @@ class Session:
                 self._membership.ask(do="break")
             self._breakers.add(view)
             chosen = node_id()
-            self._membership.ask(do=deed, node=chosen, more=more)
+            self._membership.ask(do=action, node=chosen, more=more)
             return chosen
 
     def close(self) -> None:

@@ -18,7 +18,7 @@ _PROTOCOL = "SASL_PLAINTEXT"
 _HEARTBEAT_MS = 200
 
 
-class Who(NamedTuple):
+class UserLogin(NamedTuple):
     """The user that a client authenticates as."""
 
     name: str
@@ -29,7 +29,7 @@ class Who(NamedTuple):
 class ClientSettings:
     """The settings with which clients reach the cluster. ``more`` is added, and overrides them."""
 
-    def __init__(self, bootstrap: str, who: Who | None = None) -> None:
+    def __init__(self, bootstrap: str, who: UserLogin | None = None) -> None:
         self.bootstrap = bootstrap
         self._who = who
 
@@ -97,6 +97,6 @@ class ClientSettings:
 class User(ClientSettings):
     """A user that a test has created; the ready-made settings authenticate as this user."""
 
-    def __init__(self, bootstrap: str, who: Who) -> None:
+    def __init__(self, bootstrap: str, who: UserLogin) -> None:
         super().__init__(bootstrap, who)
         self.name, self.password = who

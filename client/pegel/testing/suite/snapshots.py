@@ -68,7 +68,7 @@ def new_names() -> Names:
     return Names(f"t{secrets.token_hex(4)}-")
 
 
-class Kept:
+class CachedState:
     """A state, and a copy made in advance. Use it only in the event loop of ``client``.
 
     ``discard`` is called with names that are no longer needed, and the topics that have them.

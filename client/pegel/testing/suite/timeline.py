@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 
-from pegel.addons.queues.job import Outcome
+from pegel.addons.queues.job import AcknowledgeType
 from pegel.runtime.plurals import counted, span
 from pegel.testing.suite.events import (
     Acquire,
@@ -29,15 +29,15 @@ from pegel.testing.suite.history import History
 
 _VALUE_MAX = 40
 _SAID = {
-    Outcome.GAP: "passed over",
-    Outcome.ACCEPT: "accepted",
-    Outcome.RELEASE: "gave back",
-    Outcome.REJECT: "rejected",
-    Outcome.RENEW: "still works on",
+    AcknowledgeType.GAP: "passed over",
+    AcknowledgeType.ACCEPT: "accepted",
+    AcknowledgeType.RELEASE: "gave back",
+    AcknowledgeType.REJECT: "rejected",
+    AcknowledgeType.RENEW: "still works on",
 }
 # A timeline should be readable at a glance; what happened last matters most.
 _FIRST_LINES, _LAST_LINES = 6, 18
-_UNTOLD = Assign | Begin | Fenced | Take  # the request that was rejected is told
+_NOT_SHOWN = Assign | Begin | Fenced | Take  # the request that was rejected is told
 
 
 def lines(history: History) -> list[str]:
@@ -63,7 +63,7 @@ def shown(value: bytes | None) -> str:
 def _lines(events: Iterable[Event], began: float) -> Iterator[str]:
     """Describe events; consecutive equal ones are merged."""
     before, count, at = "", 0, 0.0
-    told = (event for event in events if not isinstance(event, _UNTOLD))
+    told = (event for event in events if not isinstance(event, _NOT_SHOWN))
     for event in sorted(told, key=lambda one: one.at):
         text = _told(event)
         if text == before:

@@ -11,7 +11,7 @@ import pytest
 from dev.support.browser import open_page
 from dev.support.node import NodeUnderTest, produce, records, run
 from pegel.admin.types import LogDir
-from pegel_tools.health.verdict import Facts, judge, verdict_document
+from pegel_tools.health.verdict import ClusterFacts, judge, verdict_document
 from tests.tools.health.test_losses import cluster, topic
 
 if TYPE_CHECKING:
@@ -64,7 +64,7 @@ def test_four_causes_and_their_next_steps_fit_on_the_first_screen_of_a_phone() -
     width, height = 390, 664  # what the bars of a phone's browser leave
     topics = [topic(1, (1,), name=f"{n}" * 249) for n in range(3)]
     disk = LogDir(1, "/var/lib/pegel/data/log", "", 1 << 40, 0, ())
-    facts = Facts(
+    facts = ClusterFacts(
         cluster(2, 3), topics, {one.name: 2 for one in topics}, log_dirs=[disk], reserved={1: -1}
     )
     verdict = verdict_document(judge(facts))

@@ -11,8 +11,7 @@ import pytest
 from dev.support.fake_apis import HANDLERS
 from dev.support.fake_broker import FakeCluster, Fault
 from pegel import AsyncClient, ClientOptions
-from pegel.addons.queues import lock_keeper as keeper
-from pegel.addons.queues import supply
+from pegel.addons.queues import lock_keeper, supply
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages import describe_share_group_offsets as d
@@ -35,7 +34,7 @@ class FakeShares:
         self.asked: set[int] = set()  # the same
         self.begun: set[int] = set()  # the same
         self.deliveries = 1
-        monkeypatch.setattr(keeper, "_LOOK", LOCK_MS / 3000)
+        monkeypatch.setattr(lock_keeper, "_LOOK", LOCK_MS / 3000)
         monkeypatch.setattr(supply, "_LOOK", LOCK_MS / 3000)
         monkeypatch.setattr(supply, "_WAIT", 0.2)
         monkeypatch.setitem(HANDLERS, ApiKey.SHARE_GROUP_HEARTBEAT, self._heartbeat)

@@ -19,7 +19,7 @@ from pegel.client import AsyncClient
 from pegel.cluster.list_offsets import EARLIEST
 from pegel.errors import PegelError, UnsupportedFeatureError, UnsupportedVersionError
 from pegel.types import TopicPartition
-from pegel_tools.addons.page.poller import Look
+from pegel_tools.addons.page.poller import ClusterPoller
 
 
 class _Kafka:
@@ -57,7 +57,7 @@ class _Kafka:
 
 
 def test_what_it_tells_is_shown_from_the_first_look_on() -> None:
-    look = Look(cast(AsyncClient, _Kafka(2)))
+    look = ClusterPoller(cast(AsyncClient, _Kafka(2)))
     asyncio.run(look.at_cluster())
     assert look.view.controller == 2  # 3 is whom the brokers named
     led, lost = look.view.topics["t"].values()
@@ -67,13 +67,13 @@ def test_what_it_tells_is_shown_from_the_first_look_on() -> None:
 
 def test_the_controller_is_whom_brokers_name_only_where_that_is_right() -> None:
     for answer, shown in ((UnsupportedVersionError("ZooKeeper"), 3), (PegelError("denied"), -1)):
-        look = Look(cast(AsyncClient, _Kafka(answer)))
+        look = ClusterPoller(cast(AsyncClient, _Kafka(answer)))
         asyncio.run(look.at_cluster())
         assert look.view.controller == shown
 
 
 def test_a_broker_that_leads_nothing_may_be_as_far_away_as_the_others() -> None:
     """Otherwise its disk would count as slow, as only that is asked."""
-    look = Look(cast(AsyncClient, _Kafka(2)))
+    look = ClusterPoller(cast(AsyncClient, _Kafka(2)))
     asyncio.run(look.at_cluster())
     assert look.took(3) == look.took(1) > 0

@@ -22,17 +22,17 @@ from pegel_tools.addons.locks.waiting import Place, lock_queues
 from pegel_tools.addons.page import changes
 from pegel_tools.addons.page.arguments import INT_MAX, ArgumentError, Arguments
 from pegel_tools.addons.page.browse import ask_to_read, newest_first, onwards, read_window
-from pegel_tools.addons.page.contents import Parts, document, parts_of
+from pegel_tools.addons.page.contents import DecodedRecord, document, parts_of
 from pegel_tools.addons.page.group_topics import all_partitions, whole_lag
 from pegel_tools.addons.page.guard import Access
 from pegel_tools.addons.page.search import search
-from pegel_tools.addons.page.search_filter import Wanted
+from pegel_tools.addons.page.search_filter import SearchFilter
 from pegel_tools.addons.queues.explain import progress_document
 from pegel_tools.dry_run.reset_offsets import plan_reset
 from pegel_tools.health.diagnosis import explain_partitions, find_all_problems, find_obstacles
 from pegel_tools.health.explain import document as explanation
 from pegel_tools.health.losses import silent_voters
-from pegel_tools.health.optional_apis import where_told
+from pegel_tools.health.optional_apis import if_supported
 from pegel_tools.health.problem import document as problem_document
 from pegel_tools.health.problem import worst
 
@@ -118,7 +118,7 @@ async def _records(schemas: Schemas | None, client: AsyncClient, given: Argument
     )
     cursor = {p: min(max(cursor.get(p, ends[p]), starts[p]), ends[p]) for p in chosen}
     decoding = None if known.is_internal else schemas
-    wanted = Wanted(
+    wanted = SearchFilter(
         given.text("key", "").encode(),
         given.text("text", "").encode().lower(),
         given.text("field", ""),
@@ -141,7 +141,9 @@ async def _records(schemas: Schemas | None, client: AsyncClient, given: Argument
     else:
         found = await onwards(client, topic, ends, cursor, limit)
     # Brokers' internal records only look as if they had been written with a schema registry.
-    written = [Parts() if known.is_internal else parts_of(record) for record in found.records]
+    written = [
+        DecodedRecord() if known.is_internal else parts_of(record) for record in found.records
+    ]
     readings = {} if schemas is None else await schemas.read(chain(*written))
     return {
         "records": [document(*each, readings) for each in zip(found.records, written, strict=True)],
@@ -351,7 +353,7 @@ async def _cluster(client: AsyncClient, _given: Arguments) -> Told:
 
     async def told(answer: Awaitable[object]) -> object:
         try:
-            return await where_told(answer, None)
+            return await if_supported(answer, None)
         except PegelError as error:
             return {"error": str(error)}
 
@@ -403,7 +405,7 @@ async def _locks(client: AsyncClient, _given: Arguments) -> Told:
             "token": str(place.token),
         }
 
-    queues = await where_told(lock_queues(client, TIMEOUT), [])
+    queues = await if_supported(lock_queues(client, TIMEOUT), [])
     return {
         "locks": [
             {
@@ -419,7 +421,7 @@ async def _locks(client: AsyncClient, _given: Arguments) -> Told:
 
 
 async def _users(client: AsyncClient, _given: Arguments) -> Told:
-    found = await where_told(client.admin.describe_users(timeout=TIMEOUT), [])
+    found = await if_supported(client.admin.describe_users(timeout=TIMEOUT), [])
     return {
         "users": [{"name": u.name, "ways": [c.mechanism for c in u.credentials]} for u in found]
     }

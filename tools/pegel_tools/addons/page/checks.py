@@ -1,6 +1,6 @@
 """Keeps the verdict on the cluster up to date while the live page has viewers.
 
-``Look`` provides brokers, leaders and replicas; this module adds what else decides whether
+``ClusterPoller`` provides brokers, leaders and replicas; this module adds what else decides whether
 producers can write: an active controller, ``min.insync.replicas``, disks, links between nodes.
 """
 
@@ -23,12 +23,12 @@ from pegel.errors import (
     UnsupportedVersionError,
 )
 from pegel.runtime import Clock
-from pegel_tools.addons.page.poller import Look
+from pegel_tools.addons.page.poller import ClusterPoller
 from pegel_tools.addons.page.stalls import Majority, Rebalances, Replication
 from pegel_tools.addons.page.view import View
 from pegel_tools.health.diagnosis import (
     held_back,
-    moves_if_told,
+    moves_if_supported,
     nobody_decides,
     read_groups,
     read_minimum,
@@ -40,7 +40,7 @@ from pegel_tools.health.diagnosis import (
 from pegel_tools.health.explain import failed_replicas, fence_reasons
 from pegel_tools.health.local_nodes import local_nodes
 from pegel_tools.health.problem import Health, Problem
-from pegel_tools.health.verdict import Facts, judge, verdict_document
+from pegel_tools.health.verdict import ClusterFacts, judge, verdict_document
 
 # Seconds between looks at disks, links and moves, plus more for each partition.
 INTERVAL, INTERVAL_PER_PARTITION = 0.6, 0.0003
@@ -86,7 +86,7 @@ class Checks:
 
     def __init__(
         self,
-        look: Look,
+        look: ClusterPoller,
         clock: Clock,
         tell: Callable[[dict[str, object], str], None],
         *,
@@ -105,7 +105,7 @@ class Checks:
         self._slow_until: dict[int, float] = {}  # by broker with a slow disk
         self._tell = tell
         self._told: dict[str, object] = {}
-        self._facts: Facts | None = None
+        self._facts: ClusterFacts | None = None
         self._past: deque[ClusterEvent] = deque(maxlen=_PAST_MAX)
         self._undecided: Problem | None = None
         self._settings_changed = asyncio.Event()
@@ -123,7 +123,7 @@ class Checks:
         cluster = self._look.cluster
         if cluster is None:
             return
-        facts = self._facts or Facts(cluster, here=local_nodes(cluster.cluster_id))
+        facts = self._facts or ClusterFacts(cluster, here=local_nodes(cluster.cluster_id))
         view = self._look.view
         if view is not self._seen:  # in an old one, nothing can have moved
             self._seen = view
@@ -267,7 +267,7 @@ class Checks:
     async def _nodes(self, client: AsyncClient) -> dict[str, Any]:
         nodes = await read_nodes(client, _TIMEOUT)
         try:
-            return {"nodes": nodes, "moves": await moves_if_told(client, _TIMEOUT)}
+            return {"nodes": nodes, "moves": await moves_if_supported(client, _TIMEOUT)}
         except AuthorizationError:
             return {"nodes": nodes}
 

@@ -69,22 +69,22 @@ def _is_json(text: str) -> bool:
     return True
 
 
-class Parts(NamedTuple):
+class DecodedRecord(NamedTuple):
     """Key and value of a record, if they were written with a schema registry."""
 
     key: Framed | None = None
     value: Framed | None = None
 
 
-def parts_of(record: ConsumerRecord) -> Parts:
-    return Parts(
+def parts_of(record: ConsumerRecord) -> DecodedRecord:
+    return DecodedRecord(
         framed(record.key, record.headers, KEY_HEADER),
         framed(record.value, record.headers, VALUE_HEADER),
     )
 
 
 def document(
-    record: ConsumerRecord, parts: Parts, readings: Mapping[Framed, Reading]
+    record: ConsumerRecord, parts: DecodedRecord, readings: Mapping[Framed, Reading]
 ) -> Mapping[str, object]:
     """``readings`` has the decoded forms of its ``parts``."""
 

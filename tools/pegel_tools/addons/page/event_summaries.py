@@ -16,7 +16,7 @@ _NAMED_MAX = 5
 INTERNAL = "__"
 
 
-class News(TypedDict):
+class EventSummary(TypedDict):
     """An event as ``text`` and as separate fields, from which the page can create a translation.
 
     ``partitions`` lists the first of ``count``; ``topic`` is set if there is only one. ``heard_ms``
@@ -44,10 +44,10 @@ class News(TypedDict):
     partitions: list[str]
 
 
-def tell(events: Iterable[ClusterEvent], heard_ms: int = -1) -> list[News]:
+def tell(events: Iterable[ClusterEvent], heard_ms: int = -1) -> list[EventSummary]:
     """Convert events to news, oldest first. ``heard_ms``: now, or -1 for events of the past."""
-    found: list[News] = []
-    open_groups: dict[tuple[object, ...], News] = {}
+    found: list[EventSummary] = []
+    open_groups: dict[tuple[object, ...], EventSummary] = {}
     for e in events:
         left = tuple(r for r in e.old_isr if r not in e.isr)
         joined = tuple(r for r in e.isr if r not in e.old_isr)
@@ -62,7 +62,7 @@ def tell(events: Iterable[ClusterEvent], heard_ms: int = -1) -> list[News]:
             if len(group["partitions"]) < _NAMED_MAX:
                 group["partitions"].append(f"{e.topic}-{e.partition}")
             continue
-        news = News(
+        news = EventSummary(
             sequence=e.sequence,
             at_ms=e.at_ms,
             heard_ms=heard_ms,

@@ -24,8 +24,8 @@ from pegel.metrics.site import Reader
 from pegel.runtime import Clock
 from pegel.runtime.timeouts import end_tasks
 from pegel_tools.addons.page.checks import Checks
-from pegel_tools.addons.page.event_summaries import News, tell
-from pegel_tools.addons.page.poller import Look
+from pegel_tools.addons.page.event_summaries import EventSummary, tell
+from pegel_tools.addons.page.poller import ClusterPoller
 from pegel_tools.addons.page.view import View, difference, document
 
 _log = logging.getLogger("pegel.page")
@@ -37,7 +37,7 @@ INTERVAL, INTERVAL_PER_PARTITION = 0.6, 0.0002
 # A browser that receives nothing for a while assumes that the connection is lost.
 TICK_INTERVAL = 2.0
 # Interval of metadata refreshes without a history that reports changes, and with one.
-_REFRESH, _REFRESH_TOLD = 2.0, 30.0
+_REFRESH, _REFRESH_WITH_EVENTS = 2.0, 30.0
 # Brokers learn of a change a moment after the history does. Longer than a silent one delays a look.
 _UNSETTLED = 3.0
 _RETRY = 1.0
@@ -87,7 +87,7 @@ class Live:
         self._wake = asyncio.Event()
         self._view = View()
         self._whole: bytes | None = None  # ``_view`` as an event, created on demand
-        self._news: deque[News] = deque(maxlen=NEWS_KEPT)
+        self._news: deque[EventSummary] = deque(maxlen=NEWS_KEPT)
         self._trouble = ""
         self._undecided = ""  # why there is no active controller, if there is none
         self._verdict: dict[str, object] = {}
@@ -105,7 +105,7 @@ class Live:
         return bool(self._viewers) or polled
 
     @property
-    def news(self) -> Sequence[News]:
+    def news(self) -> Sequence[EventSummary]:
         """Recent events, oldest first, while there are viewers."""
         return tuple(self._news)
 
@@ -200,7 +200,7 @@ class Live:
             await asyncio.sleep(_RETRY)
             return
         client, listening, deciding, checking, probing = clients
-        look = Look(client)
+        look = ClusterPoller(client)
         checks = Checks(
             look,
             self._clock,
@@ -227,7 +227,7 @@ class Live:
                     self._wake.clear()
                     whole = began >= refresh_at or began < self._unsettled_until
                     if whole:
-                        refresh_at = began + (_REFRESH_TOLD if self._told else _REFRESH)
+                        refresh_at = began + (_REFRESH_WITH_EVENTS if self._told else _REFRESH)
                     if await self._look(look, whole=whole):
                         checks.judge()
                     else:
@@ -248,7 +248,7 @@ class Live:
                 with suppress(PegelError):
                     await opened.close()
 
-    async def _look(self, look: Look, *, whole: bool) -> bool:
+    async def _look(self, look: ClusterPoller, *, whole: bool) -> bool:
         """Refresh and send the view; False if no broker responds."""
         try:
             await (look.at_cluster() if whole else look.at_levels())

@@ -23,7 +23,7 @@ LEVELS_TIMEOUT = 0.8
 _TIMEOUT = 5.0
 
 
-class Look:
+class ClusterPoller:
     """``view`` is the latest result; ``cluster`` and ``topics`` are what it was made from."""
 
     def __init__(self, client: AsyncClient) -> None:

@@ -22,7 +22,7 @@ from pegel.protocol.record_batch.compression import Buffer
 from pegel.types import ConsumerBatch, ConsumerRecord, TopicPartition
 from pegel_tools.addons.page.browse import Cursor, Found, age
 from pegel_tools.addons.page.contents import parts_of
-from pegel_tools.addons.page.search_filter import Sifted, Wanted
+from pegel_tools.addons.page.search_filter import ScanResult, SearchFilter
 
 # Seconds of one request, and for a partition that does not respond.
 SECONDS, _TIMEOUT = 1.5, 10.0
@@ -37,7 +37,7 @@ async def search(
     bounds: Cursor,
     cursor: Cursor,
     limit: int,
-    wanted: Wanted,
+    wanted: SearchFilter,
     schemas: Schemas | None,
     *,
     backwards: bool,
@@ -58,7 +58,7 @@ async def search(
         else:
             window = {p: (begin, min(bounds[p], begin + each)) for p, begin in at.items()}
         started = loop.time()
-        look = _Look(client, wanted, schemas, limit - len(found), backwards=backwards)
+        look = _Matches(client, wanted, schemas, limit - len(found), backwards=backwards)
         await look.at(topic, window)
         spent = loop.time() - started
         matches = {p: look.matches.get(p, []) for p in window}
@@ -82,7 +82,7 @@ def next_step(step: int, seconds: float) -> int:
     return max(1, min(_MOST, _GROWTH * step, in_time))
 
 
-class _Look:
+class _Matches:
     """The first matches in some part of the log, in the order of the search.
 
     ``matches`` has at most one more than ``limit`` of each partition, ``scanned`` the number of all
@@ -92,7 +92,7 @@ class _Look:
     def __init__(
         self,
         client: AsyncClient,
-        wanted: Wanted,
+        wanted: SearchFilter,
         schemas: Schemas | None,
         limit: int,
         *,
@@ -127,13 +127,13 @@ class _Look:
         aborted: Sequence[AbortedTransaction] | None,
         position: int,
         end: int,
-    ) -> Sifted:
+    ) -> ScanResult:
         began = self._cluster.clock.monotonic()
         found = self._wanted.sift(records, aborted, position, end)
         self._worked += self._cluster.clock.monotonic() - began
         return found
 
-    async def _take(self, tp: TopicPartition, _start: int, sifted: Sifted) -> None:
+    async def _take(self, tp: TopicPartition, _start: int, sifted: ScanResult) -> None:
         await self._rest()
         self.scanned[tp.partition] = self.scanned.get(tp.partition, 0) + sifted.scanned
         for batch in sifted.batches:

@@ -31,7 +31,7 @@ _PLAIN = re.compile(r"[\w .,:;@-]*", re.ASCII)
 _AT_ONCE = 16 << 20
 
 
-class Sifted(NamedTuple):
+class ScanResult(NamedTuple):
     """``scanned`` records were read, up to ``next_offset``; those in ``batches`` may match."""
 
     next_offset: int
@@ -40,7 +40,7 @@ class Sifted(NamedTuple):
 
 
 @dataclass(frozen=True, slots=True)
-class Wanted:
+class SearchFilter:
     """Records with this whole key, this text in key, value or headers, and this field.
 
     ``text`` is in lower case. ``field`` is a path with dots and the value as it is written in JSON,
@@ -67,7 +67,7 @@ class Wanted:
         _aborted: Sequence[AbortedTransaction] | None,
         position: int,
         end: int,
-    ) -> Sifted:
+    ) -> ScanResult:
         """Look through the batches of a response, from one offset up to another.
 
         Stops early after ``_AT_ONCE`` bytes.
@@ -102,7 +102,7 @@ class Wanted:
             scanned += len(part)
             found.append(part)
             position = min(header.next_offset, end)
-        return Sifted(position, scanned, found)
+        return ScanResult(position, scanned, found)
 
     def _may_be_in(self, section: bytes) -> bool:
         """Whether the records of a batch, as they are stored, can contain a match."""

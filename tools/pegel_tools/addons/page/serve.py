@@ -11,7 +11,7 @@ from pegel.runtime import Clock, DiskQueue, Network
 from pegel_tools.addons.page.answers import answers
 from pegel_tools.addons.page.guard import Access
 from pegel_tools.addons.page.live import Live
-from pegel_tools.addons.page.shared_client import Desk
+from pegel_tools.addons.page.shared_client import SharedClient
 from pegel_tools.addons.page.site import PageSite
 
 
@@ -25,7 +25,7 @@ def new_page_server(
 ) -> tuple[HttpServer, PageSite]:
     """Close the site before the server."""
     live = Live(open_client, clock, shows_groups=access >= Access.READ)
-    site = PageSite(live, Desk(open_client), lambda: (access, ()), {}, answers(schemas))
+    site = PageSite(live, SharedClient(open_client), lambda: (access, ()), {}, answers(schemas))
     about = text_page("the live page of a Kafka cluster: open it in a browser\n")
     quick = {"/": lambda _request: about, "/healthz": lambda _request: text_page("ok\n")}
     return HttpServer(network, new_queue, quick, {}, site=site), site

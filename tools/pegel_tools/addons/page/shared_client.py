@@ -9,7 +9,7 @@ from typing import Protocol
 
 from pegel.client import AsyncClient
 from pegel.errors import PegelError
-from pegel.metrics.site import Asked
+from pegel.metrics.site import SiteRequest
 from pegel_tools.addons.page.guard import Access
 
 _KEPT_SECONDS = 30.0
@@ -18,19 +18,21 @@ _KEPT_SECONDS = 30.0
 _CLOSE_SECONDS = 0.5
 
 
-class NotForYouError(Exception):
+class NotAllowedError(Exception):
     """The user is not authorized; the text says what to do about it."""
 
 
 class Clients(Protocol):
-    def client(self, asked: Asked, access: Access) -> AbstractAsyncContextManager[AsyncClient]:
+    def client(
+        self, asked: SiteRequest, access: Access
+    ) -> AbstractAsyncContextManager[AsyncClient]:
         """A client with ``access`` on behalf of the user. Raises NotForYouError."""
         ...
 
     async def close(self) -> None: ...
 
 
-class Desk:
+class SharedClient:
     """One client for all users."""
 
     def __init__(self, open_client: Callable[[], AsyncClient]) -> None:
@@ -45,7 +47,7 @@ class Desk:
         return self._client is not None
 
     @asynccontextmanager
-    async def client(self, _asked: Asked, _access: Access) -> AsyncIterator[AsyncClient]:
+    async def client(self, _asked: SiteRequest, _access: Access) -> AsyncIterator[AsyncClient]:
         if self._leaving is not None:
             self._leaving.cancel()
             self._leaving = None

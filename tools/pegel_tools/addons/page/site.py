@@ -7,13 +7,13 @@ from collections.abc import Callable, Collection, Mapping
 
 from pegel.errors import PegelError
 from pegel.metrics.http_types import HttpRequest, Page, json_page
-from pegel.metrics.site import Asked, Stream
+from pegel.metrics.site import SiteRequest, Stream
 from pegel_tools.addons.page.answers import Answer
 from pegel_tools.addons.page.arguments import ArgumentError, Arguments
 from pegel_tools.addons.page.files import Files
 from pegel_tools.addons.page.guard import Access, refusal
 from pegel_tools.addons.page.live import VIEWERS_MAX, Live
-from pegel_tools.addons.page.shared_client import Clients, NotForYouError
+from pegel_tools.addons.page.shared_client import Clients, NotAllowedError
 
 ROOT = "/page/"
 _API = f"{ROOT}api/"
@@ -51,7 +51,7 @@ class PageSite:
             request.path == "/" and "text/html" in request.accept
         )
 
-    async def answer(self, asked: Asked) -> Page | Stream:
+    async def answer(self, asked: SiteRequest) -> Page | Stream:
         access, hosts = self._look_up()
         refused = refusal(asked.method, asked.headers, hosts)
         if refused:
@@ -70,7 +70,7 @@ class PageSite:
         found = self._files.page(path.removeprefix(ROOT))
         return found or _json({"error": f"there is no {path}"}, 404)
 
-    async def _api(self, asked: Asked, access: Access, name: str) -> Page | Stream:
+    async def _api(self, asked: SiteRequest, access: Access, name: str) -> Page | Stream:
         if name == "updates" and asked.method == "GET":
             after = _arguments(asked).number("after", -1)
             return Page(200, "application/json", self.live.poll(after), _NO_STORE)
@@ -92,7 +92,7 @@ class PageSite:
                 if isinstance(told, Page):
                     return told._replace(headers=(*told.headers, *_NO_STORE))
                 return _json(told)
-        except NotForYouError as error:
+        except NotAllowedError as error:
             return _json({"error": str(error)}, 403)
         except ValueError as error:  # an ArgumentError, or invalid arguments reported by the client
             return _json({"error": str(error)}, 400)
@@ -108,7 +108,7 @@ def _json(value: object, status: int = 200) -> Page:
     return json_page(value, status)._replace(headers=_NO_STORE)
 
 
-def _arguments(asked: Asked) -> Arguments:
+def _arguments(asked: SiteRequest) -> Arguments:
     """From the query string or a JSON object. Raises ArgumentError."""
     if asked.method != "POST":
         return Arguments(dict(asked.request.query))

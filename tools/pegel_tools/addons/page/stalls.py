@@ -23,7 +23,7 @@ _ROUNDING_MS = 50
 _REBALANCING = {"PreparingRebalance", "CompletingRebalance"}
 
 
-class Standstill(NamedTuple):
+class Stalls(NamedTuple):
     """``waiting``: by partition, the replica that has not confirmed its newest records for a while.
 
     ``stalled``: leaders, and followers that have stopped copying from them.
@@ -44,7 +44,7 @@ class Replication:
         # By leader and follower: when any of their partitions was last seen to be copied.
         self._copied: dict[tuple[int, int], float] = {}
 
-    def look(self, view: View, now: float) -> Standstill:
+    def look(self, view: View, now: float) -> Stalls:
         last, self._since = self._since, {}
         before, self._topics = self._topics, view.topics
 
@@ -81,7 +81,7 @@ class Replication:
         nothing = [
             pair for pair, since in stalled.items() if self._copied.get(pair, since) <= since
         ]
-        return Standstill(waiting, frozenset(nothing))
+        return Stalls(waiting, frozenset(nothing))
 
 
 def _advanced(before: Row, row: Row) -> set[tuple[int, int]]:

@@ -17,7 +17,7 @@ from pegel.runtime.plurals import counted, span
 from pegel.types import TopicPartition
 from pegel_tools.health.explain import explain_held_back
 from pegel_tools.health.explain_group import FRESH, Finding, listed, show_record, without_leader
-from pegel_tools.health.lost_members import NOT_TOLD, Members
+from pegel_tools.health.lost_members import NO_ACTIVITY, Members
 
 NOT_OFFERED = (
     "the cluster does not offer share groups: share.version is 0. It is raised automatically once "
@@ -32,7 +32,7 @@ _FAILS = 2
 def explain_share_group(
     group: GroupDescription,
     lags: Sequence[PartitionLag],
-    activity: GroupActivity = NOT_TOLD,
+    activity: GroupActivity = NO_ACTIVITY,
     held_back: Mapping[TopicPartition, HeldBack] | None = None,
 ) -> list[Finding]:
     """The causes, the most important first; if there is none, how the group is doing.
@@ -168,7 +168,7 @@ class _Causes:
         idle = [
             member
             for member in self._members.alive
-            if self._members.is_told(member)
+            if self._members.has_activity(member)
             and not any(tp in self._left for tp in member.partitions)
         ]
         if idle:
@@ -216,7 +216,11 @@ class _Causes:
         owners = self._owners(tp, self._members.alive)
         if not owners:
             return f"no worker has this partition; {self._members.unassigned(tp.topic)}"
-        if progress is None or not progress.max_deliveries or not self._members.is_told(owners[0]):
+        if (
+            progress is None
+            or not progress.max_deliveries
+            or not self._members.has_activity(owners[0])
+        ):
             return (
                 "its workers are slow, stuck, too few, or were killed a moment ago; look at what "
                 "they do, or start more"

@@ -6,7 +6,7 @@ import asyncio
 from collections.abc import Callable, Mapping
 
 from pegel.metrics.http_types import HttpRequest, Page, json_page
-from pegel.metrics.site import Asked, Stream
+from pegel.metrics.site import SiteRequest, Stream
 from pegel.runtime.timeouts import end_tasks
 from pegel_broker.addons.locks.etcd.errors import Code, EtcdError
 from pegel_broker.config.principal import ANONYMOUS, named
@@ -38,7 +38,7 @@ class EtcdGateway:
     def serves(self, request: HttpRequest) -> bool:
         return request.path.startswith(ROOT) or request.path == VERSION_PATH
 
-    async def answer(self, asked: Asked) -> Page | Stream:
+    async def answer(self, asked: SiteRequest) -> Page | Stream:
         if asked.request.path == VERSION_PATH:
             return json_page({"etcdserver": ETCD_VERSION, "etcdcluster": ETCD_VERSION})
         try:
@@ -46,7 +46,7 @@ class EtcdGateway:
         except EtcdError as error:
             return error.page()
 
-    async def _serve(self, asked: Asked) -> Page | Stream:
+    async def _serve(self, asked: SiteRequest) -> Page | Stream:
         # Only with the first request: most nodes never get one.
         from pegel_broker.addons.locks.etcd.caller import Caller
         from pegel_broker.addons.locks.etcd.fields import Fields

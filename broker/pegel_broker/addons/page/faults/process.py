@@ -32,7 +32,7 @@ from pegel_tools.addons.page.answers import Answer, answers
 from pegel_tools.addons.page.arguments import ArgumentError, Arguments
 from pegel_tools.addons.page.guard import Access
 from pegel_tools.addons.page.live import Live
-from pegel_tools.addons.page.shared_client import Desk
+from pegel_tools.addons.page.shared_client import SharedClient
 from pegel_tools.addons.page.site import PageSite
 
 _log = logging.getLogger("pegel.page")
@@ -188,7 +188,7 @@ async def _serve(
     workshop = FaultPage(foreman, load, live, clock)
     site = PageSite(
         live,
-        Desk(open_client),
+        SharedClient(open_client),
         lambda: (Access.CHANGE, ()),
         {"workshop": True},
         {**answers(schemas_of(config, clock)), **workshop.answers()},

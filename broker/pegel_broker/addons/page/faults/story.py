@@ -6,7 +6,7 @@ from collections.abc import Iterable, Sequence
 from typing import TypedDict
 
 from pegel.admin.events import BROKER_FENCED, PARTITION_CHANGED
-from pegel_tools.addons.page.event_summaries import INTERNAL, News
+from pegel_tools.addons.page.event_summaries import INTERNAL, EventSummary
 
 
 class Step(TypedDict):
@@ -22,13 +22,17 @@ class Step(TypedDict):
 _REPORT_MS = 1_500
 
 
-def _effective_ms(item: News) -> int:
+def _effective_ms(item: EventSummary) -> int:
     late = item["heard_ms"] - item["at_ms"] > _REPORT_MS
     return item["heard_ms"] if late else item["at_ms"]
 
 
 def tell_story(
-    pressed_ms: int, node: int, topic: str, news: Iterable[News], acknowledged_ms: Sequence[int]
+    pressed_ms: int,
+    node: int,
+    topic: str,
+    news: Iterable[EventSummary],
+    acknowledged_ms: Sequence[int],
 ) -> list[Step]:
     """The effects of an action on ``node``, as far as they are known yet.
 
@@ -61,7 +65,7 @@ def tell_story(
     return sorted(steps, key=lambda step: step["ms"])
 
 
-def _returns(item: News, node: int, topic: str, elected: News) -> bool:
+def _returns(item: EventSummary, node: int, topic: str, elected: EventSummary) -> bool:
     return (
         item["kind"] == PARTITION_CHANGED
         and item["leader"] == node != item["old_leader"]
@@ -70,11 +74,11 @@ def _returns(item: News, node: int, topic: str, elected: News) -> bool:
     )
 
 
-def _names(item: News, topic: str) -> bool:
+def _names(item: EventSummary, topic: str) -> bool:
     return any(name.startswith(f"{topic}-") for name in item["partitions"])
 
 
-def _may_mean(item: News) -> bool:
+def _may_mean(item: EventSummary) -> bool:
     """If many partitions change together, only the first ones are named."""
     named = item["partitions"]
     return item["count"] > len(named) and not named[0].startswith(INTERNAL)

@@ -14,7 +14,7 @@ from pegel.protocol.record_batch.batch import HEADER_SIZE
 from pegel.protocol.record_batch.compression import CorruptBatchError
 from pegel.protocol.record_batch.decode import decode_batch
 from pegel.protocol.record_batch.encode import Headers, encode_batch
-from pegel.protocol.record_batch.retain import BatchParts
+from pegel.protocol.record_batch.retain import BatchSlicer
 from pegel_broker.addons.queues.leader.partition import GivenUp
 from pegel_broker.addons.queues.leader.stock import Batch
 
@@ -65,7 +65,7 @@ def copies_in(batches: Iterable[Batch], offsets: Sequence[int], max_bytes: int) 
 
 def _records(batch: Batch, first: int, last: int) -> dict[int, Copy]:
     try:
-        part = decode_batch(BatchParts(batch.data, batch.header).part(first, last))
+        part = decode_batch(BatchSlicer(batch.data, batch.header).part(first, last))
     except CorruptBatchError:  # which may be why no member could handle it
         return {}
     return dict(zip(part.offsets, map(Copy, part.keys, part.values), strict=True))

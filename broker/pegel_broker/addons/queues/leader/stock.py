@@ -11,7 +11,7 @@ from typing import NamedTuple
 
 from pegel.protocol.record_batch.batch import BatchHeader, iter_batches
 from pegel.protocol.record_batch.compression import CorruptBatchError
-from pegel.protocol.record_batch.retain import BatchParts
+from pegel.protocol.record_batch.retain import BatchSlicer
 
 # Smaller batches are sent whole, even if a member gets only some of the records. So are those that
 # are larger than this without compression: they would stay in memory.
@@ -60,7 +60,7 @@ class Stock:
         # The batch that members share at present, by its first offset; without compression it may
         # be large. None: it cannot be divided.
         self._divided = -1
-        self._parts: BatchParts | None = None
+        self._parts: BatchSlicer | None = None
 
     def covers(self, offset: int) -> bool:
         return self.start <= offset < self.end
@@ -86,7 +86,7 @@ class Stock:
         try:
             if batch.first != self._divided:
                 self._divided, self._parts = batch.first, None
-                self._parts = BatchParts(batch.data, batch.header, _DIVIDED_MAX)
+                self._parts = BatchSlicer(batch.data, batch.header, _DIVIDED_MAX)
             return batch.data if self._parts is None else memoryview(self._parts.part(first, last))
         except CorruptBatchError:  # the member will say so
             self._parts = None

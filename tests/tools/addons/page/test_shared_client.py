@@ -7,9 +7,9 @@ from typing import cast
 
 from pegel.client import AsyncClient
 from pegel.metrics.http_types import HttpRequest
-from pegel.metrics.site import Asked
+from pegel.metrics.site import SiteRequest
 from pegel_tools.addons.page.guard import Access
-from pegel_tools.addons.page.shared_client import Desk
+from pegel_tools.addons.page.shared_client import SharedClient
 
 
 class _Writing:
@@ -21,8 +21,8 @@ class _Writing:
 
 def test_a_record_that_nobody_takes_does_not_hold_up_the_end_of_a_node() -> None:
     async def main() -> None:
-        desk = Desk(lambda: cast(AsyncClient, _Writing()))
-        asked = Asked("POST", HttpRequest("/", (), ""), {}, b"")
+        desk = SharedClient(lambda: cast(AsyncClient, _Writing()))
+        asked = SiteRequest("POST", HttpRequest("/", (), ""), {}, b"")
         async with desk.client(asked, Access.CHANGE):
             pass
         async with asyncio.timeout(120):

@@ -21,7 +21,7 @@ from pegel.protocol.messages.produce import (
     TopicProduceData,
 )
 from pegel.protocol.record_batch import encode_batch
-from pegel.testing.suite.plan import Deed, Plan, Rule
+from pegel.testing.suite.plan import Plan, RequestAction, Rule
 from pegel.testing.suite.responses import api_named, error_named, is_question, refusal, spoil
 from pegel.testing.suite.sequence_gaps import Gaps
 
@@ -85,13 +85,13 @@ def test_requests_and_errors_have_kafkas_names() -> None:
 
 def test_the_next_requests_of_an_api_meet_a_fault_and_no_more() -> None:
     plan = Plan()
-    rule = Rule(ApiKey.PRODUCE, Deed.FAIL, 2, CODE)
+    rule = Rule(ApiKey.PRODUCE, RequestAction.FAIL, 2, CODE)
     plan.add(rule)
     assert plan.meet(ApiKey.FETCH) is None
     assert [plan.meet(ApiKey.PRODUCE) for _ in range(3)] == [rule, rule, None]
     plan.remove(rule)
     with pytest.raises(ValueError, match="at least one"):
-        plan.add(Rule(ApiKey.PRODUCE, Deed.LATE, 0))
+        plan.add(Rule(ApiKey.PRODUCE, RequestAction.LATE, 0))
 
 
 def test_what_follows_a_refused_batch_is_refused_until_that_comes_again() -> None:

@@ -10,9 +10,9 @@ import sys
 import pytest
 
 from dev.support.fake_broker import FakeCluster
-from pegel.testing.atomicity import Outcome
+from pegel.testing.atomicity import TransactionOutcome
 from pegel_bench.chaos import transactional_copy as module
-from pegel_bench.chaos.transactional_copy import Copying, transactional_id
+from pegel_bench.chaos.transactional_copy import TransactionalCopy, transactional_id
 
 
 def test_each_producer_has_its_own_transactional_id() -> None:
@@ -22,10 +22,10 @@ def test_each_producer_has_its_own_transactional_id() -> None:
 def test_lost_committed_records_are_detected() -> None:
     async def main() -> tuple[list[str], list[str]]:
         async with FakeCluster() as fake:
-            copying = Copying(fake.bootstrap, "t", 1, "0")
+            copying = TransactionalCopy(fake.bootstrap, "t", 1, "0")
             fake.add_topic(copying.target)
             one = copying.ledger.begin("0/1/1")
-            one.written, one.outcome = {b"x": (copying.target, 0)}, Outcome.COMMITTED
+            one.written, one.outcome = {b"x": (copying.target, 0)}, TransactionOutcome.COMMITTED
             return tuple(  # type: ignore[return-value]
                 await asyncio.gather(
                     *(
@@ -45,7 +45,7 @@ def test_a_stalled_consumer_is_reported(monkeypatch: pytest.MonkeyPatch) -> None
 
     async def main() -> str:
         async with FakeCluster() as fake:
-            copying = Copying(fake.bootstrap, "t", 1, "0")
+            copying = TransactionalCopy(fake.bootstrap, "t", 1, "0")
             async with module.pegel.AsyncClient(fake.bootstrap) as client:
                 fake.add_topic("t")
                 await client.send("t", b"never copied")
@@ -58,7 +58,7 @@ def test_a_stalled_consumer_is_reported(monkeypatch: pytest.MonkeyPatch) -> None
 def test_abandoned_transactions_end() -> None:
     """During their first request, which gets no response."""
     with socket.create_server(("127.0.0.1", 0)) as server:
-        copying = Copying(f"127.0.0.1:{server.getsockname()[1]}", "t", 1, "0")
+        copying = TransactionalCopy(f"127.0.0.1:{server.getsockname()[1]}", "t", 1, "0")
         copying.start()
         server.accept()[0].close()
         copying.abandon()

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dev.support.broker_session import HandClock
-from pegel.consumer.classic_heartbeats import Attendance
+from pegel.consumer.classic_heartbeats import PollTimer
 from pegel.consumer.cursor import Reader
 from pegel.consumer.progress import Progress
 from pegel.consumer.subscription import Subscription
@@ -24,7 +24,7 @@ def _reading(subscription: Subscription, progress: Progress) -> Reader:
 def test_a_reader_that_takes_single_records_is_not_overdue_until_it_stops() -> None:
     clock, subscription = HandClock(), Subscription(1)
     progress = Progress(subscription)
-    attendance = Attendance(10.0, clock, progress)
+    attendance = PollTimer(10.0, clock, progress)
     for _ in _reading(subscription, progress).records:
         clock.now += 9.0
         assert not attendance.is_overdue()
@@ -39,7 +39,7 @@ def test_a_reader_that_takes_single_records_is_not_overdue_until_it_stops() -> N
 def test_a_rebalance_gives_a_stuck_reader_no_more_time() -> None:
     clock, subscription = HandClock(), Subscription(1)
     progress = Progress(subscription)
-    attendance = Attendance(10.0, clock, progress)
+    attendance = PollTimer(10.0, clock, progress)
     next(_reading(subscription, progress).records)
     assert not attendance.is_overdue()
     clock.now += 9.0

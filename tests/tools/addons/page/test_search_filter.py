@@ -8,7 +8,7 @@ import pytest
 
 from pegel.protocol.record_batch import Codec, encode_batch
 from pegel.types import ConsumerBatch
-from pegel_tools.addons.page.search_filter import Sifted, Wanted
+from pegel_tools.addons.page.search_filter import ScanResult, SearchFilter
 
 
 def _batch(first: int, *values: bytes, key: bytes = b"k", codec: Codec = Codec.LZ4) -> bytes:
@@ -16,7 +16,7 @@ def _batch(first: int, *values: bytes, key: bytes = b"k", codec: Codec = Codec.L
     return bytes(encode_batch(values, keys=keys, timestamps=1, codec=codec, base_offset=first))
 
 
-def _found(wanted: Wanted, sifted: Sifted) -> list[int]:
+def _found(wanted: SearchFilter, sifted: ScanResult) -> list[int]:
     records = [r for batch in sifted.batches for r in ConsumerBatch("t", 0, batch)]
     return [r.offset for r in records if wanted.matches(r, ())]
 
@@ -27,11 +27,11 @@ def test_only_batches_that_have_the_key_are_read() -> None:
         + _batch(2, b"of 12", b"key 12")
         + _batch(4, b"c", key=b"1")
     )
-    wanted = Wanted(key=b"12")
+    wanted = SearchFilter(key=b"12")
     sifted = wanted.sift(log, None, 1, 5)
     assert (sifted.next_offset, sifted.scanned, len(sifted.batches)) == (5, 4, 1)
     assert _found(wanted, sifted) == [1]
-    assert wanted.sift(log, None, 2, 4) == Sifted(4, 2, [])
+    assert wanted.sift(log, None, 2, 4) == ScanResult(4, 2, [])
 
 
 @pytest.mark.parametrize(
@@ -52,12 +52,12 @@ def test_a_field_is_found_however_the_json_is_written(
 ) -> None:
     written = json.dumps(value, **options).encode()  # type: ignore[arg-type]
     log = _batch(0, b'{"id": 41}', written, b"no JSON")
-    for wanted, found in ((Wanted(field=field), [1]), (Wanted(field=f"{field}x"), [])):
+    for wanted, found in ((SearchFilter(field=field), [1]), (SearchFilter(field=f"{field}x"), [])):
         assert _found(wanted, wanted.sift(log, None, 0, 3)) == found
 
 
 def test_a_text_is_found_as_it_was_typed() -> None:
-    wanted = Wanted(text="Éclair A".encode().lower())
+    wanted = SearchFilter(text="Éclair A".encode().lower())
     log = _batch(0, "an Éclair a day".encode()) + _batch(1, b"nothing")
     sifted = wanted.sift(log, None, 0, 2)
     assert (sifted.scanned, len(sifted.batches), _found(wanted, sifted)) == (2, 1, [0])
@@ -65,14 +65,14 @@ def test_a_text_is_found_as_it_was_typed() -> None:
 
 def test_a_field_is_found_where_json_escapes_more_than_it_has_to() -> None:
     """System.Text.Json of .NET writes "+" like this, for example in telephone numbers."""
-    wanted = Wanted(field="phone=+49 30")
+    wanted = SearchFilter(field="phone=+49 30")
     log = _batch(0, b'{"phone":"\\u002B49 30"}')
     assert _found(wanted, wanted.sift(log, None, 0, 1)) == [0]
 
 
 def test_little_data_that_becomes_much_is_read_bit_by_bit() -> None:
     log = b"".join(_batch(n, bytes(10 << 20), codec=Codec.ZSTD) for n in range(5))
-    wanted, position, steps = Wanted(text=b"x"), 0, []
+    wanted, position, steps = SearchFilter(text=b"x"), 0, []
     while position < 5:
         position, scanned, _ = wanted.sift(log, None, position, 5)
         steps.append(scanned)

@@ -1,10 +1,10 @@
 """Whose turn it is to use the cluster, and to break it."""
 
-from pegel.testing.suite.scheduling import Turns
+from pegel.testing.suite.scheduling import Scheduler
 
 
 def test_many_use_it_and_one_breaks_it_alone() -> None:
-    turns = Turns()
+    turns = Scheduler()
     turns.ask(1, "use")
     turns.ask(2, "use")
     assert turns.grant() == [1, 2]
@@ -20,7 +20,7 @@ def test_many_use_it_and_one_breaks_it_alone() -> None:
 
 
 def test_two_that_want_to_break_it_do_not_wait_for_each_other() -> None:
-    turns = Turns()
+    turns = Scheduler()
     for who in (1, 2):
         turns.ask(who, "use")
     turns.grant()
@@ -32,7 +32,7 @@ def test_two_that_want_to_break_it_do_not_wait_for_each_other() -> None:
 
 
 def test_who_is_gone_waits_no_more() -> None:
-    turns = Turns()
+    turns = Scheduler()
     turns.ask(1, "use")
     turns.grant()
     turns.ask(2, "break")
@@ -42,7 +42,7 @@ def test_who_is_gone_waits_no_more() -> None:
 
 
 def test_who_breaks_it_goes_on() -> None:
-    turns = Turns()
+    turns = Scheduler()
     turns.ask(1, "break")
     assert turns.grant() == [1]
     turns.ask(1, "break")

@@ -7,7 +7,7 @@ import uuid
 import pytest
 
 from pegel.consumer import fetch_session as module
-from pegel.consumer.fetch_session import FetchSession, Wanted
+from pegel.consumer.fetch_session import FetchSession, PartitionRequest
 from pegel.types import TopicPartition
 
 A, B = TopicPartition("a", 0), TopicPartition("b", 3)
@@ -15,8 +15,8 @@ ID = uuid.UUID(int=1)
 _OTHER = uuid.UUID(int=2)
 
 
-def _want(offset: int, topic_id: uuid.UUID = ID) -> Wanted:
-    return Wanted(topic_id, offset, 0, 1000)
+def _want(offset: int, topic_id: uuid.UUID = ID) -> PartitionRequest:
+    return PartitionRequest(topic_id, offset, 0, 1000)
 
 
 def test_the_first_request_contains_all_partitions_and_later_ones_only_changes() -> None:
@@ -80,7 +80,7 @@ def test_more_partitions_than_fit_are_spread_over_several_requests(
     session = FetchSession()
     held: dict[int, tuple[uuid.UUID, int]] = {}  # like the broker: it first removes forgotten ones
 
-    def ask(wanted: dict[TopicPartition, Wanted]) -> int:
+    def ask(wanted: dict[TopicPartition, PartitionRequest]) -> int:
         if session.epoch == 0:
             held.clear()
         topics, forgotten = session.plan(wanted)
