@@ -187,6 +187,7 @@ CORES = [
     "tools/pegel_tools/addons/page/event_summaries.py",
     "tools/pegel_tools/addons/page/stalls.py",
     "tools/pegel_tools/addons/page/view.py",
+    "tools/pegel_tools/addons/registry/core",
     "tools/pegel_tools/health/problem.py",
     "client/pegel/addons/schemas/avro_data.py",
     "client/pegel/addons/schemas/framing.py",

@@ -188,6 +188,12 @@ class HttpAuthenticator:
                 "a bearer token (authorization)": self._tokens,
                 "a certificate (tls_config)": self._certificates,
             }
+        elif credentials.calls:
+            ways = {
+                f"send {self._login}": self._passwords,
+                "send a bearer token": self._tokens,
+                "present a certificate": self._certificates,
+            }
         else:
             ways = {
                 f"reload the page, and your browser asks for {self._login}": self._passwords,

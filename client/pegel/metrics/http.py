@@ -60,12 +60,15 @@ class HttpServer:
         open_paths: Collection[str] = (),
         site: Site | None = None,
         api: Site | None = None,
+        refusal: Callable[[str, int], Page] = text_page,
     ) -> None:
         """With ``authenticator``, all paths except the ``open_paths`` require authentication.
 
         Requests that ``site`` or ``api`` serve go to them instead of the routes. The ``api`` checks
-        itself what its users may do.
+        itself what its users may do. ``refusal(text, status)`` makes the response to a request that
+        the server turns away itself, for an ``api`` whose errors have a format of their own.
         """
+        self.refusal = refusal
         self.site = site
         self.api = api
         self.body_max = max((each.body_max for each in (site, api) if each is not None), default=0)
@@ -187,7 +190,7 @@ class HttpServer:
             connection.is_turned_away = True
             await asyncio.sleep(error.delay)
             headers = [("www-authenticate", way) for way in authenticator.challenges]
-            page = text_page(f"{error}\n", error.status)
+            page = self.refusal(f"{error}\n", error.status)
             answer = page._replace(headers=tuple(headers) if error.status == 401 else ())
         except Exception as error:
             _log.exception("authenticating a request for %s failed", request.path)
@@ -220,7 +223,7 @@ class HttpServer:
     def _ask_api(self, api: Site, connection: _Connection, request: HttpRequest) -> None:
         if len(self.calling) >= MAX_API_REQUESTS:
             text = f"this node answers {MAX_API_REQUESTS} such requests already: ask another one\n"
-            connection.respond(text_page(text, 503), compressed=False)
+            connection.respond(self.refusal(text, 503), compressed=False)
             return
         self.connections.pop(connection, None)
         self._heavy.discard(connection)
@@ -427,7 +430,7 @@ class _Connection(asyncio.Protocol):
     def _take_body(self, data: bytes) -> None:
         body_max = self._server.body_max
         assert self._request is not None
-        if not body_max or self._request.method != b"POST":
+        if not body_max or self._request.method not in {b"POST", b"PUT", b"DELETE"}:
             raise h11.RemoteProtocolError("no request here has a body", 413)
         if len(self._body) + len(data) > body_max:
             raise h11.RemoteProtocolError(f"at most {body_max} bytes", 413)
@@ -443,7 +446,7 @@ class _Connection(asyncio.Protocol):
         try:
             query = tuple(sorted(parse_qsl(text, max_num_fields=20)))
         except ValueError as error:
-            self.respond(text_page(f"{error}\n", 400), compressed=False)
+            self.respond(self._server.refusal(f"{error}\n", 400), compressed=False)
             return
         headers = {name: value.decode("latin-1") for name, value in request.headers}
         asked = HttpRequest(path, query, headers.get(b"accept", ""))
@@ -567,7 +570,7 @@ class _Connection(asyncio.Protocol):
     def _refuse(self, error: h11.RemoteProtocolError) -> None:
         self._server.counters.protocol_errors += 1
         if self._h11.our_state in {h11.IDLE, h11.SEND_RESPONSE}:
-            page = text_page(f"{error}\n", error.error_status_hint)
+            page = self._server.refusal(f"{error}\n", error.error_status_hint)
             self._send(page, compressed=False, with_body=True)
         self.close()
 

@@ -1,0 +1,276 @@
+"""``pegel registry``: a schema registry for any Kafka cluster."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import json
+import os
+import random
+import secrets
+import sys
+from collections.abc import Sequence
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+import click
+
+from pegel.runtime.parsing.addresses import address_here, write_address
+from pegel.runtime.parsing.sizes import parse_size
+from pegel_tools.addons.registry.core.decisions import Policy
+from pegel_tools.addons.registry.extra import missing_extra
+from pegel_tools.addons.registry.formats.schemas import LEVELS
+from pegel_tools.cli.login import login_credentials
+from pegel_tools.cli.options import chosen_tls, cluster_options, fail, run
+from pegel_tools.cli.output import echo
+from pegel_tools.cli.signals import ending_signals
+from pegel_tools.cli.value_types import LISTENING, WAIT, Typed
+
+if TYPE_CHECKING:
+    from pegel import AsyncClient, ClientOptions
+    from pegel.runtime import Network
+    from pegel_tools.addons.registry.server import Access
+
+_FILE = click.Path(exists=True, dir_okay=False)
+_DEFAULT = Policy()
+
+
+@click.command(short_help="Run a schema registry for Avro, Protobuf and JSON Schema.")
+@cluster_options
+@click.option(
+    "--listen",
+    default="127.0.0.1:8081",
+    show_default=True,
+    metavar="HOST:PORT",
+    type=LISTENING,
+    help="Address on which to serve; port 0 picks a free port.",
+)
+@click.option(
+    "--topic",
+    default="_schemas",
+    show_default=True,
+    help="Topic that stores the schemas. It is created if it does not exist.",
+)
+@click.option(
+    "--compatibility",
+    default=_DEFAULT.level,
+    type=click.Choice(LEVELS, case_sensitive=False),
+    metavar="LEVEL",
+    help="Compatibility level until one is set through the API: NONE, or BACKWARD, FORWARD or "
+    f"FULL, each also with _TRANSITIVE. [default: {_DEFAULT.level}]",
+)
+@click.option(
+    "--max-versions",
+    default=_DEFAULT.versions_max,
+    show_default=True,
+    type=click.IntRange(1),
+    metavar="N",
+    help="Limit on the versions of all subjects together.",
+)
+@click.option(
+    "--max-bytes",
+    default=f"{_DEFAULT.bytes_max >> 20}MiB",
+    show_default=True,
+    type=Typed("size", parse_size),
+    metavar="SIZE",
+    help="Limit on the size of all schemas together; they are kept in memory.",
+)
+@click.option("--web-certificate", type=_FILE, help="Serve HTTPS with this certificate and key.")
+@click.option(
+    "--web-ca", type=_FILE, help="Accept users with a client certificate signed by this CA (PEM)."
+)
+@click.option(
+    "--open",
+    "is_open",
+    is_flag=True,
+    help="Let everybody do everything. Otherwise, if the registry has to log in to the cluster, "
+    "its clients have to as well, and the cluster's ACLs apply.",
+)
+@click.option(
+    "--super-user",
+    "super_users",
+    multiple=True,
+    metavar="NAME",
+    help="A user who may do everything; may be repeated. Needed for the super users of Apache "
+    "Kafka, which does not reveal them.",
+)
+@click.option(
+    "--wait",
+    default="0",
+    type=WAIT,
+    metavar="SECONDS",
+    help="Keep trying for this long if the cluster is not ready yet.",
+)
+@click.option("--json", "as_json", is_flag=True, help="Print one JSON document when it is ready.")
+@click.option(
+    "--until-eof",
+    is_flag=True,
+    help="Stop when standard input closes, so that it never outlives the program that started it.",
+)
+def registry(
+    bootstrap: str,
+    timeout: float,
+    listen: tuple[str, int],
+    topic: str,
+    compatibility: str,
+    max_versions: int,
+    max_bytes: int,
+    web_certificate: str | None,
+    web_ca: str | None,
+    is_open: bool,
+    super_users: tuple[str, ...],
+    wait: float,
+    as_json: bool,
+    until_eof: bool,
+) -> None:
+    """Serve the REST API of Confluent's schema registry until Ctrl-C.
+
+    Schemas are stored in a topic, in Confluent's format. Any number of copies can run at once.
+    Works with Apache Kafka as well.
+
+    \b
+    pegel registry
+    pegel registry --bootstrap kafka.example:9092 --listen :8081
+    """
+    from pegel import AsyncClient, ClientOptions
+    from pegel.config import parse_bootstrap
+    from pegel.runtime.clock import RealClock
+    from pegel.runtime.log_events import set_up_logging
+    from pegel.types import check_topic_name
+    from pegel_tools.addons.registry.server import running_registry
+    from pegel_tools.addons.registry.storage.topic import UnsafeTopicError
+
+    if problem := missing_extra():
+        fail(problem)
+    try:
+        parse_bootstrap(bootstrap)
+        check_topic_name(topic)
+    except ValueError as error:
+        raise click.UsageError(str(error)) from None
+    options = ClientOptions(
+        client_id="pegel-registry",
+        request_timeout=timeout,
+        connect_timeout=timeout,
+        topic_grace=0.5,
+        credentials=login_credentials(),
+        tls=chosen_tls(),
+    )
+    _check_access(options, web_certificate, web_ca, is_open=is_open)
+    policy = Policy(level=compatibility, versions_max=max_versions, bytes_max=max_bytes)
+    set_up_logging("info", sys.stderr)
+
+    async def serve() -> None:
+        network = _network(web_certificate, web_ca)
+        async with AsyncClient(bootstrap, options=options) as client:
+            access = None if is_open else _access(client, bootstrap, options, web_ca, super_users)
+            running = running_registry(
+                client,
+                topic=topic,
+                policy=policy,
+                access=access,
+                network=network,
+                address=listen,
+                clock=RealClock(),
+                rng=random.Random(),
+                wait=wait,
+            )
+            try:
+                async with running as bound:
+                    url = f"http{'s' * bool(web_certificate)}://{address_here(*bound)}"
+                    ready = f"schema registry at {url}, stored in {topic}; Ctrl-C stops it"
+                    echo(json.dumps({"url": url}) if as_json else ready)
+                    sys.stdout.flush()
+                    await asyncio.Event().wait()
+            except UnsafeTopicError as error:
+                raise click.ClickException(str(error)) from None
+            except OSError as error:
+                raise click.ClickException(
+                    f"cannot listen on {write_address(*listen)}: {error.strerror or error}"
+                ) from None
+
+    async def work() -> None:
+        task = asyncio.create_task(serve())
+        _cancel_when_told(task, until_eof=until_eof)
+        with contextlib.suppress(asyncio.CancelledError):
+            await task
+
+    run(work(), interrupt_code=0)
+
+
+def _cancel_when_told(task: asyncio.Task[None], *, until_eof: bool) -> None:
+    loop = asyncio.get_running_loop()
+    for number in ending_signals():
+        loop.add_signal_handler(number, task.cancel)
+
+    def on_input() -> None:
+        if not os.read(sys.stdin.fileno(), 4096):
+            loop.remove_reader(sys.stdin.fileno())
+            task.cancel()
+
+    if until_eof:
+        try:
+            loop.add_reader(sys.stdin.fileno(), on_input)
+        except OSError:
+            raise click.UsageError("--until-eof needs a pipe as standard input") from None
+
+
+def _check_access(
+    options: ClientOptions, certificate: str | None, authority: str | None, *, is_open: bool
+) -> None:
+    if authority and not certificate:
+        raise click.UsageError("--web-ca needs HTTPS: give --web-certificate as well")
+    if authority and is_open:
+        raise click.UsageError("--open lets everybody in, so --web-ca would have no effect")
+    has_certificate = options.tls is not None and options.tls.certificate is not None
+    if has_certificate and options.credentials is None and not (authority or is_open):
+        raise click.UsageError(
+            "the cluster knows its users by their certificates: give --web-certificate and "
+            "--web-ca, so that the registry does too, or --open to let everybody in"
+        )
+
+
+def _network(certificate: str | None, authority: str | None) -> Network:
+    from pegel.runtime.encryption import EncryptedNetwork
+    from pegel.runtime.network import RealNetwork
+    from pegel.security.tls import page_contexts
+
+    if certificate is None:
+        return RealNetwork()
+    try:
+        return EncryptedNetwork(RealNetwork(), to_accept=page_contexts(certificate, authority))
+    except ValueError as error:
+        raise click.UsageError(str(error)) from None
+
+
+def _access(
+    client: AsyncClient,
+    bootstrap: str,
+    options: ClientOptions,
+    authority: str | None,
+    super_users: Sequence[str],
+) -> Access | None:
+    """None if the cluster does not tell users apart."""
+    from pegel import AsyncClient, Plain, Scram256, Scram512
+    from pegel.metrics.authenticator import HttpAuthenticator
+    from pegel.runtime.clock import RealClock
+    from pegel.security.x509 import read_der
+    from pegel_tools.addons.registry.security import ClusterAcls, ClusterPasswords
+    from pegel_tools.addons.registry.server import Access
+
+    own = options.credentials
+    if own is None and authority is None:
+        return None
+    mechanism = type(own) if isinstance(own, Plain | Scram256) else Scram512
+
+    def client_of(user: str, password: str) -> AsyncClient:
+        theirs = replace(options, credentials=mechanism(user, password))
+        return AsyncClient(bootstrap, options=theirs)
+
+    clock = RealClock()
+    authenticator = HttpAuthenticator(
+        clock.monotonic,
+        secrets.token_bytes(),
+        passwords=None if own is None else ClusterPasswords(client_of, clock).test,
+        certificates=None if authority is None else lambda der: read_der(der).subject,
+    )
+    return Access(authenticator, ClusterAcls(client, super_users))

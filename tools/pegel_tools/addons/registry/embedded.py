@@ -1,0 +1,55 @@
+"""A registry inside a test's process, with its schemas in memory."""
+
+from __future__ import annotations
+
+import asyncio
+import threading
+from collections.abc import Iterator
+from concurrent.futures import Future
+from contextlib import contextmanager
+from functools import partial
+
+from pegel.metrics.http import HttpServer
+from pegel.runtime.disk import ThreadDiskQueue
+from pegel.runtime.free_ports import HOST
+from pegel.runtime.network import RealNetwork
+from pegel.runtime.parsing.addresses import write_address
+from pegel_tools.addons.registry.core.decisions import Policy
+from pegel_tools.addons.registry.core.rights import Rights
+from pegel_tools.addons.registry.examiner import Examiner
+from pegel_tools.addons.registry.rest.api import RestApi, refusal
+from pegel_tools.addons.registry.service import Registry
+from pegel_tools.addons.registry.storage.store import MemoryStore
+
+
+@contextmanager
+def embedded_registry(policy: Policy | None = None) -> Iterator[str]:
+    """Serve an empty registry on a free port of this machine, from a thread; yields its URL."""
+    started: Future[str] = Future()
+    stopped: Future[None] = Future()
+
+    def work() -> None:
+        try:
+            asyncio.run(_serve(policy or Policy(), started, stopped))
+        except Exception as error:
+            started.set_exception(error)
+
+    thread = threading.Thread(target=work, name="schema registry", daemon=True)
+    thread.start()
+    try:
+        yield started.result()
+    finally:
+        stopped.set_result(None)
+        thread.join()
+
+
+async def _serve(policy: Policy, started: Future[str], stopped: Future[None]) -> None:
+    examiner = Examiner()
+    api = RestApi(Registry(MemoryStore(), examiner, policy), partial(Rights, None))
+    server = HttpServer(RealNetwork(), ThreadDiskQueue, {}, {}, api=api, refusal=refusal)
+    try:
+        started.set_result(f"http://{write_address(*await server.start(HOST, 0))}")
+        await asyncio.wrap_future(stopped)
+    finally:
+        await server.close()
+        examiner.close()

@@ -1,0 +1,120 @@
+"""``/config`` and ``/mode``, of a subject or of the whole registry."""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from typing import Any
+
+from pegel.security.acl.rules import Operation
+from pegel_tools.addons.registry.core import decisions
+from pegel_tools.addons.registry.core.errors import Code, RegistryError
+from pegel_tools.addons.registry.core.model import MODES
+from pegel_tools.addons.registry.core.state import State
+from pegel_tools.addons.registry.formats.schemas import LEVELS
+from pegel_tools.addons.registry.rest.call import Call, Routes
+
+# Settings of Confluent's registry that would have no effect here.
+_UNSUPPORTED = (
+    "alias",
+    "compatibilityGroup",
+    "defaultMetadata",
+    "defaultRuleSet",
+    "overrideMetadata",
+    "overrideRuleSet",
+)
+
+
+def _one_of(value: object, choices: Collection[str], code: Code, what: str) -> str:
+    if not isinstance(value, str) or value.upper() not in choices:
+        raise RegistryError(code, f"Invalid {what} {value!r:.50}: use {', '.join(choices)}.")
+    return value.upper()
+
+
+def _lacks_own(call: Call, state: State, settings: Collection[str | None]) -> bool:
+    """Whether a subject's own setting is asked for, and it has none."""
+    if call.scope is None:
+        return False
+    call.rights.check_read(state, call.scope)
+    return call.scope not in settings and not call.flag("defaultToGlobal")
+
+
+async def get_config(call: Call) -> object:
+    def query(state: State) -> object:
+        if _lacks_own(call, state, state.configs):
+            raise RegistryError(
+                Code.NO_SUBJECT_LEVEL,
+                f"Subject '{call.scope}' does not have subject-level compatibility configured.",
+            )
+        level = call.registry.policy.level_of(state, call.scope)
+        return {"compatibilityLevel": level} | state.config(call.scope)
+
+    return await call.registry.read(query)
+
+
+async def update_config(call: Call) -> object:
+    call.rights.check(Operation.ALTER_CONFIGS, call.scope)
+    document = call.document()
+    if unsupported := [name for name in _UNSUPPORTED if document.get(name)]:
+        raise RegistryError(
+            Code.NOT_PERMITTED, f"This registry does not support {unsupported[0]}: leave it out."
+        )
+    given: dict[str, Any] = {}
+    if isinstance(document.get("normalize"), bool):
+        given["normalize"] = document["normalize"]
+    if "compatibility" in document or not given:
+        given["compatibilityLevel"] = _one_of(
+            document.get("compatibility"), LEVELS, Code.INVALID_LEVEL, "compatibility level"
+        )
+    await call.registry.change(lambda state: decisions.update_config(state, call.scope, given))
+    return {name.removesuffix("Level"): value for name, value in given.items()}
+
+
+async def delete_config(call: Call) -> object:
+    call.rights.check(Operation.ALTER_CONFIGS, call.scope)
+    return await call.registry.change(
+        lambda state: decisions.delete_config(state, call.scope, call.registry.policy)
+    )
+
+
+async def get_mode(call: Call) -> object:
+    def query(state: State) -> object:
+        if _lacks_own(call, state, state.modes):
+            raise RegistryError(
+                Code.NO_SUBJECT_MODE,
+                f"Subject '{call.scope}' does not have subject-level mode configured.",
+            )
+        return {"mode": state.mode(call.scope)}
+
+    return await call.registry.read(query)
+
+
+async def set_mode(call: Call) -> object:
+    # Even for one subject: an import chooses ids, which all subjects share.
+    call.rights.check(Operation.ALTER_CONFIGS, None)
+    mode = _one_of(call.document().get("mode"), MODES, Code.INVALID_MODE, "mode")
+    await call.registry.change(
+        lambda state: decisions.set_mode(state, call.scope, mode, force=call.flag("force"))
+    )
+    return {"mode": mode}
+
+
+async def delete_mode(call: Call) -> object:
+    call.rights.check(Operation.ALTER_CONFIGS, None)
+    before = await call.registry.change(lambda state: decisions.delete_mode(state, call.scope))
+    return {"mode": before}
+
+
+ROUTES: Routes = {
+    "GET /config": get_config,
+    "PUT /config": update_config,
+    "DELETE /config": delete_config,
+    "GET /config/{subject}": get_config,
+    "PUT /config/{subject}": update_config,
+    "DELETE /config/{subject}": delete_config,
+    "GET /mode": get_mode,
+    "PUT /mode": set_mode,
+    "DELETE /mode": delete_mode,
+    "GET /mode/{subject}": get_mode,
+    "PUT /mode/{subject}": set_mode,
+    "DELETE /mode/{subject}": delete_mode,
+}

@@ -1,0 +1,128 @@
+"""Carries out requests: reads from the store, has schemas examined, and stores decisions."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from contextlib import suppress
+from functools import partial
+from typing import TypeVar
+
+from pegel_tools.addons.registry.core import decisions
+from pegel_tools.addons.registry.core.decisions import (
+    Decision,
+    OutdatedFindingError,
+    Policy,
+    Proposal,
+)
+from pegel_tools.addons.registry.core.errors import Code, RegistryError
+from pegel_tools.addons.registry.core.inquiry import Inquiry, inquire, referenced_by
+from pegel_tools.addons.registry.core.model import PROTOBUF, Schema, Version
+from pegel_tools.addons.registry.core.state import LATEST, State
+from pegel_tools.addons.registry.examiner import Examiner
+from pegel_tools.addons.registry.storage.store import Store
+
+T = TypeVar("T")
+
+# How often a schema is examined while others keep changing its subject.
+_EXAMINATIONS_MAX = 100
+
+
+class Registry:
+    """All calls raise RegistryError to refuse a request."""
+
+    def __init__(self, store: Store, examiner: Examiner, policy: Policy) -> None:
+        self.policy = policy
+        self._store, self._examiner = store, examiner
+
+    @property
+    def state(self) -> State:
+        """As last read: other copies may have changed it since."""
+        return self._store.state
+
+    async def read(self, query: Callable[[State], T]) -> T:
+        """Answer from the newest state, or from the last known one while the cluster is away."""
+        if self._store.is_current and await self._store.catch_up():
+            return query(self.state)
+        return await self.read_known(query)
+
+    async def read_known(self, query: Callable[[State], T]) -> T:
+        """Answer from memory, and catch up only if something is not found there.
+
+        Clients take "not found" as final and skip records for it. So only a copy that has caught up
+        may say that.
+        """
+        try:
+            return query(self.state)
+        except RegistryError as error:
+            if error.code.status != 404:
+                raise
+        if not await self._store.catch_up():
+            raise RegistryError(
+                Code.STORE_FAILED,
+                "The registry cannot reach its cluster to look for this: try again.",
+            )
+        return query(self.state)
+
+    async def change(self, decide: Callable[[State], Decision[T]]) -> T:
+        """Most requests register what is already there. These and refusals write nothing."""
+        if await self._store.catch_up():
+            decision = decide(self.state)
+            if not decision.changes:
+                return decision.result
+        return await self._store.write(decide)
+
+    async def register(self, proposal: Proposal) -> Version:
+        """The schema is examined before the write begins, so that other writes need not wait."""
+        await self._store.catch_up()
+        for _ in range(_EXAMINATIONS_MAX):
+            inquiry = decisions.inquiry_to_register(self.state, proposal, self.policy)
+            finding = await self._examiner.examine(inquiry)
+            with suppress(OutdatedFindingError):
+                return await self.change(
+                    partial(
+                        decisions.register, proposal=proposal, finding=finding, policy=self.policy
+                    )
+                )
+        raise RegistryError(
+            Code.TIMEOUT, f"Subject '{proposal.subject}' keeps being changed by others: try again."
+        )
+
+    async def look_up(self, proposal: Proposal, *, deleted: bool) -> Version:
+        """The newest version of the subject that is this schema."""
+
+        def ask(state: State) -> Inquiry:
+            versions = state.existing_versions(proposal.subject, deleted=deleted)
+            normalize = proposal.normalizes(state)
+            return inquire(state, proposal.schema, normalize=normalize, candidates=versions)
+
+        finding = await self._examiner.examine(await self.read(ask))
+        if finding.same:
+            return finding.same[-1]
+        if not self._store.is_current:
+            raise RegistryError(
+                Code.STORE_FAILED,
+                "The registry cannot reach its cluster to look for this: try again.",
+            )
+        raise RegistryError(Code.SCHEMA_NOT_FOUND, "Schema not found.")
+
+    async def check(self, proposal: Proposal, number: int | None) -> Sequence[str]:
+        """Why the schema may not follow one version, or with None, those that the level names."""
+
+        def ask(state: State) -> Inquiry:
+            earlier = state.versions(proposal.subject)
+            # The first version of a subject is compatible, whichever way clients ask.
+            if number is not None and (earlier or number != LATEST):
+                earlier = [state.version(proposal.subject, number)]
+            level = self.policy.level_of(state, proposal.subject)
+            normalize = proposal.normalizes(state)
+            return inquire(
+                state, proposal.schema, normalize=normalize, earlier=earlier, level=level
+            )
+
+        return (await self._examiner.examine(await self.read(ask))).problems
+
+    async def text_of(self, schema: Schema, form: str) -> str:
+        """``form`` is the parameter ``format`` of a request; only Protobuf has others."""
+        if not form or schema.type != PROTOBUF:
+            return schema.text
+        return await self._examiner.formatted(schema, referenced_by(self.state, [schema]), form)

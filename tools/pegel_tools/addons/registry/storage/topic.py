@@ -1,0 +1,69 @@
+"""Creates the registry's topic, or checks that an existing one is safe for schemas."""
+
+from __future__ import annotations
+
+import logging
+from contextlib import suppress
+
+from pegel import AsyncClient, BrokerError, ErrorCode, TopicExistsError, TopicNotFoundError
+from pegel.admin.types import TopicDescription
+
+_log = logging.getLogger("pegel.registry")
+
+_ATTEMPTS = 20
+_REPLICAS = 3
+# The largest schema has a megabyte, and escaping it for JSON can double that.
+RECORD_BYTES_MAX = 4 * 1024 * 1024
+_CONFIG: dict[str, str | int | bool] = {
+    "cleanup.policy": "compact",
+    "unclean.leader.election.enable": False,
+    "max.message.bytes": RECORD_BYTES_MAX,
+}
+
+
+class UnsafeTopicError(Exception):
+    """The topic would lose schemas, or their order."""
+
+
+async def prepare_topic(client: AsyncClient, name: str) -> float:
+    """Returns for how many seconds compaction keeps the topic's tombstones.
+
+    Raises:
+        UnsafeTopicError, PegelError.
+    """
+    topic = await _describe_or_create(client, name)
+    if len(topic.partitions) != 1:
+        raise UnsafeTopicError(
+            f"the topic {name} has {len(topic.partitions)} partitions, but schemas need one order: "
+            "name another topic with --topic"
+        )
+    config = {each.name: each.value for each in await client.admin.describe_config("topic", name)}
+    if config["cleanup.policy"] != "compact":
+        raise UnsafeTopicError(
+            f"the topic {name} has cleanup.policy={config['cleanup.policy']}, so retention would "
+            f"delete schemas: `pegel topics alter {name} --set cleanup.policy=compact`"
+        )
+    return int(config["delete.retention.ms"] or 0) / 1000
+
+
+async def _describe_or_create(client: AsyncClient, name: str) -> TopicDescription:
+    # Brokers of Apache Kafka learn of a new topic a moment after it was created.
+    for _ in range(_ATTEMPTS):
+        try:
+            return await client.admin.describe_topic(name)
+        except TopicNotFoundError:
+            with suppress(TopicExistsError):
+                await _create(client, name)
+    return await client.admin.describe_topic(name)
+
+
+async def _create(client: AsyncClient, name: str) -> None:
+    try:
+        config = _CONFIG | {"min.insync.replicas": _REPLICAS - 1}
+        await client.create_topic(name, partitions=1, replication=_REPLICAS, config=config)
+    except BrokerError as error:
+        if error.code != ErrorCode.INVALID_REPLICATION_FACTOR:
+            raise
+        # The brokers' default tells a small cluster from a large one that has not fully started.
+        await client.create_topic(name, partitions=1, config=_CONFIG)
+        _log.info("there are fewer than %d brokers, so %s has fewer replicas", _REPLICAS, name)
