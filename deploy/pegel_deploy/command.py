@@ -189,7 +189,7 @@ def container(mounted: Path) -> None:
 
     from pegel.runtime.log_events import set_up_logging
     from pegel_broker.config.properties_file import PropertiesError
-    from pegel_broker.config.server_properties import node_config
+    from pegel_broker.node.configuration import checked_config
     from pegel_broker.node.run import run_node
     from pegel_deploy.container import prepare
 
@@ -202,7 +202,7 @@ def container(mounted: Path) -> None:
                 file, "".join(f"{user}:{secret}\n" for user, secret in found.users.items()), SECRET
             )
             found.settings["sasl.bootstrap.users.file"] = str(file)
-        config = node_config(found.settings)
+        config = checked_config(found.settings)
     except (OSError, PropertiesError, NodeConfigError) as error:
         raise click.ClickException(str(error)) from None
     level = os.environ.get("KAFKA_LOG4J_ROOT_LOGLEVEL", "INFO").upper()

@@ -13,7 +13,7 @@ from types import MappingProxyType
 
 from pegel.runtime.parsing.addresses import write_address
 from pegel.runtime.version import current_version
-from pegel_broker.config.node_config import KEYS_URL, REGISTRY_URL, NodeConfig
+from pegel_broker.config.node_config import KEYS_URL, NodeConfig
 from pegel_controller.config.broker_keys import STANDARD_AUTHORIZER
 from pegel_controller.control.topics import MIN_ISR
 from pegel_deploy.settings import SHARED_FILE, PlanError, Sections, parsed, write_sections
@@ -36,7 +36,7 @@ ADMIN, PROMETHEUS = "admin", "prometheus"
 BOTH, OBSERVER = "broker,controller", "broker"
 VOTERS_TO_LOSE_ONE, VOTERS_MAX = 3, 5
 # The optional packages that a setting needs.
-_EXTRAS = {KEYS_URL: "oauth", REGISTRY_URL: "schemas"}
+_EXTRAS = {KEYS_URL: "oauth", "schema.registry.url": "schemas"}
 
 
 @dataclass(frozen=True, slots=True)

@@ -12,7 +12,7 @@ from collections.abc import Collection, Iterator, Mapping
 
 from pegel_broker.config import properties_file
 from pegel_broker.config.node_config import NodeConfig, NodeConfigError
-from pegel_broker.config.server_properties import node_config
+from pegel_broker.node.configuration import checked_config
 from pegel_controller.config.kinds import LONG_MAX
 
 SHARED_FILE = "cluster.properties"
@@ -110,7 +110,7 @@ def _checksum(settings: Mapping[str, str]) -> int:
 def checked(name: str, settings: Mapping[str, str]) -> NodeConfig:
     """Reads the settings as a node does when it starts. Raises PlanError with all problems."""
     try:
-        return node_config(settings)
+        return checked_config(settings)
     except NodeConfigError as error:
         raise PlanError("\n".join(f"{name}: {problem}" for problem in error.problems)) from None
 

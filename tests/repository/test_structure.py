@@ -67,9 +67,7 @@ NOT_YET_SEPARATED = {
     "tools/pegel_tools/exporter/collect.py",
     "tools/pegel_tools/health/diagnosis.py",
     # Servers:
-    "broker/pegel_broker/config/node_config.py",
     "broker/pegel_broker/handlers/context.py",
-    "broker/pegel_broker/monitoring/http/access.py",
 }
 DEPENDENCIES = {
     "aiokafka",

@@ -8,7 +8,6 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from importlib.util import find_spec
 
-from pegel.addons.schemas.registry import Registry, without_login
 from pegel.runtime.clock import CLOCK_DRIFT
 from pegel.runtime.parsing import addresses
 from pegel.runtime.parsing.addresses import write_address
@@ -38,7 +37,6 @@ PROTOCOLS = (OPEN_PROTOCOL, SASL_PROTOCOL, *ENCRYPTED_PROTOCOLS)
 ALL_MECHANISMS = ("SCRAM-SHA-256", "SCRAM-SHA-512", "PLAIN")
 # The prefix for configs of the controller listener, whatever its name is.
 CONTROLLER_PREFIX = "controller"
-REGISTRY_URL, REGISTRY_USER = "schema.registry.url", "schema.registry.basic.auth.user.info"
 KEYS_URL = "sasl.oauthbearer.jwks.endpoint.url"
 LOOPBACK_HOSTS = frozenset({"127.0.0.1", "localhost", "::1"})
 
@@ -332,7 +330,6 @@ def setting_problems(settings: Mapping[str, str]) -> list[str]:
         *_login_problems(good),
         *_authentication_problems(good),
         *_token_problems(good),
-        *_registry_problems(good),
     ]
 
 
@@ -392,20 +389,6 @@ def _token_problems(settings: Mapping[str, str]) -> Iterator[str]:
             yield f"{name}: {problem}"
     if places and (find_spec("jwt") is None or find_spec("cryptography") is None):
         yield f"{KEYS_URL}: checking tokens needs two more packages: pip install 'pegel[oauth]'"
-
-
-def _registry_problems(settings: Mapping[str, str]) -> Iterator[str]:
-    url, user = (str(_value(settings, key) or "") for key in (REGISTRY_URL, REGISTRY_USER))
-    if not url:
-        if user:
-            yield f"{REGISTRY_USER} is set, but no schema registry: set {REGISTRY_URL}"
-        return
-    try:
-        if without_login(url)[1]:
-            yield f"{REGISTRY_URL} is visible to everybody: put the password into {REGISTRY_USER}"
-        Registry(url, user)
-    except ValueError as error:
-        yield f"{REGISTRY_URL}: {error}"
 
 
 def _unknown(name: str) -> str:

@@ -5,7 +5,7 @@ An add-on imports whatever it needs of the core. The core knows it only as an ``
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from types import ModuleType
 from typing import Protocol
@@ -14,6 +14,7 @@ from pegel.metrics.site import Site
 from pegel.runtime import World
 from pegel_broker.config.node_config import NodeConfig
 from pegel_broker.coordinator.manager import GroupKind
+from pegel_broker.extension.cluster_page import ClusterContext, ClusterPage
 from pegel_broker.handlers.context import Broker
 from pegel_broker.handlers.services import BrokerService
 from pegel_broker.monitoring.metrics.collector import Readings
@@ -60,6 +61,9 @@ class AddOn:
         api: creates routes for programs, which check rights themselves. Likewise.
         readings: the current values of the add-on's metrics. Runs beside the event loop, under the
             rules of ``monitoring/metrics/collector.py``.
+        setting_problems: checks the add-on's settings before a node starts, and returns a line for
+            each problem. The settings are declared in the core's tables.
+        cluster_page: creates the page of ``pegel up``. Only one add-on can have it.
     """
 
     handlers: Sequence[ModuleType] = ()
@@ -69,3 +73,5 @@ class AddOn:
     page: Callable[[SiteContext], AddOnSite] | None = None
     api: Callable[[SiteContext], AddOnSite] | None = None
     readings: Readings | None = None
+    setting_problems: Callable[[Mapping[str, str]], Iterable[str]] | None = None
+    cluster_page: Callable[[ClusterContext], ClusterPage] | None = None

@@ -1,12 +1,20 @@
-"""Commands from the page's process to ``pegel up``: one line of JSON for each, and one as reply."""
+"""The interface between ``pegel up`` and a page on which its nodes can be broken.
+
+The page runs in a process of its own, and sends each command as one line of JSON.
+"""
 
 from __future__ import annotations
 
+from collections.abc import Callable
+from dataclasses import dataclass
 from enum import StrEnum
-from typing import TypedDict
+from pathlib import Path
+from typing import Protocol, TypedDict
+
+from pegel_broker.config.node_config import NodeConfig
 
 
-class Act(StrEnum):
+class NodeAction(StrEnum):
     TELL = "tell"  # only returns the state of the nodes
     KILL = "kill"
     PAUSE = "pause"
@@ -16,13 +24,61 @@ class Act(StrEnum):
     JOIN = "join"
 
 
-class Order(TypedDict):
-    act: str
+class NodeCommand(TypedDict):
+    act: str  # a ``NodeAction``
     node: int
 
 
-class Reply(TypedDict):
+class CommandResult(TypedDict):
     """``nodes``: by id, running, paused, cut or dead. ``error`` is "" after success."""
 
     error: str
     nodes: dict[str, str]
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ClusterContext:
+    """What the page is built from.
+
+    Attributes:
+        port: where the page should listen, if that port is free.
+        config: that of any node, for values that are the same on all.
+        login: a user and the file with its password, if clients must authenticate.
+        carry_out: runs a command in the process of ``pegel up``.
+        after_fork: must be called first in a process that the page forks.
+    """
+
+    port: int
+    bootstrap: str
+    config: NodeConfig
+    login: tuple[str, Path] | None
+    carry_out: Callable[[NodeCommand], CommandResult]
+    after_fork: Callable[[], None]
+
+
+class ClusterPage(Protocol):
+    """The part of the page that lives in the process of ``pegel up``, in its ``select`` loop."""
+
+    @property
+    def address(self) -> str: ...
+
+    @property
+    def is_open(self) -> bool:
+        """Whether the page is running, so that nodes can be restarted on it."""
+        ...
+
+    def files(self) -> list[int]:
+        """The file descriptors for which ``on_readable`` is to be called."""
+        ...
+
+    def on_readable(self) -> None: ...
+
+    def reap(self) -> None:
+        """Collect processes that have exited, without waiting for any."""
+        ...
+
+    def close_in_child(self) -> None:
+        """Called in a node's process, which has inherited copies of the files."""
+        ...
+
+    def close(self) -> None: ...

@@ -78,7 +78,7 @@ def add(
     from pegel.runtime.log_events import set_up_logging
     from pegel_broker.config import properties_file
     from pegel_broker.config.node_config import NodeConfigError
-    from pegel_broker.config.server_properties import node_config
+    from pegel_broker.node.configuration import checked_config
     from pegel_broker.node.run import run_node
     from pegel_broker.node.server_command import node_line
 
@@ -91,7 +91,7 @@ def add(
     joins = roles != OBSERVER
     text = layout.properties(directory, node_id, extra, joins=joins)
     try:
-        config = node_config(properties_file.parse(text))
+        config = checked_config(properties_file.parse(text))
     except NodeConfigError as error:
         raise click.UsageError(str(error)) from None
     home = directory / f"node-{node_id}"

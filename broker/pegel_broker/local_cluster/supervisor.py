@@ -7,7 +7,6 @@ import os
 import select
 import shlex
 import signal
-import socket
 import sys
 import time
 from collections.abc import Collection, Mapping
@@ -20,8 +19,13 @@ import click
 from pegel.runtime.disk import Lock
 from pegel.runtime.free_ports import Ports
 from pegel.runtime.plurals import span
-from pegel_broker.addons.page.faults.host import PageHost
-from pegel_broker.extension.cluster_page import Act, Order, Reply
+from pegel_broker.extension.cluster_page import (
+    ClusterContext,
+    ClusterPage,
+    CommandResult,
+    NodeAction,
+    NodeCommand,
+)
 from pegel_broker.local_cluster import ready_message
 from pegel_broker.local_cluster.directory_lock import (
     NODE_LOCK,
@@ -58,11 +62,11 @@ SAME_SIGNAL = 0.5
 
 # The signal for each command, and the resulting state of the node.
 _SIGNALS = {
-    Act.KILL: (signal.SIGKILL, "dead"),
-    Act.PAUSE: (signal.SIGSTOP, "paused"),
-    Act.RESUME: (signal.SIGCONT, "running"),
-    Act.CUT: (CUT, "cut"),
-    Act.JOIN: (JOIN, "running"),
+    NodeAction.KILL: (signal.SIGKILL, "dead"),
+    NodeAction.PAUSE: (signal.SIGSTOP, "paused"),
+    NodeAction.RESUME: (signal.SIGCONT, "running"),
+    NodeAction.CUT: (CUT, "cut"),
+    NodeAction.JOIN: (JOIN, "running"),
 }
 
 
@@ -100,7 +104,7 @@ class Supervisor:
         self._progress_at = 0.0  # when a node last reported progress, in monotonic seconds
         self._children: dict[int, Child] = {}
         self._configs: dict[int, NodeConfig] = {}
-        self._page: PageHost | None = None
+        self._page: ClusterPage | None = None
         # If set, the cluster stops when this file ends.
         self.input: int | None = None
         self.is_breakable = False  # tests can inject faults
@@ -270,7 +274,7 @@ class Supervisor:
         for number in readable:
             if number in wanted:
                 assert self._page is not None
-                self._page.on_readable(self._be_page)
+                self._page.on_readable()
                 continue
             if number == self.input:
                 if not os.read(number, 4096):
@@ -302,12 +306,25 @@ class Supervisor:
     def _open_page(self, layout: Layout) -> str:
         """Start the page; returns its address, which also accepts TLS if there are certificates.
 
-        "" if clients authenticate only by certificate, since this page does not support that.
+        "" without the add-on, and if clients authenticate only by certificate, which the page does
+        not support.
         """
-        if self._config.tells_users_apart and not (self._directory / USERS_FILE).exists():
+        from pegel_broker.node.installed import ADDONS
+
+        new_page = next((addon.cluster_page for addon in ADDONS if addon.cluster_page), None)
+        logs_in = (self._directory / USERS_FILE).exists()
+        if new_page is None or (self._config.tells_users_apart and not logs_in):
             return ""
-        self._bootstrap = layout.bootstrap
-        self._page = PageHost(layout.page, self._obey)
+        self._page = new_page(
+            ClusterContext(
+                port=layout.page,
+                bootstrap=layout.bootstrap,
+                config=self._config,
+                login=(ADMIN, self._directory / PASSWORD_FILE) if logs_in else None,
+                carry_out=self._carry_out,
+                after_fork=self._prepare_page_process,
+            )
+        )
         if not self._page.address.endswith(f":{layout.page}"):
             self._say(
                 f"port {layout.page} is in use, so the live page has another one this time; "
@@ -320,31 +337,26 @@ class Supervisor:
         """The configuration of one node, for values that are the same on all."""
         return next(iter(self._configs.values()))
 
-    def _be_page(self, listening: socket.socket, orders: socket.socket) -> None:
-        """Runs in the page's process."""
+    def _prepare_page_process(self) -> None:
+        """Runs in the page's process: closes what it has inherited, and opens its log."""
         from pegel.runtime.log_events import set_up_logging
-        from pegel_broker.addons.page.faults.owner import Owner
-        from pegel_broker.addons.page.faults.process import run_page
 
         for number in self._lifeline:
             os.close(number)
         self._claimed.close()
         self._ports.close()
         set_up_logging(self._log_level, str(self._directory / "page.log"), self._log_format)
-        logs_in = (self._directory / USERS_FILE).exists()
-        owner = Owner(ADMIN, self._directory / PASSWORD_FILE) if logs_in else None
-        run_page(self._bootstrap, self._config, owner, listening, orders)
 
-    def _obey(self, order: Order) -> Reply:
+    def _carry_out(self, order: NodeCommand) -> CommandResult:
         error = ""
         self._look_for_successors()
         child = self._children.get(order["node"])
-        if order["act"] != Act.TELL:
+        if order["act"] != NodeAction.TELL:
             if child is None:
                 error = f"there is no node {order['node']}"
             else:
                 error = self._do(order["act"], child)
-        return Reply(
+        return CommandResult(
             error=error,
             nodes={str(c.node_id): c.state if c.runs else "dead" for c in self._children.values()},
         )
@@ -370,7 +382,7 @@ class Supervisor:
         """Carry out a command; returns why it failed, or ""."""
         by_itself = child.successor > 0 and holder(self._lock_of(child.node_id)) is not None
         runs = child.runs and (not child.successor or by_itself)
-        if act == Act.START:
+        if act == NodeAction.START:
             if runs or by_itself:
                 return f"node {child.node_id} is already running"
             if self._was_removed(child.node_id):
@@ -382,7 +394,7 @@ class Supervisor:
             return ""
         if not runs:
             return f"node {child.node_id} is not running"
-        if act in {Act.CUT, Act.JOIN}:
+        if act in {NodeAction.CUT, NodeAction.JOIN}:
             if child.successor:  # that signal would terminate it
                 return (
                     f"node {child.node_id} was started by `pegel server`, so it cannot be cut off: "
@@ -390,13 +402,13 @@ class Supervisor:
                 )
             if not IS_POSSIBLE:
                 return "nodes can be cut off on Linux only"
-        number, state = _SIGNALS[Act(act)]
+        number, state = _SIGNALS[NodeAction(act)]
         try:
             os.kill(child.successor or child.pid, number)
         except OSError as error:  # it has just exited, or belongs to another user
             return f"node {child.node_id}: {error.strerror}"
         child.state = state
-        child.killed_on_page = act == Act.KILL
+        child.killed_on_page = act == NodeAction.KILL
         return ""
 
     def _reap(self) -> None:

@@ -27,7 +27,7 @@ from pegel_broker.node.server_command import (
     log_level_option,
     until_eof_option,
 )
-from pegel_tools.addons.schemas.option import chosen_registry, schema_registry_option
+from pegel_tools.addons.schemas.option import schema_registry_option
 from pegel_tools.cli.value_types import Directory
 
 
@@ -124,12 +124,12 @@ def up(
     rights: bool | None,
     tls: bool,
     settings: tuple[str, ...],
-    schema_registry: str | None,
     log_level: str,
     log_format: str,
     as_json: bool,
     until_eof: bool,
     breakable: bool,
+    schema_registry: str | None = None,
 ) -> None:
     """Start a cluster of real processes on this machine and run it until Ctrl-C or SIGTERM.
 
@@ -138,15 +138,13 @@ def up(
 
         pegel server --config DATA_DIR/node-N/server.properties
     """
+    from pegel_broker.addons.page.registry_settings import with_registry
     from pegel_broker.config import properties_file
-    from pegel_broker.config.node_config import REGISTRY_URL, REGISTRY_USER, NodeConfigError
-    from pegel_broker.config.server_properties import node_config
+    from pegel_broker.config.node_config import NodeConfigError
+    from pegel_broker.node.configuration import checked_config
     from pegel_broker.node.run import run_node  # noqa: F401 (imported once, before the forks)
 
-    if schema_registry:
-        url, login = chosen_registry(schema_registry)
-        settings = (f"{REGISTRY_URL}={url}", *settings)
-        settings += (f"{REGISTRY_USER}={login}",) if login else ()
+    settings = with_registry(settings, schema_registry)
     directory = Path(data_dir).absolute()
     made = not directory.exists()
     directory.mkdir(parents=True, exist_ok=True)
@@ -180,7 +178,7 @@ def up(
                 text,
                 mode=0o600 if secrets_in(found) else 0o644,
             )
-            configs[node_id] = node_config(found)
+            configs[node_id] = checked_config(found)
             if node_id == min(layout.nodes):
                 _tell_dropped(before, found)
         if layout.replicas != layout.usual_replicas:

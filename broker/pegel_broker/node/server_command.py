@@ -218,9 +218,9 @@ def read_config(
     from pegel.runtime.disk import RealDisk
     from pegel_broker.config import properties_file
     from pegel_broker.config.node_config import NodeConfigError
-    from pegel_broker.config.server_properties import node_config
     from pegel_broker.membership.known_controllers import with_own_address
     from pegel_broker.membership.local_nodes import as_still_known, what_then
+    from pegel_broker.node.configuration import checked_config
 
     try:
         values = {}
@@ -244,7 +244,7 @@ def read_config(
             "controller_listen": "controller.listener",
         }
         values |= {names[k]: str(v) for k, v in options.items() if v is not None}
-        return node_config(with_own_address(RealDisk(), values))
+        return checked_config(with_own_address(RealDisk(), values))
     except FileNotFoundError:
         raise click.UsageError(
             f"--config: {config_file} does not exist{what_then(config_file)}"

@@ -22,7 +22,7 @@ from pegel.security.credentials import Scram256
 from pegel_broker.addons.page.faults.owner import Owner
 from pegel_broker.addons.page.faults.story import tell_story
 from pegel_broker.config.node_config import NodeConfig
-from pegel_broker.extension.cluster_page import Act, Order
+from pegel_broker.extension.cluster_page import NodeAction, NodeCommand
 from pegel_broker.local_cluster.supervisor import Child, Supervisor
 from pegel_broker.membership.removed_brokers_file import LastKnown, write_departures
 from pegel_broker.node.isolation import IS_POSSIBLE, SeverableNetwork
@@ -157,10 +157,10 @@ _BUSY_PAGE = """
 import signal, socket
 from pegel_broker.addons.page.faults.host import PageHost
 
-host = PageHost(0, lambda order: None)
+host = PageHost(0, lambda order: None, lambda listening, orders: signal.pause())
 address, _, port = host.address.partition(":")
 browser = socket.create_connection((address, int(port)))
-host.on_readable(lambda listening, orders: signal.pause())
+host.on_readable()
 host.close()
 """
 
@@ -187,10 +187,10 @@ def test_a_killed_process_that_does_not_exit_delays_nothing(
     up._directory, up._page, up._stopping, up._log_format = tmp_path, None, False, "text"
     up._configs = {1: NodeConfig(1, "", {1: ("127.0.0.1", 1)})}
     up._children = {1: Child(1, 4711, -1)}
-    for act in (Act.KILL, Act.START, Act.TELL):
-        assert up._obey(Order(act=act, node=1)) == {"error": "", "nodes": {"1": "dead"}}
+    for act in (NodeAction.KILL, NodeAction.START, NodeAction.TELL):
+        assert up._carry_out(NodeCommand(act=act, node=1)) == {"error": "", "nodes": {"1": "dead"}}
         up._reap()
-    assert "is not running" in up._obey(Order(act=Act.PAUSE, node=1))["error"]
+    assert "is not running" in up._carry_out(NodeCommand(act=NodeAction.PAUSE, node=1))["error"]
     assert not started
     ended.append(4711)
     up._reap()
@@ -198,4 +198,6 @@ def test_a_killed_process_that_does_not_exit_delays_nothing(
 
     (tmp_path / "node-2").mkdir()
     write_departures(RealDisk(), str(tmp_path / "node-2"), {1: LastKnown(9, gone=True)})
-    assert "broker 1 was removed" in up._obey(Order(act=Act.START, node=1))["error"]
+    assert (
+        "broker 1 was removed" in up._carry_out(NodeCommand(act=NodeAction.START, node=1))["error"]
+    )

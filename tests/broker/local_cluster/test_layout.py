@@ -106,9 +106,10 @@ def test_the_live_page_port_never_exceeds_the_highest_port(tmp_path: Path) -> No
 
 
 def test_a_live_page_whose_port_is_in_use_moves_and_says_so(
-    taken: int, capsys: pytest.CaptureFixture[str]
+    taken: int, capsys: pytest.CaptureFixture[str], tmp_path: Path
 ) -> None:
     up = object.__new__(Supervisor)
+    up._directory = tmp_path
     up._configs = {1: cast(NodeConfig, SimpleNamespace(tells_users_apart=False))}
     address = up._open_page(Layout("c", {1: NodePlace((1, 2, 3))}, page=taken))
     assert up._page is not None

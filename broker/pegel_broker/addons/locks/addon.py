@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from functools import lru_cache, partial
 
+from pegel_broker.addons.locks.etcd.access import state_refusal
 from pegel_broker.addons.locks.etcd.gateway import EtcdGateway
 from pegel_broker.addons.locks.handlers import shared_state, state_sessions, state_watch
 from pegel_broker.extension.addon import AddOn, SiteContext
-from pegel_broker.monitoring.http.access import state_refusal
 
 
 def _new_gateway(node: SiteContext) -> EtcdGateway:

@@ -1,8 +1,10 @@
-"""The live page, as a node sees it: routes for browsers on its HTTP listener."""
+"""The live page: routes for browsers on each node, and a process beside the nodes of `pegel up`."""
 
 from __future__ import annotations
 
+from pegel_broker.addons.page.faults.host import new_cluster_page
+from pegel_broker.addons.page.registry_settings import registry_problems
 from pegel_broker.addons.page.routes import new_page
 from pegel_broker.extension.addon import AddOn
 
-PAGE = AddOn(page=new_page)
+PAGE = AddOn(page=new_page, cluster_page=new_cluster_page, setting_problems=registry_problems)

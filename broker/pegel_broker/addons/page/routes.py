@@ -11,24 +11,21 @@ from pegel.addons.schemas.registry import Registry
 from pegel.client import AsyncClient
 from pegel.config import ClientOptions
 from pegel.errors import PegelError
+from pegel.metrics.access import Access
 from pegel.metrics.listener import ListenerCounters
 from pegel.runtime import Clock
 from pegel.runtime.parsing.addresses import write_address
 from pegel.runtime.version import current_version
 from pegel.security.credentials import Credentials
+from pegel_broker.addons.page.registry_settings import REGISTRY_URL, REGISTRY_USER
 from pegel_broker.addons.page.viewers import ViewersClients
-from pegel_broker.config.node_config import (
-    REGISTRY_URL,
-    REGISTRY_USER,
-    NodeConfig,
-)
+from pegel_broker.config.node_config import NodeConfig
 from pegel_broker.extension.addon import SiteContext
 from pegel_broker.monitoring.http.access import access_of, may_show_groups
 from pegel_broker.monitoring.metrics.components import NodeComponents
 from pegel_broker.security.sasl.sasl import BrokerCredentials
 from pegel_controller.metadata import MetadataImage
 from pegel_tools.addons.page.answers import answers
-from pegel_tools.addons.page.guard import Access
 from pegel_tools.addons.page.live import Live
 from pegel_tools.addons.page.site import PageSite
 

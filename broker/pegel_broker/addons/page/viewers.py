@@ -13,6 +13,7 @@ from collections.abc import Callable
 from contextlib import AbstractAsyncContextManager
 
 from pegel.client import AsyncClient
+from pegel.metrics.access import Access
 from pegel.metrics.site import SiteRequest
 from pegel.security.credentials import (
     Credentials,
@@ -21,8 +22,7 @@ from pegel.security.credentials import (
     Scram512,
 )
 from pegel_broker.config.node_config import NodeConfig
-from pegel_broker.monitoring.http.access import asks_who
-from pegel_tools.addons.page.guard import Access
+from pegel_broker.monitoring.http.access import identifies_clients
 from pegel_tools.addons.page.shared_client import NotAllowedError, SharedClient
 
 USERS_MAX = 16
@@ -62,10 +62,10 @@ class ViewersClients:
     ) -> AbstractAsyncContextManager[AsyncClient]:
         if access is Access.LOOK:
             return self._own.client(asked, access)
-        shown = asked.headers.get("authorization", "") if asks_who(self._config) else ""
+        shown = asked.headers.get("authorization", "") if identifies_clients(self._config) else ""
         desk = self._users.pop(shown, None)
         if desk is None:
-            credentials = self._credentials(shown) if asks_who(self._config) else None
+            credentials = self._credentials(shown) if identifies_clients(self._config) else None
             desk = SharedClient(lambda: self._open_client(credentials))
         self._users[shown] = desk
         return desk.client(asked, access)

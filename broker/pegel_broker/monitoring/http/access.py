@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
+from pegel.metrics.access import Access
 from pegel_broker.config.node_config import LOOPBACK_HOSTS, NodeConfig
-from pegel_tools.addons.page.guard import Access
 
 _OPEN = {
     Access.NONE: "see the state of the cluster",
@@ -14,7 +14,7 @@ _OPEN = {
 
 
 def access_of(config: NodeConfig) -> Access:
-    """What the live page may be used for."""
+    """What the HTTP pages may be used for, according to ``page.access``."""
     value = str(config.value_at_start("page.access"))
     if value != "auto":
         return Access[value.upper()]
@@ -22,37 +22,27 @@ def access_of(config: NodeConfig) -> Access:
     return Access.CHANGE if local else Access.LOOK
 
 
-def asks_who(config: NodeConfig) -> bool:
+def identifies_clients(config: NodeConfig) -> bool:
     """Whether brokers distinguish clients, by SASL or by certificate."""
     return config.tells_users_apart or bool(config.value_at_start("authorizer.class.name"))
 
 
-def _access_of_strangers(config: NodeConfig) -> Access:
-    """If clients have to say who they are, visitors who do not only see the cluster's state."""
+def anonymous_access(config: NodeConfig) -> Access:
+    """What visitors may do without authenticating.
+
+    If the brokers identify their clients, that is at most a look at the state of the cluster.
+    """
     access = access_of(config)
-    return min(access, Access.LOOK) if asks_who(config) else access
+    return min(access, Access.LOOK) if identifies_clients(config) else access
 
 
 def may_show_groups(config: NodeConfig) -> bool:
     """Whether visitors may see the consumer groups and their lag."""
     authenticates = bool(config.value_at_start("http.authentication"))
-    access = access_of(config) if authenticates else _access_of_strangers(config)
+    access = access_of(config) if authenticates else anonymous_access(config)
     return access >= Access.READ
-
-
-def state_refusal(config: NodeConfig, user: str | None, changes: bool) -> str:
-    """Why a program may not use locks and shared state over HTTP; "" if its rights decide."""
-    needed = Access.CHANGE if changes else Access.READ
-    if user is not None or _access_of_strangers(config) >= needed:
-        return ""
-    if asks_who(config):
-        return "this cluster asks who reads and writes: set http.authentication, and log in"
-    return (
-        f"page.access does not allow this to everybody: set it to {needed.name.lower()}, or set "
-        "http.authentication"
-    )
 
 
 def open_to_all(config: NodeConfig) -> str:
     """What everybody can do who reaches the pages of a node without ``http.authentication``."""
-    return f"whoever reaches it can {_OPEN[_access_of_strangers(config)]} (page.access)"
+    return f"whoever reaches it can {_OPEN[anonymous_access(config)]} (page.access)"

@@ -17,11 +17,11 @@ from dev.support.disk_queue import LoopDiskQueues
 from dev.support.node import NodeUnderTest, produce, records, run
 from dev.support.schema_registry import schema_registry
 from pegel import AsyncClient, Plain
+from pegel.metrics.access import Access
 from pegel.runtime.clock import RealClock
 from pegel.runtime.network import RealNetwork
 from pegel_broker.config.node_config import ListenerConfig
 from pegel_controller.config.broker_keys import STANDARD_AUTHORIZER
-from pegel_tools.addons.page.guard import Access
 from pegel_tools.addons.page.serve import new_page_server
 from tests.broker.handlers.test_fenced_topics import enter
 from tests.broker.monitoring.http.test_page import OWN, ask

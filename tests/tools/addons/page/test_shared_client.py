@@ -6,9 +6,9 @@ import asyncio
 from typing import cast
 
 from pegel.client import AsyncClient
+from pegel.metrics.access import Access
 from pegel.metrics.http_types import HttpRequest
 from pegel.metrics.site import SiteRequest
-from pegel_tools.addons.page.guard import Access
 from pegel_tools.addons.page.shared_client import SharedClient
 
 

@@ -15,6 +15,7 @@ from pegel.admin.types import ConfigResourceType, ConfigSource
 from pegel.client import AsyncClient
 from pegel.cluster.list_offsets import EARLIEST, LATEST
 from pegel.errors import GroupNotFoundError, PegelError
+from pegel.metrics.access import Access
 from pegel.metrics.http_types import Page
 from pegel.protocol.shared_state import ELECTIONS
 from pegel.types import TopicPartition
@@ -24,7 +25,6 @@ from pegel_tools.addons.page.arguments import INT_MAX, ArgumentError, Arguments
 from pegel_tools.addons.page.browse import ask_to_read, newest_first, onwards, read_window
 from pegel_tools.addons.page.contents import DecodedRecord, document, parts_of
 from pegel_tools.addons.page.group_topics import all_partitions, whole_lag
-from pegel_tools.addons.page.guard import Access
 from pegel_tools.addons.page.search import search
 from pegel_tools.addons.page.search_filter import SearchFilter
 from pegel_tools.addons.queues.explain import progress_document

@@ -53,10 +53,10 @@ def page(
     may_move = source is ParameterSource.DEFAULT
 
     async def work() -> None:
+        from pegel.metrics.access import Access
         from pegel.runtime.clock import RealClock
         from pegel.runtime.disk import ThreadDiskQueue
         from pegel.runtime.network import RealNetwork
-        from pegel_tools.addons.page.guard import Access
         from pegel_tools.addons.page.serve import new_page_server
 
         async with connect(bootstrap, timeout) as client:  # report errors immediately

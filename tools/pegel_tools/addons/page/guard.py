@@ -9,21 +9,11 @@ permission.
 from __future__ import annotations
 
 from collections.abc import Collection, Mapping
-from enum import IntEnum
 from ipaddress import ip_address
 from urllib.parse import urlsplit
 
 # Forms, and scripts of other sites, cannot send this header without permission.
 OWN_HEADER = "x-pegel-page"
-
-
-class Access(IntEnum):
-    """What the page may be used for; each level includes the previous ones."""
-
-    NONE = 0
-    LOOK = 1
-    READ = 2
-    CHANGE = 3
 
 
 def refusal(method: str, headers: Mapping[str, str], hosts: Collection[str]) -> str:

@@ -6,10 +6,10 @@ from collections.abc import Callable
 
 from pegel.addons.schemas.reader import Schemas
 from pegel.client import AsyncClient
+from pegel.metrics.access import Access
 from pegel.metrics.http import HttpServer, text_page
 from pegel.runtime import Clock, DiskQueue, Network
 from pegel_tools.addons.page.answers import answers
-from pegel_tools.addons.page.guard import Access
 from pegel_tools.addons.page.live import Live
 from pegel_tools.addons.page.shared_client import SharedClient
 from pegel_tools.addons.page.site import PageSite

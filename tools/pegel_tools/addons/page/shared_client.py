@@ -9,8 +9,8 @@ from typing import Protocol
 
 from pegel.client import AsyncClient
 from pegel.errors import PegelError
+from pegel.metrics.access import Access
 from pegel.metrics.site import SiteRequest
-from pegel_tools.addons.page.guard import Access
 
 _KEPT_SECONDS = 30.0
 # Short, since nobody waits for the results of records in flight any more, and the node wants to

@@ -6,12 +6,13 @@ import json
 from collections.abc import Callable, Collection, Mapping
 
 from pegel.errors import PegelError
+from pegel.metrics.access import Access
 from pegel.metrics.http_types import HttpRequest, Page, json_page
 from pegel.metrics.site import SiteRequest, Stream
 from pegel_tools.addons.page.answers import Answer
 from pegel_tools.addons.page.arguments import ArgumentError, Arguments
 from pegel_tools.addons.page.files import Files
-from pegel_tools.addons.page.guard import Access, refusal
+from pegel_tools.addons.page.guard import refusal
 from pegel_tools.addons.page.live import VIEWERS_MAX, Live
 from pegel_tools.addons.page.shared_client import Clients, NotAllowedError
 

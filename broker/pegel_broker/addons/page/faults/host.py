@@ -15,18 +15,28 @@ from collections.abc import Callable
 
 from pegel.runtime.free_ports import HOST
 from pegel.runtime.parsing.addresses import write_address
-from pegel_broker.extension.cluster_page import Order, Reply
+from pegel_broker.extension.cluster_page import ClusterContext, CommandResult, NodeCommand
 
 # A killed process holds its port until it is gone, and the next start needs that port.
 _PORT_WAIT = 1.0
 
 
 class PageHost:
-    """``obey`` carries out commands of the page's process; the files are for a ``select``."""
+    """A ``ClusterPage`` that starts the page's process when the first browser connects.
 
-    def __init__(self, port: int, obey: Callable[[Order], Reply]) -> None:
+    ``carry_out`` runs the commands of that process. ``serve`` is what runs in it, with the
+    listening socket and the one for commands.
+    """
+
+    def __init__(
+        self,
+        port: int,
+        carry_out: Callable[[NodeCommand], CommandResult],
+        serve: Callable[[socket.socket, socket.socket], None],
+    ) -> None:
         """Listen on ``port`` of this host, or on another one if it is taken."""
-        self._obey = obey
+        self._carry_out = carry_out
+        self._serve = serve
         self._listening = socket.socket()
         self._listening.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
         try:
@@ -50,13 +60,10 @@ class PageHost:
     def files(self) -> list[int]:
         return [self._listening.fileno() if self._orders is None else self._orders.fileno()]
 
-    def on_readable(self, run: Callable[[socket.socket, socket.socket], None]) -> None:
-        """A browser has connected, or the page's process sent a command.
-
-        ``run`` serves the page in that process, with the listening socket and the one for commands.
-        """
+    def on_readable(self) -> None:
+        """A browser has connected, or the page's process sent a command."""
         if self._orders is None:
-            self._start(run)
+            self._start()
             return
         data = self._orders.recv(65_536)
         if not data:  # it has exited; the next browser starts another
@@ -65,9 +72,9 @@ class PageHost:
             return
         *lines, self._received = (self._received + data).split(b"\n")
         for line in lines:
-            self._orders.sendall(json.dumps(self._obey(json.loads(line))).encode() + b"\n")
+            self._orders.sendall(json.dumps(self._carry_out(json.loads(line))).encode() + b"\n")
 
-    def _start(self, run: Callable[[socket.socket, socket.socket], None]) -> None:
+    def _start(self) -> None:
         ours, theirs = socket.socketpair()
         sys.stdout.flush()
         sys.stderr.flush()
@@ -79,7 +86,7 @@ class PageHost:
                 signal.set_wakeup_fd(-1)
                 signal.signal(signal.SIGCHLD, signal.SIG_DFL)
                 os.setpgid(0, 0)  # only the parent gets Ctrl-C
-                run(self._listening, theirs)
+                self._serve(self._listening, theirs)
                 code = 0
             except BaseException:
                 import traceback
@@ -113,3 +120,15 @@ class PageHost:
         while self._pids and time.monotonic() < deadline:
             time.sleep(0.001)
             self.reap()
+
+
+def new_cluster_page(cluster: ClusterContext) -> PageHost:
+    def serve(listening: socket.socket, commands: socket.socket) -> None:
+        from pegel_broker.addons.page.faults.owner import Owner
+        from pegel_broker.addons.page.faults.process import run_page
+
+        cluster.after_fork()
+        owner = None if cluster.login is None else Owner(*cluster.login)
+        run_page(cluster.bootstrap, cluster.config, owner, listening, commands)
+
+    return PageHost(cluster.port, cluster.carry_out, serve)

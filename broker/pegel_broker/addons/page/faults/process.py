@@ -12,6 +12,7 @@ from collections.abc import Callable, Mapping
 from pegel.client import AsyncClient
 from pegel.config import ClientOptions
 from pegel.errors import ConnectionFailedError
+from pegel.metrics.access import Access
 from pegel.metrics.http import HttpServer, text_page
 from pegel.metrics.listener import ListenerCounters
 from pegel.runtime import World
@@ -23,14 +24,13 @@ from pegel_broker.addons.page.faults.owner import Owner
 from pegel_broker.addons.page.faults.story import tell_story
 from pegel_broker.addons.page.routes import schemas_of
 from pegel_broker.config.node_config import NodeConfig
-from pegel_broker.extension.cluster_page import Act, Order, Reply
+from pegel_broker.extension.cluster_page import CommandResult, NodeAction, NodeCommand
 from pegel_broker.node.isolation import IS_POSSIBLE
 from pegel_broker.security.tls import NodeNetworks, NodeTls
 from pegel_controller.config import value_now
 from pegel_controller.metadata import MetadataImage
 from pegel_tools.addons.page.answers import Answer, answers
 from pegel_tools.addons.page.arguments import ArgumentError, Arguments
-from pegel_tools.addons.page.guard import Access
 from pegel_tools.addons.page.live import Live
 from pegel_tools.addons.page.shared_client import SharedClient
 from pegel_tools.addons.page.site import PageSite
@@ -66,10 +66,10 @@ class NodeControl:
         while line := await self._reader.readline():
             self._replies.put_nowait(line)
 
-    async def order(self, act: str, node: int = 0) -> Reply:
+    async def order(self, act: str, node: int = 0) -> CommandResult:
         async with self._lock:
-            self._writer.write(json.dumps(Order(act=act, node=node)).encode() + b"\n")
-            found: Reply = json.loads(await self._replies.get())
+            self._writer.write(json.dumps(NodeCommand(act=act, node=node)).encode() + b"\n")
+            found: CommandResult = json.loads(await self._replies.get())
             return found
 
 
@@ -91,7 +91,7 @@ class FaultPage:
     async def _tell(self, _client: AsyncClient, given: Arguments) -> Mapping[str, object]:
         """``since``: the page already has the points of the chart before this."""
         self._load.on_look()
-        reply = await self._foreman.order(Act.TELL)
+        reply = await self._foreman.order(NodeAction.TELL)
         story = None
         if self._pressed is not None:
             at, node, act = self._pressed
@@ -114,9 +114,9 @@ class FaultPage:
 
     async def _order(self, _client: AsyncClient, given: Arguments) -> Mapping[str, object]:
         act, node = given.text("act"), given.number("node")
-        if act not in set(Act):
-            raise ArgumentError(f"act is {', '.join(Act)}, not {act!r:.40}")
-        if breaks := act in {Act.KILL, Act.PAUSE, Act.CUT}:
+        if act not in set(NodeAction):
+            raise ArgumentError(f"act is {', '.join(NodeAction)}, not {act!r:.40}")
+        if breaks := act in {NodeAction.KILL, NodeAction.PAUSE, NodeAction.CUT}:
             self._load.listen_anew()
             self._pressed = self._clock.wall_ms(), node, act
         reply = await self._foreman.order(act, node)

@@ -1,0 +1,20 @@
+"""Who may use etcd's interface at all, according to the node's configs. Pure."""
+
+from __future__ import annotations
+
+from pegel.metrics.access import Access
+from pegel_broker.config.node_config import NodeConfig
+from pegel_broker.monitoring.http.access import anonymous_access, identifies_clients
+
+
+def state_refusal(config: NodeConfig, user: str | None, changes: bool) -> str:
+    """Why a program may not use locks and shared state over HTTP; "" if its rights decide."""
+    needed = Access.CHANGE if changes else Access.READ
+    if user is not None or anonymous_access(config) >= needed:
+        return ""
+    if identifies_clients(config):
+        return "this cluster asks who reads and writes: set http.authentication, and log in"
+    return (
+        f"page.access does not allow this to everybody: set it to {needed.name.lower()}, or set "
+        "http.authentication"
+    )
