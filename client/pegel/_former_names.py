@@ -1,23 +1,21 @@
-"""Lets programs import modules by the names that they had in earlier releases.
+"""The modules of earlier releases that have other names today; see ``pegel._aliases``."""
 
-``pegel.record.encode`` is ``pegel.protocol.record_batch.encode`` today, and the same module by
-either name.
-"""
-
-from __future__ import annotations
-
-import sys
-from collections.abc import Sequence
-from importlib import import_module
-from importlib.machinery import ModuleSpec
-from types import ModuleType
-
-# Modules and folders, with everything that is in them.
-_NOW = {
+MOVED = {
+    "pegel.admin.share_groups": "pegel.addons.queues.progress",
     "pegel.asking": "pegel_tools.health.optional_apis",
     "pegel.balance": "pegel_tools.balance",
     "pegel.cli": "pegel_tools.cli",
+    "pegel.cli.backup": "pegel_tools.addons.backups.command",
+    "pegel.cli.lines": "pegel.producer.lines",
+    "pegel.cli.locked_command": "pegel_tools.addons.locks.locked_command",
+    "pegel.cli.locks": "pegel_tools.addons.locks.locks_command",
+    "pegel.cli.page": "pegel_tools.addons.page.command",
+    "pegel.cli.schemas": "pegel_tools.addons.schemas.option",
+    "pegel.cli.share_group": "pegel_tools.addons.queues.group_tables",
+    "pegel.cli.state": "pegel_tools.addons.locks.state_command",
+    "pegel.cli.typed_json": "pegel.runtime.parsing.typed_json",
     "pegel.cluster.state": "pegel.addons.locks",
+    "pegel.consumer.coordinator": "pegel.cluster.coordinator",
     "pegel.consumer.queue": "pegel.addons.queues",
     "pegel.coordinator": "pegel.cluster.coordinator",
     "pegel.credentials": "pegel.security.credentials",
@@ -31,14 +29,15 @@ _NOW = {
     "pegel.logs": "pegel.runtime.log_events",
     "pegel.memory": "pegel.runtime.output_buffer",
     "pegel.metadata": "pegel.cluster.metadata",
+    "pegel.metrics.listed": "pegel.metrics.users_file",
+    "pegel.metrics.visitors": "pegel.metrics.authenticator",
     "pegel.network": "pegel.cluster.network",
     "pegel.oauth": "pegel.security.oauth",
     "pegel.offsets": "pegel.cluster.list_offsets",
-    "pegel.operations": "pegel_tools",
-    "pegel.operations.agreement": "pegel_tools.health.agreement",
+    "pegel.operations": "",
     "pegel.operations.backup": "pegel_tools.addons.backups",
+    "pegel.operations.backup.pace": "pegel_tools.copying.pace",
     "pegel.operations.balance": "pegel_tools.balance",
-    "pegel.operations.dead_letters": "pegel_tools.addons.queues.dead_letters",
     "pegel.operations.diagnosis": "pegel_tools.health.diagnosis",
     "pegel.operations.explain": "pegel_tools.health.explain",
     "pegel.operations.explain_group": "pegel_tools.health.explain_group",
@@ -56,22 +55,39 @@ _NOW = {
     "pegel.operations.optional_apis": "pegel_tools.health.optional_apis",
     "pegel.operations.problem": "pegel_tools.health.problem",
     "pegel.operations.quorum_impact": "pegel_tools.dry_run.quorum_impact",
-    "pegel.operations.racks": "pegel_tools.health.racks",
     "pegel.operations.reset_offsets": "pegel_tools.dry_run.reset_offsets",
     "pegel.operations.schema_registry": "pegel.addons.schemas",
-    "pegel.operations.standstill": "pegel_tools.health.standstill",
     "pegel.operations.verdict": "pegel_tools.health.verdict",
     "pegel.operations.versions": "pegel_tools.health.versions",
     "pegel.operations.writes": "pegel_tools.health.writes",
     "pegel.page": "pegel_tools.addons.page",
     "pegel.portions": "pegel.cluster.request_splitting",
     "pegel.ports": "pegel.runtime.free_ports",
+    "pegel.protocol.kept": "pegel.protocol.pre_encoded",
+    "pegel.protocol.meaning": "pegel.protocol.non_ignorable",
+    "pegel.protocol.refusal": "pegel.protocol.error_responses",
+    "pegel.protocol.turn": "pegel.protocol.time_slice",
     "pegel.record": "pegel.protocol.record_batch",
     "pegel.resetting": "pegel_tools.dry_run.reset_offsets",
     "pegel.rights": "pegel.security.acl",
+    "pegel.runtime.beat": "pegel.runtime.ticks",
+    "pegel.runtime.held_room": "pegel.runtime.reserved_space",
+    "pegel.runtime.patience": "pegel.runtime.timeouts",
+    "pegel.runtime.shortage": "pegel.runtime.disk_retry",
     "pegel.schemas": "pegel.addons.schemas",
     "pegel.scram": "pegel.security.scram",
     "pegel.seams": "pegel.runtime",
+    "pegel.seams.beat": "pegel.runtime.ticks",
+    "pegel.seams.held_room": "pegel.runtime.reserved_space",
+    "pegel.seams.patience": "pegel.runtime.timeouts",
+    "pegel.seams.shortage": "pegel.runtime.disk_retry",
+    "pegel.sync.election": "pegel.addons.locks.sync.election",
+    "pegel.sync.lock": "pegel.addons.locks.sync.lock",
+    "pegel.sync.loss": "pegel.addons.locks.sync.loss",
+    "pegel.sync.ownership": "pegel.addons.locks.sync.ownership",
+    "pegel.sync.queue": "pegel.addons.queues.sync",
+    "pegel.sync.state": "pegel.addons.locks.sync.state",
+    "pegel.testing.suite.command": "pegel_tools.addons.fixture.command",
     "pegel.testing.tether": "pegel.runtime.tether",
     "pegel.text": "pegel.runtime.untrusted_text",
     "pegel.tls": "pegel.security.tls",
@@ -82,37 +98,6 @@ _NOW = {
     "pegel.words": "pegel.runtime.plurals",
     "pegel.x509": "pegel.security.x509",
 }
-
-
-class _FormerNames:
-    """Comes before Python's own finders: those would load a module a second time."""
-
-    def find_spec(
-        self,
-        fullname: str,
-        path: Sequence[str] | None = None,
-        target: ModuleType | None = None,
-    ) -> ModuleSpec | None:
-        former = fullname
-        while former and former not in _NOW:
-            former = former.rpartition(".")[0]
-        if not former:
-            return None
-        name = _NOW[former] + fullname.removeprefix(former)
-        return ModuleSpec(fullname, _Loader(name))  # type: ignore[arg-type]
-
-
-class _Loader:
-    def __init__(self, now: str) -> None:
-        self._module = import_module(now)
-        self._spec = self._module.__spec__
-
-    def create_module(self, spec: ModuleSpec) -> ModuleType:
-        return self._module
-
-    def exec_module(self, module: ModuleType) -> None:
-        module.__spec__ = self._spec  # which importing it has replaced
-
-
-def install() -> None:
-    sys.meta_path.insert(0, _FormerNames())
+SPLIT = {
+    "pegel.cluster": ("cluster",),
+}
