@@ -41,20 +41,12 @@ _KERNEL = (
     ("copies", re.compile(r"copy_(user|from|to|folio|page)|_copy_|memcpy|rep_movs|csum_partial")),
     ("zeroing", re.compile(r"clear_page|clear_user|memset|zero_user")),
     ("scheduling", _SCHEDULING),
-    (
-        "sockets",
-        re.compile(
-            r"tcp|skb|sock|inet|^ip_|_ip_|net|__dev|loopback|nf_|xmit|napi|qdisc|release_sock|fib"
-        ),
-    ),
-    (
-        "files",
-        re.compile(
-            r"ext4|xfs|btrfs|shmem|filemap|folio|writepages|vfs_|generic_perform|jbd2|iomap|balance_d"
-            r"|page_cache|xas_|find_get|inode|block|fdget|iov_iter"
-        ),
-    ),
-)
+    ("sockets", re.compile(
+        r"tcp|skb|sock|inet|^ip_|_ip_|net|__dev|loopback|nf_|xmit|napi|qdisc|release_sock|fib")),
+    ("files", re.compile(
+        r"ext4|xfs|btrfs|shmem|filemap|folio|writepages|vfs_|generic_perform|jbd2|iomap|balance_d"
+        r"|page_cache|xas_|find_get|inode|block|fdget|iov_iter")),
+)  # fmt: skip
 KINDS = (
     "runtime", "libraries", "checksums", "copies", "zeroing", "scheduling", "sockets", "files",
     "other kernel",

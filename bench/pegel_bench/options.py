@@ -54,43 +54,97 @@ def write_results(path: str, write: Callable[[str], object]) -> bool:
 
 
 _COMMON = [
-    click.option("-b", "--bootstrap", envvar="PEGEL_BOOTSTRAP", metavar="HOST:PORT,…",
-                 help="Measure this cluster, Pegel or Kafka. [default: start one]"),
-    click.option("--compare", multiple=True, metavar="kafka|NAME=HOST:PORT",
-                 help="Alternate with this cluster (A B B A …). kafka starts Apache Kafka here, "
-                      "which needs java and mvn. May be repeated."),
-    click.option("--brokers", type=click.IntRange(1, 99), default=3, show_default=True,
-                 help="Number of brokers of each cluster started here."),
-    click.option("--replication", type=click.IntRange(1, 99),
-                 help="Replicas per partition.  [default: 3, or the number of brokers if less]"),
-    click.option("--min-insync", type=click.IntRange(1, 99),
-                 help="min.insync.replicas of the topics.  [default: 2, or 1 with one replica]"),
-    click.option("--topic-config", multiple=True, metavar="KEY=VALUE",
-                 help="Setting of the topics, such as flush.messages=1 (sync every batch)."),
-    click.option("--set", "settings", multiple=True, metavar="KEY=VALUE",
-                 help="Setting of Pegel brokers started here."),
-    click.option("--kafka-set", "kafka_settings", multiple=True, metavar="KEY=VALUE",
-                 help="Setting of Apache Kafka brokers started here."),
-    click.option("--tls", is_flag=True,
-                 help="Encrypt client connections to brokers started here."),
-    click.option("--tls-ca", type=click.Path(exists=True, dir_okay=False), metavar="FILE",
-                 help="Encrypt connections to the cluster of --bootstrap; CAs to trust (PEM)."),
+    click.option(
+        "-b",
+        "--bootstrap",
+        envvar="PEGEL_BOOTSTRAP",
+        metavar="HOST:PORT,…",
+        help="Measure this cluster, Pegel or Kafka. [default: start one]",
+    ),
+    click.option(
+        "--compare",
+        multiple=True,
+        metavar="kafka|NAME=HOST:PORT",
+        help="Alternate with this cluster (A B B A …). kafka starts Apache Kafka here, "
+        "which needs java and mvn. May be repeated.",
+    ),
+    click.option(
+        "--brokers",
+        type=click.IntRange(1, 99),
+        default=3,
+        show_default=True,
+        help="Number of brokers of each cluster started here.",
+    ),
+    click.option(
+        "--replication",
+        type=click.IntRange(1, 99),
+        help="Replicas per partition.  [default: 3, or the number of brokers if less]",
+    ),
+    click.option(
+        "--min-insync",
+        type=click.IntRange(1, 99),
+        help="min.insync.replicas of the topics.  [default: 2, or 1 with one replica]",
+    ),
+    click.option(
+        "--topic-config",
+        multiple=True,
+        metavar="KEY=VALUE",
+        help="Setting of the topics, such as flush.messages=1 (sync every batch).",
+    ),
+    click.option(
+        "--set",
+        "settings",
+        multiple=True,
+        metavar="KEY=VALUE",
+        help="Setting of Pegel brokers started here.",
+    ),
+    click.option(
+        "--kafka-set",
+        "kafka_settings",
+        multiple=True,
+        metavar="KEY=VALUE",
+        help="Setting of Apache Kafka brokers started here.",
+    ),
+    click.option("--tls", is_flag=True, help="Encrypt client connections to brokers started here."),
+    click.option(
+        "--tls-ca",
+        type=click.Path(exists=True, dir_okay=False),
+        metavar="FILE",
+        help="Encrypt connections to the cluster of --bootstrap; CAs to trust (PEM).",
+    ),
     click.option("--kafka-heap", default="1g", show_default=True, help="Heap of each JVM."),
-    click.option("--rounds", type=click.IntRange(1, 1000), default=None,
-                 help="Number of rounds.  [default: 1; 3 with --compare]"),
+    click.option(
+        "--rounds",
+        type=click.IntRange(1, 1000),
+        default=None,
+        help="Number of rounds.  [default: 1; 3 with --compare]",
+    ),
     click.option("--seed", type=int, default=0, show_default=True, help="Seed of record values."),
     click.option("--json", "as_json", is_flag=True, help="Print one JSON document, not a table."),
-    click.option("--costs", is_flag=True,
-                 help="Afterwards, repeat the load under perf and strace, if installed: how do the "
-                      "brokers started here spend their CPU time, and which system calls does a "
-                      "request need?"),
-    click.option("--csv", "csv_file", type=OutputFile(), metavar="FILE",
-                 help="Write one line per measurement."),
-    click.option("--html", "html_file", type=OutputFile(), metavar="FILE",
-                 help="Write a page with plots."),
-    click.option("--prometheus", type=click.IntRange(0, 65535), metavar="PORT",
-                 help="Serve the benchmark's metrics on this port while it runs (0 picks one)."),
-]  # fmt: skip
+    click.option(
+        "--costs",
+        is_flag=True,
+        help="Afterwards, repeat the load under perf and strace, if installed: how do the "
+        "brokers started here spend their CPU time, and which system calls does a "
+        "request need?",
+    ),
+    click.option(
+        "--csv",
+        "csv_file",
+        type=OutputFile(),
+        metavar="FILE",
+        help="Write one line per measurement.",
+    ),
+    click.option(
+        "--html", "html_file", type=OutputFile(), metavar="FILE", help="Write a page with plots."
+    ),
+    click.option(
+        "--prometheus",
+        type=click.IntRange(0, 65535),
+        metavar="PORT",
+        help="Serve the benchmark's metrics on this port while it runs (0 picks one).",
+    ),
+]
 
 
 def common(function: F) -> F:
@@ -371,13 +425,13 @@ def _plan(shared: dict[str, Any]) -> Any:
         except ValueError as error:
             raise click.BadParameter(str(error), param_hint="--bootstrap") from None
     return Plan(
-        shared["bootstrap"],
-        shared["compare"],
-        shared["brokers"],
-        parse_settings(shared["settings"], "--set"),
-        parse_settings(shared["kafka_settings"], "--kafka-set"),
-        shared["kafka_heap"],
-        shared["tls"],
+        bootstrap=shared["bootstrap"],
+        compare=shared["compare"],
+        brokers=shared["brokers"],
+        settings=parse_settings(shared["settings"], "--set"),
+        kafka_settings=parse_settings(shared["kafka_settings"], "--kafka-set"),
+        kafka_heap=shared["kafka_heap"],
+        tls=shared["tls"],
     )
 
 

@@ -382,19 +382,25 @@ class AsyncClient:
         deserializers = Deserializers(key_deserializer, value_deserializer)
         if interceptors:
             consumer: Consumer[K, V] = InterceptedConsumer(
-                self._cluster,
-                subscribed,
-                assigned,
-                options,
-                hooks,
-                hearts,
-                deserializers,
+                cluster=self._cluster,
+                topics=subscribed,
+                partitions=assigned,
+                options=options,
+                hooks=hooks,
+                hearts=hearts,
+                deserializers=deserializers,
                 interceptors=interceptors,
                 info=ClientInfo(self._cluster, self._bootstrap, group),
             )
         else:
             consumer = Consumer(
-                self._cluster, subscribed, assigned, options, hooks, hearts, deserializers
+                cluster=self._cluster,
+                topics=subscribed,
+                partitions=assigned,
+                options=options,
+                hooks=hooks,
+                hearts=hearts,
+                deserializers=deserializers,
             )
         self._readers.add(consumer)
         return consumer

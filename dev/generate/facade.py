@@ -171,7 +171,13 @@ BODIES = {
                 if pending is not None:
                     return pending
             return self._portal.send_soon(
-                topic, value, key, partition, headers, timestamp, on_delivery
+                topic,
+                value,
+                key,
+                partition,
+                headers=headers,
+                timestamp=timestamp,
+                on_delivery=on_delivery,
             )
     ''',
     "Producer.flush": '''

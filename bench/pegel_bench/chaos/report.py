@@ -40,7 +40,15 @@ def _line(name: str, rounds: Sequence[Round]) -> Line:
     times = sorted(r.unavailable_ms for r in rounds)
     p90 = times[min(len(times) - 1, int(len(times) * 0.9))]
     elections = sum(len(r.elections) for r in rounds)
-    return Line(name, len(rounds), elections, times[0], median(times), p90, times[-1])
+    return Line(
+        name=name,
+        rounds=len(rounds),
+        elections=elections,
+        low=times[0],
+        middle=median(times),
+        p90=p90,
+        high=times[-1],
+    )
 
 
 def count(outcome: CampaignResult, kind: str) -> int:

@@ -64,7 +64,17 @@ def clients(bench: Bench, spec: LoadSpec, counts: Sequence[int]) -> None:
                     _write_to_each(bench, target, one)
                     was_quiet = quiet[target.name].wait()
                 case = {"producers and consumers": f"{count:,}"}
-                bench.add(_loaded(bench, target, one, case, "crowd-clients", number, was_quiet))
+                bench.add(
+                    _loaded(
+                        bench,
+                        target,
+                        one,
+                        case=case,
+                        workload="crowd-clients",
+                        number=number,
+                        was_quiet=was_quiet,
+                    )
+                )
 
 
 def groups(bench: Bench, spec: LoadSpec, counts: Sequence[int]) -> None:
@@ -91,7 +101,17 @@ def groups(bench: Bench, spec: LoadSpec, counts: Sequence[int]) -> None:
                     bench.load(target, first, f"{count:,} groups", measured=False)
                     was_quiet = quiet[target.name].wait()
                 case = {"groups": f"{count:,}"}
-                bench.add(_loaded(bench, target, one, case, "crowd-groups", number, was_quiet))
+                bench.add(
+                    _loaded(
+                        bench,
+                        target,
+                        one,
+                        case=case,
+                        workload="crowd-groups",
+                        number=number,
+                        was_quiet=was_quiet,
+                    )
+                )
 
 
 def _quiet(bench: Bench, counts: Sequence[int]) -> dict[str, Quiet]:

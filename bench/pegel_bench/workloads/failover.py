@@ -43,7 +43,9 @@ def failover(
         for number, target in bench.turns():
             with bench.topic(target, 1, led_by_controller=whom == "controller") as topic:
                 of_topic = replace(spec, topic=topic)
-                for row in _once(bench, target, of_topic, how, whom, drivers, number):
+                for row in _once(
+                    bench, target, of_topic, how=how, whom=whom, drivers=drivers, number=number
+                ):
                     bench.add(row)
 
 

@@ -45,7 +45,18 @@ def footprint(
         case: dict[str, object] = {"with": f"{count:,} {kind}" if count else kind}
         for number, target in bench.turns():
             one = quiet[target.name]
-            bench.add(_idle(bench, target, spec, kind, count, dict(case), number, one))
+            bench.add(
+                _idle(
+                    bench,
+                    target,
+                    spec,
+                    kind=kind,
+                    count=count,
+                    case=dict(case),
+                    number=number,
+                    quiet=one,
+                )
+            )
     for number, target in bench.turns():
         bench.add(_after_load(bench, target, spec, number))
 

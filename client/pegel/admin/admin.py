@@ -273,15 +273,15 @@ class Admin(
             start, end = starts.get(tp), ends.get(tp)
             partitions.append(
                 PartitionDescription(
-                    p.partition,
-                    p.leader,
-                    p.leader_epoch,
-                    p.replicas,
-                    p.isr,
-                    p.offline_replicas,
-                    p.eligible_leader_replicas,
-                    None if start is None else start.offset,
-                    None if end is None else end.offset,
+                    partition=p.partition,
+                    leader=p.leader,
+                    leader_epoch=p.leader_epoch,
+                    replicas=p.replicas,
+                    isr=p.isr,
+                    offline_replicas=p.offline_replicas,
+                    eligible_leader_replicas=p.eligible_leader_replicas,
+                    start_offset=None if start is None else start.offset,
+                    end_offset=None if end is None else end.offset,
                 )
             )
         return TopicDescription(topic.name, topic.topic_id, topic.is_internal, tuple(partitions))

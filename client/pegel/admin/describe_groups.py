@@ -118,14 +118,14 @@ def _modern(g: modern.DescribedGroup, coordinator: int) -> GroupResult:
         for m in g.members
     ]
     description = GroupDescription(
-        g.group_id,
-        g.group_state,
-        PROTOCOL_TYPE,
-        g.assignor_name,
-        coordinator,
-        _sorted(members),
-        "consumer",
-        g.group_epoch,
+        group=g.group_id,
+        state=g.group_state,
+        protocol_type=PROTOCOL_TYPE,
+        assignor=g.assignor_name,
+        coordinator=coordinator,
+        members=_sorted(members),
+        type="consumer",
+        epoch=g.group_epoch,
     )
     return GroupResult(g.group_id, 0, description)
 
@@ -146,14 +146,14 @@ def _share(g: share.DescribedGroup, coordinator: int) -> GroupResult:
         for m in g.members
     ]
     description = GroupDescription(
-        g.group_id,
-        g.group_state,
-        SHARE,
-        g.assignor_name,
-        coordinator,
-        _sorted(members),
-        SHARE,
-        g.group_epoch,
+        group=g.group_id,
+        state=g.group_state,
+        protocol_type=SHARE,
+        assignor=g.assignor_name,
+        coordinator=coordinator,
+        members=_sorted(members),
+        type=SHARE,
+        epoch=g.group_epoch,
     )
     return GroupResult(g.group_id, 0, description)
 

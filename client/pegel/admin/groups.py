@@ -415,16 +415,24 @@ class GroupAdmin(AdminBase):
             ages = await oldest_unread(self._cluster, unread, until, wait)
         return [
             PartitionLag(
-                tp.topic,
-                tp.partition,
-                committed.get(tp),
-                starts[tp].offset,
-                ends[tp].offset,
-                ends[tp].offset - unread[tp] if tp in unread else 0,
-                ages.get(tp, 0.0) if seconds else None,
+                topic=tp.topic,
+                partition=tp.partition,
+                committed=committed.get(tp),
+                start_offset=starts[tp].offset,
+                end_offset=ends[tp].offset,
+                records=ends[tp].offset - unread[tp] if tp in unread else 0,
+                seconds=ages.get(tp, 0.0) if seconds else None,
             )
             if tp in starts
-            else PartitionLag(tp.topic, tp.partition, committed.get(tp), None, None, None, None)
+            else PartitionLag(
+                topic=tp.topic,
+                partition=tp.partition,
+                committed=committed.get(tp),
+                start_offset=None,
+                end_offset=None,
+                records=None,
+                seconds=None,
+            )
             for tp in known
         ]
 

@@ -48,13 +48,13 @@ def levels_of(leader: int, response: DescribeLevelsResponse) -> Iterator[Partiti
         strict=True,
     ):
         yield PartitionLevel(
-            name,
-            number,
-            leader,
-            epoch,
-            start,
-            committed,
-            end,
-            size,
-            tuple(islice(followers, count)),
+            topic=name,
+            partition=number,
+            leader=leader,
+            leader_epoch=epoch,
+            log_start=start,
+            high_watermark=committed,
+            log_end=end,
+            size_bytes=size,
+            followers=tuple(islice(followers, count)),
         )

@@ -130,7 +130,13 @@ class QuotaAdmin(AdminBase):
             raise broker_error(response.error_code, "waiting clients", response.error_message)
         return [
             ThrottledClient(
-                node_id, one.key, one.user, one.client_id, one.rate, one.quota, one.wait_ms / 1000
+                node_id=node_id,
+                key=one.key,
+                user=one.user,
+                client_id=one.client_id,
+                rate=one.rate,
+                quota=one.quota,
+                wait=one.wait_ms / 1000,
             )
             for one in response.clients
         ]

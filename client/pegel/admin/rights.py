@@ -164,13 +164,13 @@ class RightsAdmin(AdminBase):
             raise _refused(response.error_code, "rules", response.error_message, "describe")
         return [
             Rule(
-                resource.resource_type,
-                resource.pattern_type,
-                resource.resource_name,
-                acl.principal,
-                acl.host,
-                acl.operation,
-                acl.permission_type,
+                resource=resource.resource_type,
+                pattern=resource.pattern_type,
+                name=resource.resource_name,
+                principal=acl.principal,
+                host=acl.host,
+                operation=acl.operation,
+                permission=acl.permission_type,
             )
             for resource in response.resources
             for acl in resource.acls
@@ -225,13 +225,13 @@ class RightsAdmin(AdminBase):
                 raise _refused(result.error_code, "rules", result.error_message, "alter")
             gone += [
                 Rule(
-                    acl.resource_type,
-                    acl.pattern_type,
-                    acl.resource_name,
-                    acl.principal,
-                    acl.host,
-                    acl.operation,
-                    acl.permission_type,
+                    resource=acl.resource_type,
+                    pattern=acl.pattern_type,
+                    name=acl.resource_name,
+                    principal=acl.principal,
+                    host=acl.host,
+                    operation=acl.operation,
+                    permission=acl.permission_type,
                 )
                 for acl in result.matching_acls
             ]

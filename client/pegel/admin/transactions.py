@@ -353,12 +353,14 @@ def _description(t: TransactionState, coordinator: int) -> TransactionDescriptio
     # Coordinators still report when the last transaction began.
     is_open = t.transaction_state in OPEN_STATES and t.transaction_start_time_ms >= 0
     return TransactionDescription(
-        t.transactional_id,
-        t.transaction_state,
-        t.producer_id,
-        t.producer_epoch,
-        t.transaction_timeout_ms / 1000,
-        t.transaction_start_time_ms if is_open else None,
-        tuple(TopicPartition(topic.topic, p) for topic in t.topics for p in topic.partitions),
-        coordinator,
+        transactional_id=t.transactional_id,
+        state=t.transaction_state,
+        producer_id=t.producer_id,
+        producer_epoch=t.producer_epoch,
+        timeout=t.transaction_timeout_ms / 1000,
+        started_ms=t.transaction_start_time_ms if is_open else None,
+        partitions=tuple(
+            TopicPartition(topic.topic, p) for topic in t.topics for p in topic.partitions
+        ),
+        coordinator=coordinator,
     )

@@ -100,7 +100,9 @@ async def read_partitions(
             error = failed or error
             for tp, data in found.items():
                 start, end = left[tp]
-                outcome = await _read(cluster, tp, data, start, end, see, timeout)
+                outcome = await _read(
+                    cluster, tp, data, start=start, end=end, see=see, timeout=timeout
+                )
                 if isinstance(outcome, PegelError):
                     error = outcome
                 elif outcome.next_offset > start:

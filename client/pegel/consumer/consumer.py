@@ -155,18 +155,18 @@ class Consumer(Generic[K, V]):
         elif self._topics:
             assert self._heartbeat_runner is not None
             self._group = GroupSession(
-                self._cluster,
-                self._subscription,
-                options,
-                self._topics,
-                self._hooks,
-                self._heartbeat_runner,
-                self._progress,
-                self._buffer.drop_stale,
-                fetcher.fail,
-                fetcher.stop,
-                self._stats,
-                self._keep,
+                cluster=self._cluster,
+                subscription=self._subscription,
+                options=options,
+                topics=self._topics,
+                hooks=self._hooks,
+                heartbeat_runner=self._heartbeat_runner,
+                progress=self._progress,
+                changed=self._buffer.drop_stale,
+                fail=fetcher.fail,
+                stop=fetcher.stop,
+                stats=self._stats,
+                keep=self._keep,
             )
             self._group.start()
 

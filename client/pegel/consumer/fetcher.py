@@ -66,8 +66,18 @@ _RETRIED = {
 class _Node:
     """A broker to fetch from; ``sent_at``: when the last request or connection attempt started."""
 
-    __slots__ = ("connecting", "endpoint", "future", "generations", "given_up", "names",
-                 "not_before", "sent_at", "session", "version")  # fmt: skip
+    __slots__ = (
+        "connecting",
+        "endpoint",
+        "future",
+        "generations",
+        "given_up",
+        "names",
+        "not_before",
+        "sent_at",
+        "session",
+        "version",
+    )
 
     def __init__(self, endpoint: Endpoint) -> None:
         self.endpoint = endpoint

@@ -73,6 +73,7 @@ class GroupSession:
 
     def __init__(
         self,
+        *,
         cluster: Cluster,
         subscription: Subscription,
         options: ConsumerOptions,
@@ -95,14 +96,14 @@ class GroupSession:
         self._coordinator = Coordinator(cluster, options.group, needs="read")
         self._reader = PollTimer(options.max_poll_interval, cluster.clock, progress)
         self._context = MemberContext(
-            cluster,
-            options,
-            topics,
-            heartbeat_runner,
-            self._coordinator,
-            self._reader,
-            self._woken,
-            fail,
+            cluster=cluster,
+            options=options,
+            topics=topics,
+            heartbeat_runner=heartbeat_runner,
+            coordinator=self._coordinator,
+            reader=self._reader,
+            woken=self._woken,
+            fail=fail,
         )
         self._member: Member
         automatic = options.group_protocol == "auto"

@@ -61,7 +61,11 @@ class InterceptedConsumer(Consumer[K, V]):
     """A consumer with interceptors."""
 
     def __init__(
-        self, *settings: Any, interceptors: Sequence[ConsumerInterceptor[K, V]], info: ClientInfo
+        self,
+        *,
+        interceptors: Sequence[ConsumerInterceptor[K, V]],
+        info: ClientInfo,
+        **settings: Any,
     ) -> None:
         """Raises TypeError: not an interceptor."""
         self._interceptors = tuple(interceptors)
@@ -69,7 +73,7 @@ class InterceptedConsumer(Consumer[K, V]):
             if not isinstance(one, ConsumerInterceptor):
                 raise TypeError(f"interceptors of a consumer are ConsumerInterceptors, not {one!r}")
             one.configure(info)
-        super().__init__(*settings)
+        super().__init__(**settings)
         self._progress = _ShownProgress(self._subscription, self._show)
 
     async def read(self, timeout: float | None, reader: object) -> ConsumerBatch[K, V] | None:

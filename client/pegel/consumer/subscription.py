@@ -62,7 +62,7 @@ class PartitionState:
         "stopped",
         "topic_id",
         "topic_partition",
-    )  # fmt: skip
+    )
 
     def __init__(
         self, topic_partition: TopicPartition, reset_time: int | None, max_bytes: int

@@ -40,9 +40,21 @@ class PartitionQueue:
     """
 
     __slots__ = (
-        "attempts", "in_flight", "last_error", "needs_epoch", "next_number", "open", "partition",
-        "pending", "prepared", "recovering", "retry_at", "sequences", "topic", "tried_epoch",
-    )  # fmt: skip
+        "attempts",
+        "in_flight",
+        "last_error",
+        "needs_epoch",
+        "next_number",
+        "open",
+        "partition",
+        "pending",
+        "prepared",
+        "recovering",
+        "retry_at",
+        "sequences",
+        "topic",
+        "tried_epoch",
+    )
 
     def __init__(self, topic: str, partition: int) -> None:
         self.topic, self.partition = topic, partition

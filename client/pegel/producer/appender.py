@@ -142,7 +142,15 @@ class RecordAppender:
                     since_pause = 0
                     await asyncio.sleep(0)
                 some = records.pick(chosen[start : start + _PUT_AT_ONCE])
-                await self._put(delivery, topic, count, partition, some, deadline, check_goes_on)
+                await self._put(
+                    delivery,
+                    topic,
+                    count,
+                    partition=partition,
+                    records=some,
+                    deadline=deadline,
+                    check_goes_on=check_goes_on,
+                )
                 since_pause += len(some.values)
 
     async def _put(

@@ -88,7 +88,7 @@ class ProducerBatch:
         "timestamps",
         "topic",
         "values",
-    )  # fmt: skip
+    )
 
     def __init__(
         self,

@@ -44,8 +44,17 @@ class Columns(NamedTuple):
 
 
 # What `pegel consume --json` prints.
-_FIELDS = {"topic", "partition", "offset", "timestamp", "key", "key_base64", "value",
-           "value_base64", "headers"}  # fmt: skip
+_FIELDS = {
+    "topic",
+    "partition",
+    "offset",
+    "timestamp",
+    "key",
+    "key_base64",
+    "value",
+    "value_base64",
+    "headers",
+}
 # Takes lines, and how many came before them. Raises WrongLineError.
 Split = Callable[[list[bytes], int], Columns]
 

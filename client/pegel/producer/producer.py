@@ -328,7 +328,13 @@ class Producer(Generic[K, V]):
         """
         ends = None if timeout is None else self._loop.time() + timeout
         delivery = await self._put_many(
-            topic, values, keys, partition, headers, timestamps, timeout
+            topic,
+            values,
+            keys,
+            partition=partition,
+            headers=headers,
+            timestamps=timestamps,
+            timeout=timeout,
         )
         if ends is None:
             return await delivery
@@ -352,7 +358,15 @@ class Producer(Generic[K, V]):
         timestamps: Iterable[int] | int | None = None,
     ) -> ManyDelivery:
         """Queue many records without waiting for them; the result reports the outcome."""
-        return await self._put_many(topic, values, keys, partition, headers, timestamps, None)
+        return await self._put_many(
+            topic,
+            values,
+            keys,
+            partition=partition,
+            headers=headers,
+            timestamps=timestamps,
+            timeout=None,
+        )
 
     async def _put_many(
         self,

@@ -184,8 +184,16 @@ class _Prepared(NamedTuple):
 class InFlight:
     """A produce request that has been sent."""
 
-    __slots__ = ("batches", "broker", "connection", "deadline", "done", "names", "sent_at",
-                 "version")  # fmt: skip
+    __slots__ = (
+        "batches",
+        "broker",
+        "connection",
+        "deadline",
+        "done",
+        "names",
+        "sent_at",
+        "version",
+    )
 
     def __init__(
         self,

@@ -53,7 +53,7 @@ class Row:
         "timestamps",
         "topic",
         "values",
-    )  # fmt: skip
+    )
 
     def __init__(self, topic: str, partition_count: int | None, timestamp: int) -> None:
         self.topic, self.partition_count, self.timestamp = topic, partition_count, timestamp

@@ -57,9 +57,19 @@ class Field:
     """
 
     __slots__ = (
-        "cheap", "default", "element", "is_array", "kept", "kind", "name", "names", "nullable",
-        "secret", "tag", "versions",
-    )  # fmt: skip
+        "cheap",
+        "default",
+        "element",
+        "is_array",
+        "kept",
+        "kind",
+        "name",
+        "names",
+        "nullable",
+        "secret",
+        "tag",
+        "versions",
+    )
 
     def __init__(
         self,

@@ -195,7 +195,15 @@ class Handover(Caller):
             pending = self._open.put(topic, value, key, partition, headers, on_delivery)
             if pending is not None:
                 return cast("Pending[RecordMetadata]", pending)
-        return self._hand(topic, value, key, partition, headers, timestamp, on_delivery)
+        return self._hand(
+            topic,
+            value,
+            key,
+            partition,
+            headers=headers,
+            timestamp=timestamp,
+            on_delivery=on_delivery,
+        )
 
     def _hand(
         self,
@@ -218,7 +226,15 @@ class Handover(Caller):
             if row is not None and self._open.room > 0:
                 if partition is not None and row.partition_count is not None:
                     check_partition(topic, partition, row.partition_count)
-                index = row.add(value, key, partition, headers, timestamp, on_delivery, size)
+                index = row.add(
+                    value,
+                    key,
+                    partition,
+                    headers,
+                    timestamp=timestamp,
+                    on_delivery=on_delivery,
+                    size=size,
+                )
                 self._open.room -= size
                 return pending_record(self._portal, row, index)
         self._portal.check(waits=False)
@@ -232,7 +248,9 @@ class Handover(Caller):
         if partition is not None and count is not None:
             check_partition(topic, partition, count)
         row = Row(topic, count, self._clock.wall_ms())
-        row.add(value, key, partition, headers, timestamp, on_delivery, size)
+        row.add(
+            value, key, partition, headers, timestamp=timestamp, on_delivery=on_delivery, size=size
+        )
         self._begin(row, size)
         return pending_record(self._portal, row, 0)
 
@@ -337,9 +355,9 @@ class InterceptedHandover(Handover):
                 record.value,
                 record.key,
                 record.partition,
-                record.headers,
-                record.timestamp,
-                sent,
+                headers=record.headers,
+                timestamp=record.timestamp,
+                on_delivery=sent,
             )
         except BaseException as error:
             sent.refused(error)

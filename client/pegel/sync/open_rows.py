@@ -42,12 +42,22 @@ class OpenRows:
             return None
         if not IS_COMPILED:
             with self.lock:
-                return self._add(topic, value, key, partition, headers, on_delivery, size)
+                return self._add(
+                    topic,
+                    value,
+                    key,
+                    partition,
+                    headers=headers,
+                    on_delivery=on_delivery,
+                    size=size,
+                )
         # Quicker than ``with``, and as safe: Ctrl-C does not interrupt compiled code.
         acquire, release = self._acquire, self._release
         acquire()
         try:
-            return self._add(topic, value, key, partition, headers, on_delivery, size)
+            return self._add(
+                topic, value, key, partition, headers=headers, on_delivery=on_delivery, size=size
+            )
         finally:
             release()
 
@@ -66,6 +76,8 @@ class OpenRows:
             return None
         if partition is not None and not 0 <= partition < (row.partition_count or 0):
             return None
-        index = row.add(value, key, partition, headers, None, on_delivery, size)
+        index = row.add(
+            value, key, partition, headers, timestamp=None, on_delivery=on_delivery, size=size
+        )
         self.room -= size
         return pending_record(self._portal, row, index)

@@ -111,7 +111,15 @@ class Producer(ABC, Generic[K, V]):
             pending = self._portal.put(topic, value, key, partition, headers, on_delivery)
             if pending is not None:
                 return pending
-        return self._portal.send_soon(topic, value, key, partition, headers, timestamp, on_delivery)
+        return self._portal.send_soon(
+            topic,
+            value,
+            key,
+            partition,
+            headers=headers,
+            timestamp=timestamp,
+            on_delivery=on_delivery,
+        )
 
     def send_many(
         self,

@@ -121,7 +121,15 @@ def judge(history: History) -> DeliveryVerdict:
             continue
         for read in parts:
             verdict.read += len(read)
-            _check_read(history, verdict, reader, place, read, logs.get(place, {}), values)
+            _check_read(
+                history,
+                verdict,
+                reader,
+                place=place,
+                read=read,
+                log=logs.get(place, {}),
+                values=values,
+            )
     for place in sorted(history.group_final.keys() | history.group_commits.keys()):
         # If the group has no offset for a partition, it starts from 0 again.
         _check_group(history, verdict, place, history.group_final.get(place, 0))

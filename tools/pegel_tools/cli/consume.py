@@ -139,7 +139,15 @@ def consume(
                 with suppress(asyncio.CancelledError):  # Ctrl-C: commit what was printed
                     silence = _Silence(client, topic, group, timeout)
                     read = None if schemas is None else _Reader(schemas)
-                    await _print(consumer, silence, style, max_records, exit_at_end, read, since)
+                    await _print(
+                        consumer,
+                        silence,
+                        style,
+                        max_records=max_records,
+                        exit_at_end=exit_at_end,
+                        read=read,
+                        since=since,
+                    )
                 await _commit_printed(consumer)
 
     # Ctrl-C is the normal way to end this command.

@@ -300,7 +300,15 @@ def outlook(
         )
     else:
         sentences.append(_next_failure(spare, to_offline, needed, next_leader))
-    return Outlook(p.leader, next_leader, needed, missing, spare, to_offline, tuple(sentences))
+    return Outlook(
+        leader=p.leader,
+        next_leader=next_leader,
+        min_insync_replicas=needed,
+        missing=missing,
+        failures_to_no_writes=spare,
+        failures_to_offline=to_offline,
+        sentences=tuple(sentences),
+    )
 
 
 def _missing(

@@ -42,23 +42,25 @@ async def share_progress(
         for topic in answer.topics:
             for one in topic.partitions:
                 found[TopicPartition(topic.topic_name, one.partition_index)] = ShareProgress(
-                    {holder.member_id: holder.records for holder in one.holders},
-                    one.in_flight,
-                    one.max_in_flight,
-                    one.given_up,
-                    one.last_given_up,
-                    one.redelivered,
-                    one.rejected,
-                    one.lock_timeouts,
-                    None if one.idle_ms < 0 else one.idle_ms / 1000,
-                    {h.member_id: (h.longest_offset, h.longest_ms / 1000) for h in one.holders},
-                    one.failing_offset,
-                    one.failed_deliveries,
-                    one.max_deliveries,
-                    one.held_back,
-                    None if one.skipped < 0 else one.skipped,
-                    one.dead_letter_topic,
-                    one.archiving,
-                    one.archiving_problem,
+                    held={holder.member_id: holder.records for holder in one.holders},
+                    in_flight=one.in_flight,
+                    max_in_flight=one.max_in_flight,
+                    given_up=one.given_up,
+                    last_given_up=one.last_given_up,
+                    redelivered=one.redelivered,
+                    rejected=one.rejected,
+                    lock_timeouts=one.lock_timeouts,
+                    idle=None if one.idle_ms < 0 else one.idle_ms / 1000,
+                    longest={
+                        h.member_id: (h.longest_offset, h.longest_ms / 1000) for h in one.holders
+                    },
+                    failing=one.failing_offset,
+                    failed_deliveries=one.failed_deliveries,
+                    max_deliveries=one.max_deliveries,
+                    held_back=one.held_back,
+                    skipped=None if one.skipped < 0 else one.skipped,
+                    dead_letter_topic=one.dead_letter_topic,
+                    archiving=one.archiving,
+                    archiving_problem=one.archiving_problem,
                 )
     return found

@@ -311,14 +311,15 @@ class ShareSession:
                 if count:
                     jobs.append(
                         Job(
-                            name,
-                            *place,
-                            record.offset,
-                            record.timestamp,
-                            record.key,
-                            record.value,
-                            record.headers,
-                            count,
+                            topic=name,
+                            topic_id=place[0],
+                            partition=place[1],
+                            offset=record.offset,
+                            timestamp=record.timestamp,
+                            key=record.key,
+                            value=record.value,
+                            headers=record.headers,
+                            deliveries=count,
                         )
                     )
         for offset in deliveries:

@@ -127,7 +127,9 @@ def skim(batch: Buffer, header: BatchHeader) -> tuple[int, int] | Literal[False]
                 size = end - position
                 last = 64 if number < 64 else 8192 if number < 8192 else 65536
                 alike = min(left, last - number, (end_of_all - position) // size)
-                if alike < 2 or not _skim_run(section, position, start, size, number, alike, times):
+                if alike < 2 or not _skim_run(
+                    section, position, start, size=size, number=number, count=alike, times=times
+                ):
                     return None
                 position += alike * size
                 number += alike

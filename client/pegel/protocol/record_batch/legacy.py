@@ -162,19 +162,19 @@ def _header(buffer: Buffer, position: int) -> BatchHeader:
     if size < _LEAST_SIZE or magic < 0:
         raise corrupt(f"a message of {size} bytes and magic {magic} at {position}")
     return BatchHeader(
-        offset,
-        size,
-        -1,
-        magic,
-        crc,
-        attributes & (_CODEC | _LOG_APPEND_TIME),
-        0,
-        NO_TIMESTAMP,
-        NO_TIMESTAMP,
-        NO_PRODUCER_ID,
-        -1,
-        NO_SEQUENCE,
-        1,
+        base_offset=offset,
+        batch_length=size,
+        partition_leader_epoch=-1,
+        magic=magic,
+        crc=crc,
+        attributes=attributes & (_CODEC | _LOG_APPEND_TIME),
+        last_offset_delta=0,
+        base_timestamp=NO_TIMESTAMP,
+        max_timestamp=NO_TIMESTAMP,
+        producer_id=NO_PRODUCER_ID,
+        producer_epoch=-1,
+        base_sequence=NO_SEQUENCE,
+        record_count=1,
     )
 
 

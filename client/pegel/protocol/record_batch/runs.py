@@ -94,15 +94,15 @@ def _layout(data: bytes, position: int) -> _Layout | None:
     except (IndexError, ValueError):
         return None
     return _Layout(
-        end - position,
-        time_at - position,
-        delta_at - time_at,
-        delta_at - position,
-        key_length_at - delta_at,
-        key_at - position,
-        key_size,
-        value_at - position,
-        value_size,
+        size=end - position,
+        time_at=time_at - position,
+        time_width=delta_at - time_at,
+        delta_at=delta_at - position,
+        delta_width=key_length_at - delta_at,
+        key_at=key_at - position,
+        key_size=key_size,
+        value_at=value_at - position,
+        value_size=value_size,
     )
 
 

@@ -63,29 +63,18 @@ _O = Operation
 # The operations that apply to each resource type.
 OPERATIONS: Mapping[int, tuple[Operation, ...]] = {
     Resource.TOPIC: (
-        _O.READ,
-        _O.WRITE,
-        _O.CREATE,
-        _O.DELETE,
-        _O.ALTER,
-        _O.DESCRIBE,
-        _O.DESCRIBE_CONFIGS,
+        _O.READ, _O.WRITE, _O.CREATE, _O.DELETE, _O.ALTER, _O.DESCRIBE, _O.DESCRIBE_CONFIGS,
         _O.ALTER_CONFIGS,
     ),
     Resource.GROUP: (_O.READ, _O.DELETE, _O.DESCRIBE, _O.DESCRIBE_CONFIGS, _O.ALTER_CONFIGS),
     Resource.CLUSTER: (
-        _O.CREATE,
-        _O.ALTER,
-        _O.DESCRIBE,
-        _O.CLUSTER_ACTION,
-        _O.DESCRIBE_CONFIGS,
-        _O.ALTER_CONFIGS,
-        _O.IDEMPOTENT_WRITE,
+        _O.CREATE, _O.ALTER, _O.DESCRIBE, _O.CLUSTER_ACTION, _O.DESCRIBE_CONFIGS,
+        _O.ALTER_CONFIGS, _O.IDEMPOTENT_WRITE,
     ),
     Resource.TRANSACTIONAL_ID: (_O.WRITE, _O.DESCRIBE, _O.TWO_PHASE_COMMIT),
     Resource.DELEGATION_TOKEN: (_O.DESCRIBE,),
     Resource.USER: (_O.CREATE_TOKENS, _O.DESCRIBE_TOKENS),
-}
+}  # fmt: skip
 # Each operation is implied by any of those listed for it.
 IMPLIED_BY: Mapping[int, frozenset[int]] = {
     _O.DESCRIBE: frozenset({_O.READ, _O.WRITE, _O.DELETE, _O.ALTER}),

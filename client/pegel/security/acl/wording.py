@@ -116,7 +116,15 @@ def rules(
             could = ", ".join(map(spelled, OPERATIONS[resource]))
             kind = KINDS[resource]
             raise ValueError(f'"{spelled(what)}" does not apply to a {kind}; use {could}')
-        rule = Rule(resource, pattern, name, principal(user), host, what, permission)
+        rule = Rule(
+            resource=resource,
+            pattern=pattern,
+            name=name,
+            principal=principal(user),
+            host=host,
+            operation=what,
+            permission=permission,
+        )
         if problem := problem_of(rule) or problem_of_host(host):
             raise ValueError(problem)
         yield rule

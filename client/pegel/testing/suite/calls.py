@@ -13,8 +13,18 @@ from pegel.runtime.arguments import check_text, check_whole
 from pegel.testing.suite.faults import Broker, Fault
 from pegel.testing.suite.kafka import Kafka, Snapshot
 
-_BROKER = {"kill", "terminate", "pause", "cut", "slow", "restart", "fill_disk", "hang_disk",
-           "cut_link", "slow_link"}  # fmt: skip
+_BROKER = {
+    "kill",
+    "terminate",
+    "pause",
+    "cut",
+    "slow",
+    "restart",
+    "fill_disk",
+    "hang_disk",
+    "cut_link",
+    "slow_link",
+}
 
 
 class CallError(Exception):

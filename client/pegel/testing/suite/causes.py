@@ -461,10 +461,25 @@ _JOBS = [
 ]
 _ROOTS: Sequence[Callable[[Evidence], Iterator[str]]] = (_is_fenced, _reads_on_after_abort)
 _ALL: Sequence[Callable[[Evidence], Iterator[str]]] = (
-    _polls_too_late, _is_silent, _is_fenced, _is_not_fenced, _reads_on_after_abort,
-    _commits_outside, _sent_anew, _killed_behind_commit, _on_jobs(jobs.died_after_accepting),
-    _revoked_in_hand, _stuck, *_JOBS,
-    _never_written, _reads_aborted, _began_at_the_end, _commits_late, _commits_the_last,
-    _never_ends, _never_commits, _nobody_takes_over,
-)  # fmt: skip
+    _polls_too_late,
+    _is_silent,
+    _is_fenced,
+    _is_not_fenced,
+    _reads_on_after_abort,
+    _commits_outside,
+    _sent_anew,
+    _killed_behind_commit,
+    _on_jobs(jobs.died_after_accepting),
+    _revoked_in_hand,
+    _stuck,
+    *_JOBS,
+    _never_written,
+    _reads_aborted,
+    _began_at_the_end,
+    _commits_late,
+    _commits_the_last,
+    _never_ends,
+    _never_commits,
+    _nobody_takes_over,
+)
 _POSSIBLE: Sequence[Callable[[Evidence], Iterator[str]]] = (_perhaps_revoked_in_hand,)

@@ -7,7 +7,6 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
-from functools import partial
 from typing import Any
 from uuid import UUID
 
@@ -228,13 +227,13 @@ class History:
                 self._sessions[one.client] = group, request.session_timeout_ms / 1000
                 self.events.append(
                     Join(
-                        one.at,
-                        group,
-                        one.client,
-                        one.connection,
-                        answer.member_id,
-                        answer.generation_id,
-                        interval,
+                        at=one.at,
+                        group=group,
+                        client=one.client,
+                        connection=one.connection,
+                        member=answer.member_id,
+                        generation=answer.generation_id,
+                        poll_interval=interval,
                     )
                 )
         elif isinstance(request, SyncGroupRequest) and isinstance(answer, SyncGroupResponse):
@@ -279,7 +278,15 @@ class History:
         if request.member_epoch == 0:
             interval = max(request.rebalance_timeout_ms, 0) / 1000
             # Members have epochs of their own: there is no generation that all of them begin.
-            joined = Join(one.at, group, one.client, one.connection, member, 0, interval)
+            joined = Join(
+                at=one.at,
+                group=group,
+                client=one.client,
+                connection=one.connection,
+                member=member,
+                generation=0,
+                poll_interval=interval,
+            )
             self.events.append(joined)
         self._add_assignment(one, group, member, answer.assignment)
 
@@ -356,15 +363,15 @@ class History:
                 error = to_error_code(code) if code else None
                 self.events.append(
                     Write(
-                        one.at,
-                        one.client,
-                        place,
-                        records,
-                        request.acks,
-                        offset if code == 0 and offset >= 0 else None,
-                        error,
-                        one.heard,
-                        one.connection,
+                        at=one.at,
+                        client=one.client,
+                        place=place,
+                        batch=records,
+                        acks=request.acks,
+                        offset=offset if code == 0 and offset >= 0 else None,
+                        error=error,
+                        heard=one.heard,
+                        connection=one.connection,
                     )
                 )
 
@@ -388,8 +395,16 @@ class History:
                 end = max((header.next_offset for header in headers_in(records)), default=offset)
                 self._read_to[one.connection, place] = end
                 kept = records if self._keep(records) else b""
-                read = partial(Read, one.at, one.client, place, kept, offset, end)
-                self.events.append(read(committed_only=request.isolation_level == 1))
+                read = Read(
+                    at=one.at,
+                    client=one.client,
+                    place=place,
+                    batches=kept,
+                    offset=offset,
+                    end=end,
+                    committed_only=request.isolation_level == 1,
+                )
+                self.events.append(read)
 
     def _add_commits(
         self,
@@ -415,14 +430,14 @@ class History:
                 error = to_error_code(code) if code else None
                 self.events.append(
                     Commit(
-                        one.at,
-                        self._own(request.group_id),
-                        place,
-                        part.committed_offset,
-                        error,
-                        one.client,
-                        request.member_id,
-                        generation,
-                        transaction,
+                        at=one.at,
+                        group=self._own(request.group_id),
+                        place=place,
+                        offset=part.committed_offset,
+                        error=error,
+                        client=one.client,
+                        member=request.member_id,
+                        generation=generation,
+                        transaction=transaction,
                     )
                 )

@@ -36,7 +36,17 @@ def told(one: Exchange, group: str, topic: Callable[[UUID], str]) -> Iterator[Ev
         error = to_error_code(code) if code else None
         place = topic(topic_id), partition
         for first, last, outcome, is_waiting in spans:
-            yield Settle(one.at, one.client, group, place, first, last, outcome, error, is_waiting)
+            yield Settle(
+                at=one.at,
+                client=one.client,
+                group=group,
+                place=place,
+                first=first,
+                last=last,
+                outcome=outcome,
+                error=error,
+                is_waiting=is_waiting,
+            )
     if not isinstance(answer, ShareFetchResponse) or not one.heard:
         return
     waiting_from = request.waiting_from if isinstance(request, ShareFetchRequest) else 0
@@ -46,15 +56,15 @@ def told(one: Exchange, group: str, topic: Callable[[UUID], str]) -> Iterator[Ev
             place = topic(found.topic_id), part.partition_index
             for acquired in part.acquired_records:
                 yield Acquire(
-                    one.at,
-                    one.client,
-                    group,
-                    place,
-                    acquired.first_offset,
-                    acquired.last_offset,
-                    acquired.delivery_count,
-                    lock_seconds,
-                    0 < waiting_from <= acquired.delivery_count,
+                    at=one.at,
+                    client=one.client,
+                    group=group,
+                    place=place,
+                    first=acquired.first_offset,
+                    last=acquired.last_offset,
+                    deliveries=acquired.delivery_count,
+                    lock_seconds=lock_seconds,
+                    is_waiting=0 < waiting_from <= acquired.delivery_count,
                 )
 
 

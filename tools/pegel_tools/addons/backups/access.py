@@ -45,13 +45,13 @@ async def restore_rules(client: AsyncClient, rules: Sequence[RuleBackup], timeou
 def _rule(rule: RuleBackup) -> Rule:
     try:
         return Rule(
-            Resource[rule.resource],
-            Pattern[rule.pattern],
-            rule.name,
-            rule.principal,
-            rule.host,
-            Operation[rule.operation],
-            Permission[rule.permission],
+            resource=Resource[rule.resource],
+            pattern=Pattern[rule.pattern],
+            name=rule.name,
+            principal=rule.principal,
+            host=rule.host,
+            operation=Operation[rule.operation],
+            permission=Permission[rule.permission],
         )
     except KeyError as error:
         raise BackupError(f"this release does not know {error} in an ACL") from None

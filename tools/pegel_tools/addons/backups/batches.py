@@ -131,19 +131,19 @@ def _fill(start: int, end: int) -> Iterator[Batch]:
     while start < end:
         delta = min(end - start - 1, _DELTA_MAX)
         header = BatchHeader(
-            start,
-            0,
-            -1,
-            MAGIC,
-            0,
-            0,
-            delta,
-            NO_TIMESTAMP,
-            NO_TIMESTAMP,
-            NO_PRODUCER_ID,
-            -1,
-            NO_SEQUENCE,
-            0,
+            base_offset=start,
+            batch_length=0,
+            partition_leader_epoch=-1,
+            magic=MAGIC,
+            crc=0,
+            attributes=0,
+            last_offset_delta=delta,
+            base_timestamp=NO_TIMESTAMP,
+            max_timestamp=NO_TIMESTAMP,
+            producer_id=NO_PRODUCER_ID,
+            producer_epoch=-1,
+            base_sequence=NO_SEQUENCE,
+            record_count=0,
         )
         yield from split(empty_batch(header))
         start += delta + 1

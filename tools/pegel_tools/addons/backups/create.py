@@ -108,18 +108,20 @@ async def create(
     writer = DataWriter(store, number, file_bytes)
     await _copy(client, made, writer, Pace(limit), on_progress, timeout)
     moment = Moment(
-        cluster_id,
-        began_ms,
-        taken_ms,
-        max(writer.last_file, last.last_file if last else 0, *(file.number for file in newer)),
-        made.described(),
-        groups.committed,
-        quotas,
-        rules,
-        users,
-        groups.share,
-        values,
-        group_settings,
+        cluster_id=cluster_id,
+        began_ms=began_ms,
+        taken_ms=taken_ms,
+        last_file=max(
+            writer.last_file, last.last_file if last else 0, *(file.number for file in newer)
+        ),
+        topics=made.described(),
+        groups=groups.committed,
+        quotas=quotas,
+        rules=rules,
+        users=users,
+        share_groups=groups.share,
+        shared_state=values,
+        group_settings=group_settings,
     )
     await asyncio.to_thread(store.create, moment.path, [encode(moment)])
     done = Created(moment, made.progress.bytes_done, made.again, made.missed, held_back)

@@ -152,13 +152,13 @@ def plan_restore(
     # A group that reads the original has no business in a copy under another name.
     in_place = {topic.name: topic for topic in topics if topic.name == topic.checked.topic.name}
     return Plan(
-        moment,
-        survey.same_offsets,
-        is_whole,
-        topics,
-        _offsets_to_set(moment.groups, in_place, survey),
-        _offsets_to_set(moment.share_groups, in_place, survey),
-        tuple(_notes(topics, survey)),
+        moment=moment,
+        same_offsets=survey.same_offsets,
+        is_whole=is_whole,
+        topics=topics,
+        groups=_offsets_to_set(moment.groups, in_place, survey),
+        share_groups=_offsets_to_set(moment.share_groups, in_place, survey),
+        notes=tuple(_notes(topics, survey)),
     )
 
 

@@ -86,7 +86,17 @@ async def salvage(
     except OSError as error:
         raise BackupError(f"{error.filename} cannot be read: {error.strerror}") from None
     topics = _describe(done, now_ms)
-    moment = Moment(CLUSTER_ID, now_ms, now_ms, writer.last_file, topics, {}, (), (), ())
+    moment = Moment(
+        cluster_id=CLUSTER_ID,
+        began_ms=now_ms,
+        taken_ms=now_ms,
+        last_file=writer.last_file,
+        topics=topics,
+        groups={},
+        quotas=(),
+        rules=(),
+        users=(),
+    )
     await asyncio.to_thread(store.create, moment.path, [encode(moment)])
     return done
 

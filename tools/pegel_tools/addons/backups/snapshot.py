@@ -168,13 +168,13 @@ async def rules_of(client: AsyncClient, timeout: float) -> tuple[RuleBackup, ...
 
 def _named(rule: Rule) -> RuleBackup:
     return RuleBackup(
-        rule.principal,
-        rule.host,
-        Permission(rule.permission).name,
-        Operation(rule.operation).name,
-        Resource(rule.resource).name,
-        Pattern(rule.pattern).name,
-        rule.name,
+        principal=rule.principal,
+        host=rule.host,
+        permission=Permission(rule.permission).name,
+        operation=Operation(rule.operation).name,
+        resource=Resource(rule.resource).name,
+        pattern=Pattern(rule.pattern).name,
+        name=rule.name,
     )
 
 

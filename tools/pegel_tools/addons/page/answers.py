@@ -130,10 +130,10 @@ async def _records(schemas: Schemas | None, client: AsyncClient, given: Argument
             client,
             topic,
             {p: bounds[p] for p in chosen},
-            cursor,
-            limit,
-            wanted,
-            decoding,
+            cursor=cursor,
+            limit=limit,
+            wanted=wanted,
+            schemas=decoding,
             backwards=backwards,
         )
     elif at == "newest":

@@ -66,15 +66,15 @@ class AnyKafka:
             return None
         return [
             PartitionLevel(
-                tp.topic,
-                tp.partition,
-                broker,
-                p.leader_epoch,
-                self._starts.get(tp, UNKNOWN),
-                found[tp].offset,
-                found[tp].offset,
-                self._sizes.get((broker, tp), UNKNOWN),
-                tuple((r, found[tp].offset) for r in p.isr if r != broker),
+                topic=tp.topic,
+                partition=tp.partition,
+                leader=broker,
+                leader_epoch=p.leader_epoch,
+                log_start=self._starts.get(tp, UNKNOWN),
+                high_watermark=found[tp].offset,
+                log_end=found[tp].offset,
+                size_bytes=self._sizes.get((broker, tp), UNKNOWN),
+                followers=tuple((r, found[tp].offset) for r in p.isr if r != broker),
             )
             for tp, p in led.items()
             if tp in found

@@ -45,13 +45,13 @@ async def whole_lag(
     )
     known += [
         PartitionLag(
-            tp.topic,
-            tp.partition,
-            None,
-            starts[tp].offset,
-            ends[tp].offset,
-            ends[tp].offset - starts[tp].offset,
-            None,
+            topic=tp.topic,
+            partition=tp.partition,
+            committed=None,
+            start_offset=starts[tp].offset,
+            end_offset=ends[tp].offset,
+            records=ends[tp].offset - starts[tp].offset,
+            seconds=None,
         )
         for tp in unread
     ]

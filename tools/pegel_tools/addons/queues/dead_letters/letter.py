@@ -79,13 +79,13 @@ def letter_of(tp: TopicPartition, record: Record) -> Letter | None:
     attempts = told.get(names.ATTEMPTS, told.get(names.DELIVERY_COUNT, ""))
     has_copy = names.TOPIC not in told or _content(record) != Content(None, None, ())
     return Letter(
-        Place(*tp, record.offset),
-        record.timestamp,
-        origin,
-        told.get(names.GROUP, ""),
-        int(attempts) if re.fullmatch("[0-9]{1,9}", attempts) else None,
-        told.get(names.MESSAGE, ""),
-        _digest(record) if has_copy else None,
+        place=Place(*tp, record.offset),
+        timestamp=record.timestamp,
+        origin=origin,
+        group=told.get(names.GROUP, ""),
+        attempts=int(attempts) if re.fullmatch("[0-9]{1,9}", attempts) else None,
+        error=told.get(names.MESSAGE, ""),
+        digest=_digest(record) if has_copy else None,
     )
 
 
