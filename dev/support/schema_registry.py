@@ -33,6 +33,8 @@ class SchemaRegistry:
         self.url = ""
         self.compiles = True
         self.is_away = False
+        self.fails_with: list[int] = []  # the statuses of the next responses
+        self.soft_deleted: set[str] = set()  # subjects
         self.is_strict = False  # a subject takes one schema only
         self.redirects_to = ""
         self.proof = ""  # the header that every request must have
@@ -60,6 +62,8 @@ class SchemaRegistry:
     def answer(self, method: str, url: str, body: bytes, proof: str) -> tuple[int, object]:
         parts = urlsplit(url)
         path, form = unquote(parts.path), parse_qs(parts.query).get("format", [""])[0]
+        if self.fails_with:
+            return self.fails_with.pop(0), {"error_code": 50001, "message": "try again"}
         if self.is_away:
             return 503, {"error_code": 50302, "message": "away"}
         if self.proof and proof != self.proof:
@@ -81,6 +85,8 @@ class SchemaRegistry:
             return 200, self._told(number, "") | told
         if found := re.fullmatch(r"/subjects/(.+)/versions/(\d+|latest)", path):
             versions = self._subjects.get(found[1], [])
+            if found[1] in self.soft_deleted and "deleted=true" not in parts.query:
+                versions = []
             version = len(versions) if found[2] == "latest" else int(found[2])
             if 0 < version <= len(versions):
                 number = versions[version - 1]

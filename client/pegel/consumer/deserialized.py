@@ -15,7 +15,7 @@ from typing import Any, Generic, TypeVar
 from pegel.errors import DeserializationError, PegelError, in_words
 from pegel.protocol.record_batch import RecordColumns
 from pegel.protocol.record_batch.fields import RecordFields
-from pegel.types import ConsumerBatch, ConsumerRecord, K, V
+from pegel.types import ConsumerBatch, ConsumerRecord, Headers, K, V
 
 T = TypeVar("T")
 
@@ -26,6 +26,13 @@ class SchemaDeserializer(ABC, Generic[T]):
     When it is called as a function, it waits for them. A consumer must not wait in its event loop:
     it has them fetched in a thread before it returns the data.
     """
+
+    # Whether calling it as a function can wait.
+    may_block = True
+
+    def with_schema_id(self, data: bytes, headers: Headers, field: str) -> bytes:
+        """What the other methods get for a "key" or "value" whose schema a header may name."""
+        return data
 
     @abstractmethod
     def __call__(self, data: bytes) -> T:
@@ -56,16 +63,27 @@ class Deserializers(Generic[K, V]):
                 raise TypeError(f"{name} is a function of bytes, not {function!r}")
         self.key = key.read if isinstance(key, SchemaDeserializer) else key
         self.value = value.read if isinstance(value, SchemaDeserializer) else value
-        self._have_schemas = [
-            (name, function)
-            for name, function in (("keys", key), ("values", value))
+        self._have_schemas = {
+            field: function
+            for field, function in (("key", key), ("value", value))
             if isinstance(function, SchemaDeserializer)
-        ]
+        }
         self._is_fetching = False
         self._tried: RecordColumns | None = None  # the latest whose schemas were requested
 
     def __bool__(self) -> bool:
         return self.key is not None or self.value is not None
+
+    def input(self, columns: RecordColumns, field: str) -> Sequence[bytes | None]:
+        """What the deserializer of the "key" or the "value" gets for each record."""
+        column = columns.keys if field == "key" else columns.values
+        function = self._have_schemas.get(field)
+        if function is None or not any(columns.headers):
+            return column
+        return [
+            None if data is None else function.with_schema_id(data, headers, field)
+            for data, headers in zip(column, columns.headers, strict=True)
+        ]
 
     def can_read(self, columns: RecordColumns, tell: Callable[[], None]) -> bool:
         """Whether the schemas of these columns are known, or could not be fetched.
@@ -77,8 +95,8 @@ class Deserializers(Generic[K, V]):
             return True
         missing = [
             (function, found)
-            for name, function in self._have_schemas
-            if (found := function.missing(getattr(columns, name)))
+            for field, function in self._have_schemas.items()
+            if function.may_block and (found := function.missing(self.input(columns, field)))
         ]
         if missing and not self._is_fetching:
             loop = asyncio.get_running_loop()
@@ -137,11 +155,12 @@ class DeserializedBatch(ConsumerBatch[K, V]):
         self, what: str, column: Sequence[bytes | None], convert: Callable[[bytes], Any] | None
     ) -> Iterator[Any]:
         """The column, with errors in place of what cannot be converted."""
-        for offset, data in zip(self.columns.offsets, column, strict=True):
+        inputs = self._deserializers.input(self.columns, what)
+        for offset, data, given in zip(self.columns.offsets, column, inputs, strict=True):
             content: Any = data
-            if convert is not None and data is not None:
+            if convert is not None and given is not None:
                 try:
-                    content = convert(data)
+                    content = convert(given)
                 except Exception as error:
                     content = self._error(what, offset, data, error)
             yield content

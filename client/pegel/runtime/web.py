@@ -78,6 +78,7 @@ def fetch(
     timeout: float = TIMEOUT,
     *,
     secret: bool = True,
+    bytes_max: int = MAX_ANSWER_BYTES,
 ) -> bytes:
     """The response body; with a ``form``, sends a POST request. Blocks.
 
@@ -92,26 +93,26 @@ def fetch(
     )
     try:
         with urllib.request.build_opener(_NoRedirects).open(request, timeout=timeout) as answer:
-            return _read(answer, url, deadline)
+            return _read(answer, url, deadline, bytes_max)
     except urllib.error.HTTPError as error:
         with error:
             sends = error.headers.get("Location", "") if 300 <= error.code < 400 else ""
             told = f"{url} answered {error.code}" + (
                 f" and redirects to {sends:.200}" if sends else ""
             )
-            raise WebError(told, error.code, _read(error, url, deadline)) from None
+            raise WebError(told, error.code, _read(error, url, deadline, bytes_max)) from None
     except urllib.error.URLError as error:
         raise WebError(f"{url} cannot be reached: {error.reason}") from None
     except (OSError, ValueError) as error:  # the connection broke, or it is not HTTP
         raise WebError(f"{url} cannot be read: {error or type(error).__name__}") from None
 
 
-def _read(answer: Any, url: str, deadline: float) -> bytes:
+def _read(answer: Any, url: str, deadline: float, bytes_max: int) -> bytes:
     found = b""
     while piece := answer.read1(_PIECE_BYTES):
         found += piece
-        if len(found) > MAX_ANSWER_BYTES:
-            raise WebError(f"{url} answered with more than {MAX_ANSWER_BYTES} bytes")
+        if len(found) > bytes_max:
+            raise WebError(f"{url} answered with more than {bytes_max} bytes")
         if time.monotonic() > deadline:
             raise WebError(f"{url} takes too long to answer")
     return found

@@ -7,6 +7,7 @@ import json
 import math
 import shlex
 import sys
+from base64 import b64encode
 from collections.abc import Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, Literal, NamedTuple
@@ -441,6 +442,8 @@ def _json_lines(batch: ConsumerBatch, count: int, said: DecodedColumns | None) -
                 put_bytes(document, name, data)
             else:
                 document[name] = json.loads(text)
+                # `pegel produce --json-lines` prefers these, so that a copy has the same bytes.
+                document[f"{name}_base64"] = b64encode(data or b"").decode()
         headers = batch.headers[i]
         if headers:
             document["headers"] = [_header(name, value) for name, value in headers]

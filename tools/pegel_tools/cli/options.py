@@ -9,7 +9,7 @@ from collections.abc import Callable, Coroutine, Iterable, Iterator
 from contextlib import contextmanager
 from functools import wraps
 from inspect import iscoroutinefunction
-from typing import TYPE_CHECKING, Any, TypeVar, cast
+from typing import TYPE_CHECKING, Any, NoReturn, TypeVar, cast
 
 import click
 
@@ -258,7 +258,7 @@ def explain(error: Exception) -> str:
     return text
 
 
-def fail(message: str) -> None:
+def fail(message: str) -> NoReturn:
     """Print one line to standard error and exit with code 1."""
     echo(f"pegel: {message}", err=True)
     sys.exit(1)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import signal
 import sys
+from collections.abc import Callable
 from contextlib import suppress
 from typing import Literal, cast
 
@@ -114,6 +115,7 @@ def produce(
     compression: str,
     from_line: int,
     as_json: bool,
+    adapt: Callable[[Split], Split] | None = None,  # for an add-on that extends this command
 ) -> None:
     """Write each line of standard input to TOPIC as a record.
 
@@ -142,6 +144,8 @@ def produce(
         split: Split = JsonLines(headers)
     else:
         split = PlainLines(separator, headers)
+    if adapt is not None:
+        split = adapt(split)
 
     async def work() -> None:
         from pegel.errors import PegelError

@@ -74,8 +74,11 @@ class Handler:
     async def _deserialize(self, job: Job[Any]) -> Failure | None:
         if self._deserializer is None or job.value is None:
             return None
-        read = partial(self._deserializer, job.value)
-        may_block = isinstance(self._deserializer, SchemaDeserializer)
+        data, may_block = job.value, False
+        if isinstance(self._deserializer, SchemaDeserializer):
+            data = self._deserializer.with_schema_id(data, job.headers, "value")
+            may_block = self._deserializer.may_block
+        read = partial(self._deserializer, data)
         try:
             job.value = await self.threads.call(read) if may_block else read()
         except Exception as error:

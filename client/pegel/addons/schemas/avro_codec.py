@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-import json
 from collections.abc import Callable
 from io import BytesIO
 from typing import Any
 
 from fastavro import _read_py, parse_schema, schemaless_reader, schemaless_writer
 
+from pegel.addons.schemas.avro_references import self_contained
 from pegel.addons.schemas.registry import Source
 
 Parsed = Any  # as fastavro returns it
@@ -16,10 +16,7 @@ Parsed = Any  # as fastavro returns it
 
 def parse(source: Source) -> Parsed:
     """Raises whatever the library does."""
-    named: dict[str, Any] = {}
-    for _, text in source.references:
-        parse_schema(json.loads(text), named)
-    return parse_schema(json.loads(source.text), named)
+    return parse_schema(self_contained(source.text, source.references))
 
 
 def avro_writer(schema: Parsed, before: bytes) -> Callable[[Any], bytes]:
@@ -70,28 +67,17 @@ def contains_itself(schema: Parsed) -> bool:
     A few thousand levels, which take as many bytes, crash the process if compiled code reads them;
     code in Python raises a RecursionError.
     """
-    named: dict[str, Any] = {}
-    if isinstance(schema, dict):
-        named = schema.get("__named_schemas", {})
-    flat: set[str] = set()  # these are known not to
 
+    # Types are defined where they first appear, so every circle leads back to a definition that
+    # is still open.
     def visit(part: Any, inside: frozenset[str]) -> bool:
         if isinstance(part, str):
-            if part in inside:
-                return True
-            return part in named and part not in flat and visit(named[part], inside)
+            return part in inside
         if isinstance(part, list):
             return any(visit(each, inside) for each in part)
-        name = part.get("name")
-        below = inside if name is None else inside | {name}
+        below = inside | {part["name"]} if "fields" in part else inside
         parts = [field["type"] for field in part.get("fields", ())]
         parts += [part[place] for place in ("items", "values") if place in part]
-        if not isinstance(part["type"], str):
-            parts.append(part["type"])
-        if any(visit(each, below) for each in parts):
-            return True
-        if name is not None:
-            flat.add(name)
-        return False
+        return any(visit(each, below) for each in parts)
 
     return visit(schema, frozenset())

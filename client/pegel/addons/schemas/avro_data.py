@@ -6,7 +6,6 @@ Compiled libraries would crash the process.
 
 from __future__ import annotations
 
-import json
 from base64 import b64encode
 from collections.abc import Callable, Mapping, Sequence
 from datetime import date, time
@@ -15,6 +14,8 @@ from io import BytesIO
 from avro.io import BinaryDecoder, DatumReader
 from avro.name import Names
 from avro.schema import Schema, make_avsc_object
+
+from pegel.addons.schemas.avro_references import self_contained
 
 # Values per record: an array of nulls can have billions in a few bytes.
 VALUES_MAX = 100_000
@@ -39,10 +40,8 @@ def avro_reader(
     text: str, references: Sequence[tuple[str, str]]
 ) -> tuple[str, Callable[[bytes], object]]:
     """The schema's name, and a function that decodes data. Raises whatever the library does."""
-    names = Names(validate_names=False)
-    for _, each in references:
-        _parse(each, names)
-    schema = _parse(text, names)
+    whole = self_contained(text, references)
+    schema = make_avsc_object(whole, Names(validate_names=False), False, False)
     if schema.type == "bytes":  # Confluent's serializers write them without Avro's length
         return "bytes", _plain
 
@@ -54,10 +53,6 @@ def avro_reader(
         return found
 
     return str(getattr(schema, "fullname", schema.type)), read
-
-
-def _parse(text: str, names: Names) -> Schema:
-    return make_avsc_object(json.loads(text), names, False, False)
 
 
 def _plain(value: object) -> object:

@@ -37,12 +37,32 @@ def framed(data: bytes | None, headers: Headers = (), header: str = "") -> Frame
     """
     if data is None:
         return None
-    if headers:
-        for name, told in reversed(headers):
-            if name == header and told is not None:
-                found = _guid(told) or _number_before(told)
-                return found and Framed(found.schema, found.body + data)
+    if (told := _last(headers, header)) is not None:
+        found = _guid(told) or _number_before(told)
+        return found and Framed(found.schema, found.body + data)
     return _number_before(data)
+
+
+def joined(data: bytes, headers: Headers, header: str) -> bytes:
+    """The data behind what identifies its schema, even if that is in a header. See ``split``."""
+    return (_last(headers, header) or b"") + data
+
+
+def split(data: bytes) -> Framed | None:
+    """Like ``framed``, for data that is expected to have a schema: it may start with a GUID."""
+    return _number_before(data) or _guid(data)
+
+
+def identifier(data: bytes) -> bytes:
+    """The bytes at the start that identify the schema, if the data has one."""
+    return data[: _GUID_END if data.startswith(b"\1") else _NUMBER_END]
+
+
+def _last(headers: Headers, header: str) -> bytes | None:
+    for name, told in reversed(headers):
+        if name == header and told is not None:
+            return told
+    return None
 
 
 def _guid(told: bytes) -> Framed | None:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 from collections.abc import Callable
 from typing import Any
+from urllib.parse import urljoin
 
 from jsonschema import Draft7Validator
 from jsonschema.validators import validator_for
@@ -22,9 +23,11 @@ def json_writer(source: Source, before: bytes) -> Callable[[Any], bytes]:
     from the addresses that they mention.
     """
     schema = json.loads(source.text)
+    base = Resource.from_contents(schema, default_specification=DRAFT7).id() or ""
     others: Registry[Any] = Registry().with_resources(
-        (name, Resource.from_contents(json.loads(text), default_specification=DRAFT7))
+        (uri, Resource.from_contents(json.loads(text), default_specification=DRAFT7))
         for name, text in source.references
+        for uri in (name, urljoin(base, name))  # "$ref" is relative to "$id"
     )
     validator = validator_for(schema, default=Draft7Validator)(schema, registry=others)
 

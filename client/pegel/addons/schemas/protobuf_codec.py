@@ -5,12 +5,10 @@ from __future__ import annotations
 from base64 import b64encode
 from typing import Any
 
+from pegel.addons.schemas.protobuf_builtin import FOLDERS
 from pegel.addons.schemas.registry import PROTOBUF, New, Registry
 
 # The types of descriptors are ``Any``, because each implementation of protobuf has its own.
-
-# Files that every registry knows.
-_KNOWN = ("google/protobuf/", "google/type/", "confluent/")
 
 
 def enter_file(registry: Registry, subject: str, file: Any, *, register: bool) -> int:
@@ -24,7 +22,7 @@ def enter_file(registry: Registry, subject: str, file: Any, *, register: bool) -
 def _enter(registry: Registry, subject: str, file: Any, register: bool) -> tuple[int, int]:
     references: list[dict[str, str | int]] = []
     for other in file.dependencies:
-        if not other.name.startswith(_KNOWN):
+        if not other.name.startswith(FOLDERS):
             _, version = _enter(registry, other.name, other, register)
             references.append({"name": other.name, "subject": other.name, "version": version})
     text = b64encode(file.serialized_pb).decode()
@@ -35,10 +33,9 @@ def _enter(registry: Registry, subject: str, file: Any, register: bool) -> tuple
 def place_of(message: Any) -> list[int]:
     """The position of a message in its file, from the outermost level in.
 
-    Descriptors include map entries as messages; positions do not.
+    The entries of maps count as messages, as they do for Confluent's serializers.
     """
     outer = message.containing_type
     if outer is None:
         return [list(message.file.message_types_by_name).index(message.name)]
-    beside = [each for each in outer.nested_types if not each.GetOptions().map_entry]
-    return [*place_of(outer), beside.index(message)]
+    return [*place_of(outer), list(outer.nested_types).index(message)]

@@ -5,7 +5,7 @@ from __future__ import annotations
 from base64 import b64decode
 from collections.abc import Callable, Sequence
 from contextlib import suppress
-from importlib import import_module
+from typing import Any
 
 from google.protobuf.descriptor_pb2 import DescriptorProto, FileDescriptorProto
 from google.protobuf.descriptor_pool import DescriptorPool
@@ -16,12 +16,8 @@ from google.protobuf.message_factory import GetMessageClass
 from google.protobuf.unknown_fields import UnknownFieldSet
 
 from pegel.addons.schemas.framing import message_place
+from pegel.addons.schemas.protobuf_builtin import builtin_file
 
-# Files that every registry knows, and that nobody registers.
-_COMMON = {
-    "any", "api", "descriptor", "duration", "empty", "field_mask", "source_context", "struct",
-    "timestamp", "type", "wrappers",
-}  # fmt: skip
 _DEPTH_MAX = 20
 
 
@@ -32,12 +28,7 @@ def protobuf_reader(
 
     Raises whatever the library does.
     """
-    file = _file(text, "")
-    pool = DescriptorPool()
-    known: set[str] = set()
-    for name, each in references:
-        _add(pool, _file(each, name), known)
-    _add(pool, file, known)
+    file, pool = compiled(text, references)
 
     def read(body: bytes) -> tuple[str, object]:
         place, data = message_place(body)
@@ -54,6 +45,17 @@ def protobuf_reader(
     return read
 
 
+def compiled(text: str, references: Sequence[tuple[str, str]]) -> tuple[FileDescriptorProto, Any]:
+    """A serialized file, and a pool with it and its imports. Raises whatever the library does."""
+    file = _file(text, "")
+    pool = DescriptorPool()
+    known: set[str] = set()
+    for name, each in references:
+        _add(pool, _file(each, name), known)
+    _add(pool, file, known)
+    return file, pool
+
+
 def _file(text: str, name: str) -> FileDescriptorProto:
     file = FileDescriptorProto.FromString(b64decode(text, validate=True))
     if name or not file.name:
@@ -63,29 +65,28 @@ def _file(text: str, name: str) -> FileDescriptorProto:
 
 def _add(pool: DescriptorPool, file: FileDescriptorProto, known: set[str]) -> None:
     """Add a file, after those that it imports."""
+    if file.name in known:
+        return
     for name in file.dependency:
-        if name in known:
-            continue
-        stem = name.removeprefix("google/protobuf/").removesuffix(".proto")
-        if stem in _COMMON and name == f"google/protobuf/{stem}.proto":
-            module = import_module(f"google.protobuf.{stem}_pb2")
-            _add(pool, FileDescriptorProto.FromString(module.DESCRIPTOR.serialized_pb), known)
-        else:  # options for some tool, not needed to decode data
-            pool.Add(FileDescriptorProto(name=name))
-            known.add(name)
+        if name not in known:
+            # Any other file declares options for some tool, and is not needed to decode data.
+            _add(pool, builtin_file(name) or FileDescriptorProto(name=name), known)
     pool.Add(file)
     known.add(file.name)
 
 
 def _name_at(file: FileDescriptorProto, place: Sequence[int]) -> str:
-    """Raises IndexError. Descriptors include map entries as messages; positions do not."""
+    """Raises IndexError."""
     names, messages = [file.package] if file.package else [], list(file.message_type)
     for index in place:
         if index < 0:
             raise IndexError(index)
         found: DescriptorProto = messages[index]
+        if found.options.map_entry:
+            # No record is of such a type, so the writer has not counted the entries of maps.
+            found = [each for each in messages if not each.options.map_entry][index]
         names.append(found.name)
-        messages = [each for each in found.nested_type if not each.options.map_entry]
+        messages = list(found.nested_type)
     return ".".join(names)
 
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import time
 from base64 import b64encode
 from contextlib import suppress
 from dataclasses import dataclass
@@ -20,15 +21,19 @@ TIMEOUT = 3.0
 REFERENCES_MAX = 50
 PROTOBUF = "PROTOBUF"
 
-
-# Status codes that mean that the registry is unavailable, also behind a proxy.
-_AWAY = {0, 502, 503, 504}
+# Bytes of a response: the largest schema that registries take, with the escapes of JSON.
+_ANSWER_BYTES_MAX = 4 << 20
+# Status codes of a registry that is busy or unavailable, also behind a proxy. Confluent's clients
+# try again after the same ones.
+_BUSY = {408, 429, 500, 502, 503, 504}
+# Seconds before each further attempt.
+_RETRY_PAUSES = (0.05, 0.2)
 # Not compatible with the schemas before it, or invalid.
 _REFUSED = {409, 422}
 
 
 class SilentRegistryError(SchemaRegistryError):
-    """The registry does not respond at all."""
+    """The registry does not respond, or is too busy."""
 
     default_retriable = True
 
@@ -87,7 +92,9 @@ class Registry:
         proof = b64encode(user_info.encode()).decode()
         headers = {"Authorization": f"Basic {proof}"} if user_info else {}
         headers["Content-Type"] = "application/vnd.schemaregistry.v1+json"
-        self._fetch = partial(fetch, headers=headers, secret=bool(user_info))
+        self._fetch = partial(
+            fetch, headers=headers, secret=bool(user_info), bytes_max=_ANSWER_BYTES_MAX
+        )
         self._until = 0.0
 
     def __repr__(self) -> str:
@@ -101,9 +108,9 @@ class Registry:
         kind = str(found.get("schemaType") or "AVRO")
         if kind != PROTOBUF:
             return Source(kind, _text(found), tuple(self._references(found, "").items()))
-        form = "?format=serialized"  # compiled by the registry; some only have the source text
+        form = "format=serialized"  # compiled by the registry; some only have the source text
         try:
-            compiled = _text(self._ask(path + form))
+            compiled = _text(self._ask(f"{path}?{form}"))
             references = self._references(found, form)
         except SilentRegistryError:
             raise
@@ -154,7 +161,8 @@ class Registry:
             if len(known) >= REFERENCES_MAX:
                 raise SchemaRegistryError(f"it refers to more than {REFERENCES_MAX} others")
             known[name] = ""  # in case of a circular reference
-            found = self._ask(path + form)
+            # Records stay readable when the subject of a reference is soft-deleted.
+            found = self._ask(f"{path}?deleted=true&{form}".removesuffix("&"))
             self._references(found, form, known)
             del known[name]
             known[name] = _text(found)
@@ -163,11 +171,17 @@ class Registry:
     def _ask(
         self, path: str, body: bytes | None = None, wanted: str = "schema"
     ) -> dict[str, object]:
-        left = self._until - RealClock().monotonic()
-        if left <= 0:
-            raise SilentRegistryError("the schema registry takes too long to answer")
+        found = self._request(path, body)
+        if not isinstance(found, dict) or not isinstance(found.get(wanted), str | int):
+            raise SchemaRegistryError(
+                f"the response of {self.url} contains no schema: is it a schema registry?"
+            )
+        return found
+
+    def _request(self, path: str, body: bytes | None = None) -> object:
+        """The response as JSON; None if it is not."""
         try:
-            found = json.loads(self._fetch(self.url + path, body, timeout=left))
+            return json.loads(self._fetch_with_retries(path, body))
         except WebError as error:
             if error.status == 404:
                 raise SchemaRegistryError("the schema registry has no such schema") from None
@@ -180,15 +194,22 @@ class Registry:
                 raise SchemaRegistryError(
                     f"the schema registry refuses the schema: {_reason(error)}"
                 ) from None
-            kind = SilentRegistryError if error.status in _AWAY else SchemaRegistryError
+            kind = SilentRegistryError if error.status in {0, *_BUSY} else SchemaRegistryError
             raise kind(f"the schema registry did not return it: {error}") from None
         except (ValueError, RecursionError):
-            found = None
-        if not isinstance(found, dict) or not isinstance(found.get(wanted), str | int):
-            raise SchemaRegistryError(
-                f"the response of {self.url} contains no schema: is it a schema registry?"
-            )
-        return found
+            return None
+
+    def _fetch_with_retries(self, path: str, body: bytes | None) -> bytes:
+        """Repeating is safe: registering a schema again returns the same id."""
+        pauses = list(_RETRY_PAUSES)
+        while (left := self._until - RealClock().monotonic()) > 0:
+            try:
+                return self._fetch(self.url + path, body, timeout=left)
+            except WebError as error:
+                if error.status not in _BUSY or not pauses:
+                    raise
+            time.sleep(pauses.pop(0))
+        raise SilentRegistryError("the schema registry takes too long to answer")
 
 
 def _reason(error: WebError) -> str:

@@ -9,13 +9,24 @@ from collections.abc import Callable, Collection, Iterable, Iterator
 from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any, TypeVar
 
-from pegel.addons.schemas.framing import frame, framed, message_place, place_bytes
+from pegel.addons.schemas.framing import (
+    KEY_HEADER,
+    VALUE_HEADER,
+    Framed,
+    frame,
+    identifier,
+    joined,
+    message_place,
+    place_bytes,
+    split,
+)
 from pegel.addons.schemas.registry import Registry, SilentRegistryError, Source
 from pegel.consumer.deserialized import SchemaDeserializer
 from pegel.errors import SchemaRegistryError
 from pegel.producer.serializers import Field, TopicSerializer
 from pegel.runtime.clock import RealClock
 from pegel.runtime.formats import from_json
+from pegel.types import Headers
 
 if TYPE_CHECKING:
     from google.protobuf.message import Message
@@ -25,7 +36,6 @@ else:
     M = TypeVar("M")
 
 T = TypeVar("T")
-_START = len(frame(0))
 # Seconds until a schema that could not be fetched is requested again.
 _ASK_AGAIN = 1.0
 # Schemas that could not be fetched: their ids come from the data, and may be wrong.
@@ -44,7 +54,9 @@ class SchemaRegistry:
     A serializer looks up its schema when it is first used for a topic, in the subject
     ``orders-value`` or ``orders-key``. An Avro deserializer does so for each new schema that it
     comes across. These calls wait for the registry for up to 3 seconds. They raise a
-    ``SchemaRegistryError``, which is ``retriable`` if the registry did not respond.
+    ``SchemaRegistryError``, which is ``retriable`` if the registry did not respond or was busy.
+
+    In consumers and workers, deserializers also find the id of a schema in a record's headers.
 
     Arguments that all serializers have in common:
 
@@ -85,10 +97,10 @@ class SchemaRegistry:
 
         wanted = None if schema is None else codec.parse(Source("AVRO", schema))
 
-        def begin(source: Source) -> Callable[[bytes], Any]:
+        def begin(source: Source, start: int) -> Callable[[bytes], Any]:
             if source.kind != "AVRO":
                 raise ValueError(f"it was written with a schema for {source.kind}, not for Avro")
-            return codec.avro_reader(codec.parse(source), wanted, _START)
+            return codec.avro_reader(codec.parse(source), wanted, start)
 
         return _AnySchema(self._registry, begin)
 
@@ -110,7 +122,7 @@ class SchemaRegistry:
 
     def json_deserializer(self) -> Callable[[bytes], Any]:
         """Reads JSON, whose schema was checked when it was written."""
-        return lambda data: from_json(_body(data))
+        return _KnownSchema(from_json)
 
     def protobuf_serializer(
         self, message: type[M], *, subject: str | None = None, register: bool = True
@@ -135,13 +147,16 @@ class SchemaRegistry:
 
     def protobuf_deserializer(self, message: type[M]) -> Callable[[bytes], M]:
         """Reads messages of a class that protoc has generated."""
-        return lambda data: message.FromString(message_place(_body(data))[1])
+        return _KnownSchema(lambda body: message.FromString(message_place(body)[1]))
 
     def _find(
         self, kind: str, subject: str, schema: str | None, register: bool
     ) -> tuple[int, Source]:
         if schema is None:
-            return self._registry.latest(subject)
+            number, source = self._registry.latest(subject)
+            if source.kind != kind:
+                raise SchemaRegistryError(f"{subject} has a schema for {source.kind}, not {kind}")
+            return number, source
         number, _ = self._registry.enter(
             subject, {"schema": schema, "schemaType": kind, "references": []}, register=register
         )
@@ -168,11 +183,42 @@ class _Registered(TopicSerializer[T]):
         return self._begin(self._subject or f"{topic}-{field}")
 
 
-class _AnySchema(SchemaDeserializer[Any]):
-    """Decodes data with the schema that it was written with."""
+class _Deserializer(SchemaDeserializer[T]):
+    """Reads Confluent's wire format."""
+
+    def with_schema_id(self, data: bytes, headers: Headers, field: str) -> bytes:
+        return joined(data, headers, KEY_HEADER if field == "key" else VALUE_HEADER)
+
+
+class _KnownSchema(_Deserializer[T]):
+    """Decodes what follows the id of the schema, without asking the registry."""
+
+    may_block = False
+
+    def __init__(self, decode: Callable[[bytes], T]) -> None:
+        self._decode = decode
+
+    def __call__(self, data: bytes) -> T:
+        return self.read(data)
+
+    def missing(self, column: Iterable[bytes | None]) -> Collection[bytes]:
+        return ()
+
+    def fetch(self, missing: Collection[bytes]) -> None:
+        assert not missing
+
+    def read(self, data: bytes) -> T:
+        return self._decode(_framed(data).body)
+
+
+class _AnySchema(_Deserializer[Any]):
+    """Decodes data with the schema that it was written with.
+
+    ``begin`` makes the function for a schema, and for data that starts at a position.
+    """
 
     def __init__(
-        self, registry: Registry, begin: Callable[[Source], Callable[[bytes], Any]]
+        self, registry: Registry, begin: Callable[[Source, int], Callable[[bytes], Any]]
     ) -> None:
         self._registry, self._begin = registry, begin
         # By what precedes the data; errors with the time until which they count.
@@ -180,17 +226,17 @@ class _AnySchema(SchemaDeserializer[Any]):
         self._failures: dict[bytes, tuple[Exception, float]] = {}
 
     def __call__(self, data: bytes) -> Any:
-        if data[:_START] not in self._known:
+        if identifier(data) not in self._known:
             self.fetch(self.missing((data,)))
         return self.read(data)
 
     def missing(self, column: Iterable[bytes | None]) -> Collection[bytes]:
-        starts = {data[:_START] for data in column if data is not None}
+        starts = {identifier(data) for data in column if data is not None}
         return [start for start in starts if start not in self._known and self._is_wanted(start)]
 
     def _is_wanted(self, start: bytes) -> bool:
         _, until = self._failures.get(start, (None, 0.0))
-        return framed(start) is not None and until <= RealClock().monotonic()
+        return split(start) is not None and until <= RealClock().monotonic()
 
     def fetch(self, missing: Collection[bytes]) -> None:
         if len(self._failures) > _FAILURES_MAX:
@@ -200,35 +246,31 @@ class _AnySchema(SchemaDeserializer[Any]):
             try:
                 if silence is not None:
                     raise silence
-                self._known[start] = self._begin(self._registry.schema(_number(start)))
+                source = self._registry.schema(_framed(start).schema)
+                self._known[start] = self._begin(source, len(start))
             except Exception as error:
                 if isinstance(error, SilentRegistryError):
                     silence = error
                 self._failures[start] = error, RealClock().monotonic() + _ASK_AGAIN
 
     def read(self, data: bytes) -> Any:
-        known = self._known.get(data[:_START])
+        start = identifier(data)
+        known = self._known.get(start)
         if known is not None:
             return known(data)
-        number = _number(data)
-        error, _ = self._failures.get(data[:_START], (None, 0.0))
+        schema = _framed(start).schema
+        error, _ = self._failures.get(start, (None, 0.0))
         if error is None:
-            raise SchemaRegistryError(f"schema {number} has not been fetched yet", retriable=True)
+            raise SchemaRegistryError(f"schema {schema} has not been fetched yet", retriable=True)
         raise error.with_traceback(None)
 
 
-def _number(data: bytes) -> int:
-    """The id of the schema. Raises ValueError."""
-    found = framed(data)
-    if found is None or not isinstance(found.schema, int):
+def _framed(data: bytes) -> Framed:
+    """Raises ValueError."""
+    found = split(data)
+    if found is None:
         raise ValueError(
-            "it does not begin with the id of a schema: it was written without a schema registry, "
-            "or has the id in a header"
+            "it has no id of a schema, neither at its start nor in a header: it was written "
+            "without a schema registry"
         )
-    return found.schema
-
-
-def _body(data: bytes) -> bytes:
-    """What follows the id of the schema. Raises ValueError."""
-    _number(data)
-    return data[_START:]
+    return found

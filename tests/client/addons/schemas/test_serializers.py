@@ -6,6 +6,7 @@ import asyncio
 import json
 import subprocess
 import sys
+import uuid
 from collections.abc import Iterator
 from datetime import UTC, datetime
 from decimal import Decimal
@@ -23,7 +24,10 @@ from confluent_kafka.serialization import MessageField, SerializationContext
 import pegel
 from dev.support.fake_broker import FakeCluster
 from dev.support.schema_registry import SchemaRegistry, schema_registry
+from pegel.addons.queues.handler import Handler
+from pegel.addons.queues.job import Job
 from pegel.addons.schemas.framing import message_place, place_bytes
+from tests.client.addons.schemas.test_reader import read
 from tests.client.addons.schemas.written import (
     ADDRESS,
     ORDER,
@@ -90,6 +94,39 @@ def test_avro_with_references(registry: SchemaRegistry) -> None:
     ours = pegel.SchemaRegistry(registry.url)
     assert ours.avro_deserializer()(theirs) == value
     assert _write(ours.avro_serializer(), value) == theirs
+
+
+def _event(name: str, field: str) -> dict[str, object]:
+    """Each defines the type Address for itself."""
+    fields = [{"name": field, "type": "int"}, {"name": "to", "type": ["null", ADDRESS]}]
+    return {"type": "record", "namespace": "shop", "name": name, "fields": fields}
+
+
+@pytest.mark.parametrize(
+    ("schema", "value", "body"),
+    [
+        (["shop.Paid", "shop.Shipped"], {"parcels": 3, "to": None}, b"\2\6\0"),
+        (["shop.Paid", "shop.Shipped"], {"cents": 1, "to": {"city": "K"}}, b"\0\2\2\2K"),
+        ("shop.Shipped", {"parcels": 3, "to": None}, b"\6\0"),
+        ({"type": "array", "items": "shop.Paid"}, [{"cents": 1, "to": None}], b"\2\2\0\0"),
+    ],
+)
+def test_avro_with_references_at_the_top_level(
+    registry: SchemaRegistry, schema: object, value: object, body: bytes
+) -> None:
+    """Records stay readable when the subjects of the references are soft-deleted."""
+    references = []
+    for name, field in (("Paid", "cents"), ("Shipped", "parcels")):
+        registry.register(name, {"schema": json.dumps(_event(name, field))})
+        registry.soft_deleted.add(name)
+        references.append({"name": f"shop.{name}", "subject": name, "version": 1})
+    registry.register("orders-value", {"schema": json.dumps(schema), "references": references})
+    ours = pegel.SchemaRegistry(registry.url)
+    data = _write(ours.avro_serializer(), value)
+    assert data == b"\0\0\0\0\3" + body
+    assert ours.avro_deserializer()(data) == value
+    (shown,) = read(registry, data)
+    assert json.loads(shown.text) == value
 
 
 def test_avro_is_converted_to_the_readers_schema(registry: SchemaRegistry) -> None:
@@ -185,6 +222,64 @@ def test_producers_and_consumers(registry: SchemaRegistry) -> None:
             == [("k", {"city": "1"}), ("k", {"city": "2"}), ("k", {"city": "3"}), (None, None)] * 2
         )
         assert len(registry.asked) == before + 2
+
+
+def test_schema_ids_in_headers(registry: SchemaRegistry) -> None:
+    """A topic can have both forms, as it does while its producers are switched."""
+    ours = pegel.SchemaRegistry(registry.url)
+    line = message_class("shop.Order.Line")
+    formats = {
+        "avro": (ours.avro_deserializer(), {"city": "Köln"}),
+        "json": (ours.json_deserializer(), {"city": "Köln"}),
+        "protobuf": (ours.protobuf_deserializer(line), line(count=2)),
+    }
+    with served() as cluster, pegel.Client(cluster.bootstrap) as client:
+        for topic, (deserializer, value) in formats.items():
+            client.create_topic(topic)
+            for headers in ([], None):
+                if topic == "avro":
+                    data = avro(registry, ADDRESS, value, headers=headers)
+                elif topic == "json":
+                    data = json_schema(registry, {"title": "A"}, value, headers)
+                else:
+                    data = protobuf(registry, "shop.Order.Line", headers, count=2)
+                for_key = [("__key_schema_id", told) for _, told in headers or ()]
+                client.send(topic, data, key=data, headers=[*(headers or ()), *for_key])
+            with client.consumer(
+                topic,
+                offset_reset="earliest",
+                key_deserializer=deserializer,
+                value_deserializer=deserializer,
+            ) as consumer:
+                assert [(r.key, r.value) for r in islice(consumer, 2)] == [(value, value)] * 2
+
+
+def test_a_worker_finds_the_schema_id_in_a_header(registry: SchemaRegistry) -> None:
+    headers: list[tuple[str, bytes | None]] = []
+    data = avro(registry, ADDRESS, {"city": "Köln"}, headers=headers)
+    deserializer = pegel.SchemaRegistry(registry.url).avro_deserializer()
+    job = Job("t", uuid.UUID(int=1), 0, 0, 0, None, data, tuple(headers), 1)
+    values: list[object] = []
+    handler = Handler(lambda job: values.append(job.value), deserializer, None)
+    assert asyncio.run(handler.attempt(job, 0)) is None
+    assert values == [{"city": "Köln"}]
+
+
+@pytest.mark.parametrize("status", [408, 429, 500, 502, 503, 504])
+def test_a_busy_registry_is_asked_again(
+    registry: SchemaRegistry, status: int, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("pegel.addons.schemas.registry._RETRY_PAUSES", (0.0, 0.0))
+    monkeypatch.setattr("pegel.addons.schemas.registry.TIMEOUT", 120.0)
+    ours = pegel.SchemaRegistry(registry.url)
+    registry.fails_with = [status] * 2
+    data = _write(ours.avro_serializer('"int"'), 7)
+    registry.fails_with = [status] * 2
+    assert ours.avro_deserializer()(data) == 7
+    registry.fails_with = [status] * 3
+    with pytest.raises(pegel.SchemaRegistryError, match=str(status)) as caught:
+        ours.avro_deserializer()(data)
+    assert caught.value.retriable
 
 
 def test_schemas_that_cannot_be_registered(registry: SchemaRegistry) -> None:
@@ -344,6 +439,8 @@ def test_other_errors(registry: SchemaRegistry) -> None:
     ours = pegel.SchemaRegistry(registry.url)
     with pytest.raises(ValueError, match="written with a schema for JSON, not for Avro"):
         ours.avro_deserializer()(json_schema(registry, {"title": "A"}, {}))
+    with pytest.raises(pegel.SchemaRegistryError, match="has a schema for JSON, not AVRO"):
+        _write(ours.avro_serializer(), {})
     with pytest.raises(TypeError, match="a Address is expected, not 'Köln'"):
         _write(ours.protobuf_serializer(message_class("shop.Address")), "Köln")
     with pytest.raises(ValueError, match="write https://"):

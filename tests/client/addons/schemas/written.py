@@ -66,6 +66,15 @@ message_type {
   field { name: "to" number: 2 type: TYPE_MESSAGE type_name: ".shop.Address" }
   field { name: "at" number: 3 type: TYPE_MESSAGE type_name: ".google.protobuf.Timestamp" }
   field { name: "items" number: 4 type: TYPE_STRING label: LABEL_REPEATED }
+  field {
+    name: "tags" number: 5 label: LABEL_REPEATED
+    type: TYPE_MESSAGE type_name: ".shop.Order.TagsEntry"
+  }
+  nested_type {
+    name: "TagsEntry" options { map_entry: true }
+    field { name: "key" number: 1 type: TYPE_STRING }
+    field { name: "value" number: 2 type: TYPE_STRING }
+  }
   nested_type { name: "Line" field { name: "count" number: 1 type: TYPE_INT32 } }
 }
 """

@@ -22,7 +22,7 @@ def schema_registry_option(function: F) -> F:
         "--schema-registry",
         envvar=_URL,
         metavar="URL",
-        help="Decode Avro, Protobuf and JSON Schema records with this schema registry. Also "
+        help="The schema registry for records in Avro, Protobuf and JSON Schema. Also "
         f"from {_URL}. If it requires authentication, set {_USER_INFO} to user:password.",
     )(function)
 
