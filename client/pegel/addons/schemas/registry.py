@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import time
 from base64 import b64encode
 from contextlib import suppress
 from dataclasses import dataclass
@@ -12,13 +11,13 @@ from typing import TypedDict
 from urllib.parse import quote, unquote, urlsplit, urlunsplit
 
 from pegel.errors import SchemaRegistryError
-from pegel.runtime.clock import RealClock
+from pegel.runtime.clock import RealClock, give_way
 from pegel.runtime.web import WebError, fetch, wrong_url
 
 # Seconds for a schema with all of its references.
 TIMEOUT = 3.0
 # Maximum number of files that a schema can refer to.
-REFERENCES_MAX = 50
+REFERENCES_MAX = 100
 PROTOBUF = "PROTOBUF"
 
 # Bytes of a response: the largest schema that registries take, with the escapes of JSON.
@@ -208,7 +207,7 @@ class Registry:
             except WebError as error:
                 if error.status not in _BUSY or not pauses:
                     raise
-            time.sleep(pauses.pop(0))
+            give_way(pauses.pop(0))
         raise SilentRegistryError("the schema registry takes too long to answer")
 
 
