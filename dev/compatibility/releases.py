@@ -77,8 +77,8 @@ class Served:
 
 
 @contextmanager
-def running(release: Release) -> Iterator[Served]:
-    """A broker of this release; it ends with the context.
+def running(release: Release, settings: Mapping[str, str] | None = None) -> Iterator[Served]:
+    """A broker of this release, with further ``settings``; it ends with the context.
 
     Raises:
         ClusterError: tools are missing, or it does not get ready.
@@ -92,7 +92,9 @@ def running(release: Release) -> Iterator[Served]:
         (folder / "log4j.properties").write_text(_LOG4J)
         (folder / "login.conf").write_text(_LOGIN)
         everybody, who_logs_in, other = ports.find(3)
-        config = _configure(release, folder, everybody, who_logs_in, other)
+        config = folder / "broker.properties"
+        values = _settings(release, folder, everybody, who_logs_in, other) | dict(settings or {})
+        config.write_text("".join(f"{key}={value}\n" for key, value in values.items()))
         processes: list[subprocess.Popen[bytes]] = []
         tethers: list[Tether] = []
 
@@ -123,9 +125,9 @@ def running(release: Release) -> Iterator[Served]:
                 tether.cut()
 
 
-def _configure(
+def _settings(
     release: Release, folder: Path, everybody: int, who_logs_in: int, other: int
-) -> Path:
+) -> dict[str, object]:
     listeners = f"PLAINTEXT://127.0.0.1:{everybody},SASL_PLAINTEXT://127.0.0.1:{who_logs_in}"
     settings: dict[str, object] = {
         "listeners": listeners,
@@ -151,10 +153,11 @@ def _configure(
             "controller.listener.names": "CONTROLLER",
             "listeners": f"{listeners},CONTROLLER://127.0.0.1:{other}",
             "listener.security.protocol.map": protocols,
+            "share.coordinator.state.topic.replication.factor": 1,
+            "share.coordinator.state.topic.min.isr": 1,
+            "share.coordinator.state.topic.num.partitions": 4,
         }
-    config = folder / "broker.properties"
-    config.write_text("".join(f"{key}={value}\n" for key, value in settings.items()))
-    return config
+    return settings
 
 
 def _java(

@@ -13,6 +13,7 @@ from pathlib import Path
 
 import pytest
 
+from dev.compatibility.releases import RELEASES, running
 from pegel import AsyncClient, PegelError, TopicPartition
 from pegel.admin.types import ConfigResourceType
 from pegel.testing import LocalCluster
@@ -27,19 +28,27 @@ _TOPIC = re.compile(r"\b(orders(?!\.)|numbers|payments|reports|TOPIC)\b")
 _ENDLESS = re.compile(r"pegel consume (?!.*--exit-at-end)")
 _MIRRORED = re.compile(r"\S+\.internal\b|\bheartbeats\b")  # topics of MirrorMaker
 _LOWERED = re.compile(r"features downgrade (\S+)")
+# Locks, the history of the metadata, and a limit that ends with its moves.
+_ONLY_PEGEL = re.compile(
+    r"pegel (locks|state|cluster events) |fencing\.lock|state\.version|moves --limit"
+)
 _HEALTH = "pegel cluster health"  # its exit code says how the cluster is
 _LINES = 12_400  # more than an import in the manual skips
 
 
 @pytest.fixture(scope="module")
-def guarded() -> Iterator[System]:
+def guarded(system: System) -> Iterator[System]:
     """Users need rights to run them; without authentication, everything is allowed."""
     settings = {
         "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
         "super.users": "User:ANONYMOUS",
     }
-    with LocalCluster(brokers=1, settings=settings) as cluster:
-        yield System("pegel", cluster.bootstrap)
+    if system.name == "pegel":
+        with LocalCluster(brokers=1, settings=settings) as cluster:
+            yield System("pegel", cluster.bootstrap)
+    else:
+        with running(RELEASES[0], settings) as served:
+            yield System("kafka", served.bootstrap)
 
 
 @pytest.fixture
@@ -58,7 +67,9 @@ def owner(system: System) -> Iterator[str]:
 def test_command(
     system: System, command: str, tmp_path: Path, request: pytest.FixtureRequest
 ) -> None:
-    if "pegel rights" in command and system.name == "pegel":
+    if system.name != "pegel" and _ONLY_PEGEL.search(command):
+        pytest.skip("this command needs what only Pegel has")
+    if "pegel rights" in command:
         system = request.getfixturevalue("guarded")
     topic, group = f"orders-{uuid.uuid4().hex[:12]}", f"billing-{uuid.uuid4().hex[:12]}"
     if (_TOPIC.search(command) and "topics create" not in command) or "billing" in command:
@@ -77,13 +88,9 @@ def test_command(
     if "pegel transactions" in command:
         with connect("sync", system.bootstrap) as client:
             client.producer(transactional_id=f"{group}-1").begin_transaction()
-    if re.search(r"pegel (locks|state) |fencing\.lock", command) and system.name != "pegel":
-        pytest.skip("Apache Kafka has no locks")
     if "pegel locks end" in command:
         command = command.replace("25a02dab6f28d47d", request.getfixturevalue("owner"))
     if "moves --limit" in command:
-        if system.name != "pegel":
-            pytest.skip("Apache Kafka has no limit that ends with its moves")
         _begin_to_move(system, topic)
     command = _TOPIC.sub(topic, command).replace("billing", group).replace("PARTITION", "0")
     command = command.replace("workers", group)
