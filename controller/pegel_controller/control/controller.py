@@ -8,6 +8,14 @@ from random import Random
 from typing import Concatenate, ParamSpec, TypeVar
 
 from pegel.protocol.errors import ErrorCode
+from pegel_controller.addons.locks.control import StateControl
+from pegel_controller.addons.locks.messages import (
+    ChangeStateRequest,
+    CloseStateSessionRequest,
+    OpenStateSessionRequest,
+    RenewStateSessionsRequest,
+    RenewStateSessionsResponse,
+)
 from pegel_controller.config import is_secret
 from pegel_controller.control import elections, features, handover, reassignment, replacement
 from pegel_controller.control.brokers import BrokerControl, check_epoch
@@ -21,7 +29,6 @@ from pegel_controller.control.quotas import plan_quotas
 from pegel_controller.control.rack_return import RackReturn
 from pegel_controller.control.recovery import Recoveries
 from pegel_controller.control.rights import plan_rights
-from pegel_controller.control.shared_state import StateControl
 from pegel_controller.control.topics import (
     DUPLICATE_NAME,
     TopicError,
@@ -47,13 +54,6 @@ from pegel_controller.rpc.quota_messages import AlterQuotasRequest, AlterQuotasR
 from pegel_controller.rpc.reassignment_messages import AlterReassignmentsRequest
 from pegel_controller.rpc.recovery_messages import ReportLogEndsRequest, ReportLogEndsResponse
 from pegel_controller.rpc.rights_messages import AlterRightsRequest
-from pegel_controller.rpc.state_messages import (
-    ChangeStateRequest,
-    CloseStateSessionRequest,
-    OpenStateSessionRequest,
-    RenewStateSessionsRequest,
-    RenewStateSessionsResponse,
-)
 
 T = TypeVar("T")
 P = ParamSpec("P")

@@ -15,6 +15,8 @@ from pegel.protocol import dead_letters
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.shared_state import ELECTIONS, LOCKS, resource_of
 from pegel.runtime.plurals import counted
+from pegel_controller.addons.locks.owners import FENCING_LOCK
+from pegel_controller.addons.locks.shared_state import SharedState
 from pegel_controller.control.proposed_state import ProposedState
 from pegel_controller.metadata.features import (
     NOT_OFFERED,
@@ -25,9 +27,7 @@ from pegel_controller.metadata.features import (
 )
 from pegel_controller.metadata.group_configs import configs_of, groups_with_configs
 from pegel_controller.metadata.image import SHARED_STATE
-from pegel_controller.metadata.locks import FENCING_LOCK
 from pegel_controller.metadata.records import FeatureRecord, Record
-from pegel_controller.metadata.shared_state import SharedState
 from pegel_controller.rpc.feature_messages import (
     FeatureUpdate,
     UpdateFeaturesRequest,

@@ -5,7 +5,7 @@ from dataclasses import dataclass, field
 
 from pegel.protocol.immutable import immutable
 from pegel.runtime.clock import CLOCK_DRIFT
-from pegel_controller.control.state_limits import StateLimits
+from pegel_controller.addons.locks.limits import StateLimits
 from pegel_controller.metadata.records import Record
 from pegel_controller.metadata.wire import Wire
 

@@ -5,6 +5,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import replace
 from uuid import UUID
 
+from pegel_controller.addons.locks.shared_state import SharedState
 from pegel_controller.config import Value, topic_value, value_now
 from pegel_controller.control.partitions import change_like, election_inputs, next_partition
 from pegel_controller.metadata.image import (
@@ -26,7 +27,6 @@ from pegel_controller.metadata.records import (
     StateRecord,
     TopicRemovedRecord,
 )
-from pegel_controller.metadata.shared_state import SharedState
 
 PartitionKey = tuple[UUID, int]
 

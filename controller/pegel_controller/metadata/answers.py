@@ -16,7 +16,7 @@ from pegel_controller.metadata.wire import Wire
 ANSWERS_MAX = 10_000
 ANSWER_BYTES_MAX = 8 * 1024 * 1024
 # Changes of shared state are repeated within ``STATE_REPEATED_WITHIN`` seconds. The limits of their
-# rate (``control/state_limits.py``) keep all of their responses for that long.
+# rate (``addons/locks/limits.py``) keep all of their responses for that long.
 STATE_REPEATED_WITHIN = 15
 STATE_ANSWERS_MAX = 30_000
 STATE_ANSWER_BYTES_MAX = 25 * 1024 * 1024

@@ -12,6 +12,7 @@ from uuid import UUID
 
 from pegel.protocol.immutable import immutable
 from pegel.runtime.parsing.addresses import write_address
+from pegel_controller.addons.locks.shared_state import NO_STATE
 from pegel_controller.metadata import records as r
 from pegel_controller.metadata.answers import (
     STATE_ANSWER_BYTES_MAX,
@@ -27,7 +28,6 @@ from pegel_controller.metadata.image import (
 )
 from pegel_controller.metadata.log_id import RESOURCE_LOG
 from pegel_controller.metadata.rights import RESOURCE_RIGHTS
-from pegel_controller.metadata.shared_state import NO_STATE
 from pegel_controller.metadata.wire import Wire
 
 EVENTS_MAX = 10_000

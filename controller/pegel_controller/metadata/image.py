@@ -7,6 +7,7 @@ from typing import Any
 from uuid import UUID
 
 from pegel.protocol.immutable import immutable
+from pegel_controller.addons.locks.shared_state import NO_STATE, SharedState, StateSession
 from pegel_controller.metadata.records import (
     NO_RENEWAL,
     BrokerFencedRecord,
@@ -37,7 +38,6 @@ from pegel_controller.metadata.records import (
     TopicRemovedRecord,
     only_state_record,
 )
-from pegel_controller.metadata.shared_state import NO_STATE, SharedState, StateSession
 from pegel_controller.metadata.wire import Wire
 
 NO_LEADER = -1

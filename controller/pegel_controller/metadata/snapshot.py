@@ -8,6 +8,8 @@ from uuid import UUID
 
 import msgpack
 
+from pegel_controller.addons.locks.shared_state import SharedState
+from pegel_controller.addons.locks.snapshot import decode_state, state_parts
 from pegel_controller.metadata.answers import Answer
 from pegel_controller.metadata.history import Event, History
 from pegel_controller.metadata.image import (
@@ -18,8 +20,6 @@ from pegel_controller.metadata.image import (
 )
 from pegel_controller.metadata.pieces import array_parts, in_pieces
 from pegel_controller.metadata.records import NO_RENEWAL, SecretRenewal
-from pegel_controller.metadata.shared_state import SharedState
-from pegel_controller.metadata.state_snapshot import decode_state, state_parts
 from pegel_controller.metadata.wire import Wire
 from pegel_controller.raft.packing import bytes_header
 

@@ -18,6 +18,8 @@ from pegel.metrics.listener import ListenerCounters
 from pegel.protocol.errors import ErrorCode
 from pegel.runtime import World
 from pegel.runtime.log_events import Event, LogLimit
+from pegel_controller.addons.locks.pacing import StatePacing
+from pegel_controller.addons.locks.requests import StateRequests
 from pegel_controller.control.controller import Controller, NotActiveError
 from pegel_controller.control.options import ControllerOptions
 from pegel_controller.metadata import (
@@ -39,8 +41,6 @@ from pegel_controller.node.metadata_feed import MetadataFeed
 from pegel_controller.node.obstacles import other_log, why_no_leader
 from pegel_controller.node.propagation import MetadataPropagation
 from pegel_controller.node.requests import ControllerRequests
-from pegel_controller.node.state_pacing import StatePacing
-from pegel_controller.node.state_requests import StateRequests
 from pegel_controller.node.stats import ControllerStats
 from pegel_controller.node.voter_changes import VoterChanges
 from pegel_controller.raft.errors import RaftError

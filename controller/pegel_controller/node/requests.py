@@ -8,6 +8,11 @@ from dataclasses import replace
 
 from pegel.protocol.errors import ErrorCode
 from pegel.runtime.clock import Clock
+from pegel_controller.addons.locks.messages import (
+    ChangeStateResponse,
+    OpenStateSessionResponse,
+)
+from pegel_controller.addons.locks.requests import StateRequest, StateRequests
 from pegel_controller.control.controller import Controller
 from pegel_controller.control.options import ControllerResult
 from pegel_controller.metadata.answers import Answer, Answers
@@ -18,7 +23,6 @@ from pegel_controller.node.leadership import Leadership
 from pegel_controller.node.links_and_clocks import NodeLinks
 from pegel_controller.node.metadata_feed import MetadataFeed
 from pegel_controller.node.propagation import MetadataPropagation
-from pegel_controller.node.state_requests import StateRequest, StateRequests
 from pegel_controller.node.voter_changes import VoterChanges
 from pegel_controller.raft.packing import pack
 from pegel_controller.raft.snapshots import with_pauses
@@ -33,10 +37,6 @@ from pegel_controller.rpc.quota_messages import AlterQuotasRequest
 from pegel_controller.rpc.reassignment_messages import AlterReassignmentsRequest
 from pegel_controller.rpc.recovery_messages import ReportLogEndsRequest
 from pegel_controller.rpc.rights_messages import AlterRightsRequest
-from pegel_controller.rpc.state_messages import (
-    ChangeStateResponse,
-    OpenStateSessionResponse,
-)
 
 MAX_METADATA_WAIT = 30.0
 MAX_TOPIC_WAIT = 60.0

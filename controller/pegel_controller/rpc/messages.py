@@ -9,6 +9,20 @@ from dataclasses import field
 from uuid import UUID
 
 from pegel.protocol.immutable import immutable
+from pegel_controller.addons.locks.messages import (
+    ChangeStateRequest,
+    ChangeStateResponse,
+    CloseStateSessionRequest,
+    CloseStateSessionResponse,
+    ConfirmStateRequest,
+    ConfirmStateResponse,
+    OpenStateSessionRequest,
+    OpenStateSessionResponse,
+    RenewStateSessionsRequest,
+    RenewStateSessionsResponse,
+    StateSessionsRequest,
+    StateSessionsResponse,
+)
 from pegel_controller.metadata.history import Event
 from pegel_controller.metadata.wire import Wire
 from pegel_controller.rpc.change import Change
@@ -37,20 +51,6 @@ from pegel_controller.rpc.recovery_messages import (
     Wanted,
 )
 from pegel_controller.rpc.rights_messages import AlterRightsRequest, AlterRightsResponse
-from pegel_controller.rpc.state_messages import (
-    ChangeStateRequest,
-    ChangeStateResponse,
-    CloseStateSessionRequest,
-    CloseStateSessionResponse,
-    ConfirmStateRequest,
-    ConfirmStateResponse,
-    OpenStateSessionRequest,
-    OpenStateSessionResponse,
-    RenewStateSessionsRequest,
-    RenewStateSessionsResponse,
-    StateSessionsRequest,
-    StateSessionsResponse,
-)
 
 NO_UUID = UUID(int=0)
 # Topic id, partition, leader epoch.

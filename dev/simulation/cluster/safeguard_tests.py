@@ -26,7 +26,7 @@ _FOLLOWER_LINKS = "tests/broker/replication/test_follower_links.py"
 _STANDING = "tests/broker/replication/test_follower_fetch.py"
 _CUTS = "tests/system/simulation/test_links.py"
 _STORIES = "tests/system/simulation/test_scripted.py"
-_SHARED_STATE = "tests/controller/control/test_shared_state.py"
+_SHARED_STATE = "tests/controller/addons/locks/test_control.py"
 _SESSION = "test_a_session_ends_with_its_keys_unless_it_is_renewed"
 BY_TESTS = {
     "an empty replica is not mistaken for the one that was there before": (
@@ -390,7 +390,7 @@ BY_TESTS = {
         f"{_SHARED_STATE}::test_the_way_back_deletes_everything_but_tokens_still_grow"
     ),
     "a new owner of a lock writes only when no broker accepts an older token": (
-        "tests/controller/node/test_state_requests.py::"
+        "tests/controller/addons/locks/test_requests.py::"
         "test_everywhere_waits_for_each_broker_that_could_accept_an_older_token"
     ),
     "a lock gets a new owner only when all brokers know that the previous one has left": (

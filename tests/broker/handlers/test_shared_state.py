@@ -125,7 +125,7 @@ def test_a_lock_goes_from_one_session_to_the_next() -> None:
 def test_a_watch_starts_at_any_revision_that_is_still_known(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    monkeypatch.setattr("pegel_controller.metadata.shared_state.HISTORY_MAX", 3)
+    monkeypatch.setattr("pegel_controller.addons.locks.shared_state.HISTORY_MAX", 3)
 
     async def main(node: NodeUnderTest) -> None:
         client, other = await node.connect(), await node.connect()

@@ -14,12 +14,8 @@ from pegel.runtime.timeouts import BroadcastEvent
 from pegel_broker.addons.locks.combined import Combined
 from pegel_broker.addons.locks.pacing import Slices, Spaced
 from pegel_broker.addons.locks.watches import StateWatches
-from pegel_controller.control.demanded_locks import DemandedLocks
-from pegel_controller.metadata import MetadataImage
-from pegel_controller.metadata.wire import Wire
-from pegel_controller.rpc.change import Change
-from pegel_controller.rpc.framing import RpcError, RpcRefusedError
-from pegel_controller.rpc.state_messages import (
+from pegel_controller.addons.locks.fencing_locks import DemandedLocks
+from pegel_controller.addons.locks.messages import (
     ChangeStateRequest,
     ChangeStateResponse,
     ConfirmStateRequest,
@@ -29,6 +25,10 @@ from pegel_controller.rpc.state_messages import (
     StateSessionsRequest,
     StateSessionsResponse,
 )
+from pegel_controller.metadata import MetadataImage
+from pegel_controller.metadata.wire import Wire
+from pegel_controller.rpc.change import Change
+from pegel_controller.rpc.framing import RpcError, RpcRefusedError
 
 # Seconds that a request may take. A lost leader of the controllers is replaced within one or two.
 TIMEOUT = 10.0

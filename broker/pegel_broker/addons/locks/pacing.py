@@ -11,7 +11,7 @@ from heapq import heappop, heappush
 from itertools import count
 
 from pegel.runtime.clock import Clock
-from pegel_controller.node.state_pacing import ELECTION_PAUSE
+from pegel_controller.addons.locks.pacing import ELECTION_PAUSE
 
 # What a response costs besides its entries, and how many bytes, or entries that are only passed,
 # cost as much as one.

@@ -7,8 +7,8 @@ from bisect import bisect_left, bisect_right
 from collections.abc import Sequence
 from operator import itemgetter
 
-from pegel_controller.metadata.shared_state import NO_STATE, SharedState
-from pegel_controller.metadata.state_transaction import keys_in
+from pegel_controller.addons.locks.shared_state import NO_STATE, SharedState
+from pegel_controller.addons.locks.transaction import keys_in
 
 Waiter = asyncio.Future[int]
 # Key and end, as in requests.

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from pegel.protocol.shared_state import LOCKS
 from pegel_broker.replication.partition.metadata_cache import MetadataCache
-from pegel_controller.metadata.locks import owner
-from pegel_controller.metadata.shared_state import StateEntry
+from pegel_controller.addons.locks.owners import owner
+from pegel_controller.addons.locks.shared_state import StateEntry
 
 
 class LockOwners:

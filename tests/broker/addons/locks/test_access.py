@@ -19,12 +19,7 @@ from pegel_broker.addons.locks.access import (
     StateAccessError,
 )
 from pegel_broker.addons.locks.watches import Ranges
-from pegel_controller.metadata import MetadataImage
-from pegel_controller.metadata.image import RESOURCE_TOPIC
-from pegel_controller.metadata.records import ConfigRecord, StateChangedRecord
-from pegel_controller.metadata.wire import Wire
-from pegel_controller.rpc.framing import RpcRefusedError
-from pegel_controller.rpc.state_messages import (
+from pegel_controller.addons.locks.messages import (
     ChangeStateRequest,
     ChangeStateResponse,
     ConfirmStateRequest,
@@ -34,6 +29,11 @@ from pegel_controller.rpc.state_messages import (
     StateSessionsRequest,
     StateSessionsResponse,
 )
+from pegel_controller.metadata import MetadataImage
+from pegel_controller.metadata.image import RESOURCE_TOPIC
+from pegel_controller.metadata.records import ConfigRecord, StateChangedRecord
+from pegel_controller.metadata.wire import Wire
+from pegel_controller.rpc.framing import RpcRefusedError
 
 
 class Controllers:

@@ -12,8 +12,8 @@ from pegel.protocol.messages.state_transaction import (
     StateTransactionRequest,
     StateTransactionResponse,
 )
-from pegel_controller.metadata.shared_state import SharedState
-from pegel_controller.metadata.state_transaction import StateCompare, StateOperation, evaluate
+from pegel_controller.addons.locks.shared_state import SharedState
+from pegel_controller.addons.locks.transaction import StateCompare, StateOperation, evaluate
 
 
 def _data(key, value, created, changed, version, session_id):

@@ -15,7 +15,7 @@ from collections.abc import Mapping, Sequence
 from typing import cast
 
 from pegel_broker.addons.locks.etcd.errors import Code, EtcdError
-from pegel_controller.control.state_limits import StateLimits
+from pegel_controller.addons.locks.limits import StateLimits
 
 _INT64 = 1 << 63
 # Fields of a message, and items of a list. Reading very many would block the event loop.

@@ -30,17 +30,17 @@ from pegel_broker.addons.locks.handlers.state_reads import read_current
 from pegel_broker.addons.locks.handlers.state_rights import StateRights, check_rights
 from pegel_broker.handlers.context import Request
 from pegel_broker.handlers.registry import handles
-from pegel_controller.control.state_checks import (
+from pegel_controller.addons.locks.checks import (
     StateError,
     check_offered,
     check_transaction,
 )
-from pegel_controller.metadata.state_transaction import (
+from pegel_controller.addons.locks.messages import (
+    ChangeStateRequest,
+)
+from pegel_controller.addons.locks.transaction import (
     StateCompare,
     keys_in,
-)
-from pegel_controller.rpc.state_messages import (
-    ChangeStateRequest,
 )
 
 # Seconds in which a broker that stood still notices which clients are gone.

@@ -16,19 +16,19 @@ from pegel.protocol.messages.state_transaction import StateOperation as Operatio
 from pegel.protocol.shared_state import lock_of
 from pegel_broker.addons.locks.handlers.state_rights import StateRights
 from pegel_broker.handlers.context import Request
-from pegel_controller.control.state_checks import (
+from pegel_controller.addons.locks.checks import (
     StateError,
 )
-from pegel_controller.control.state_limits import StateLimits
-from pegel_controller.metadata.shared_state import (
-    StateEntry,
-)
-from pegel_controller.metadata.state_transaction import (
-    StateOperation,
-)
-from pegel_controller.rpc.state_messages import (
+from pegel_controller.addons.locks.limits import StateLimits
+from pegel_controller.addons.locks.messages import (
     ChangeStateRequest,
     ChangeStateResponse,
+)
+from pegel_controller.addons.locks.shared_state import (
+    StateEntry,
+)
+from pegel_controller.addons.locks.transaction import (
+    StateOperation,
 )
 
 REQUEST_ID_MAX = 64

@@ -29,24 +29,24 @@ from pegel_broker.addons.locks.pacing import (
     cost_of,
 )
 from pegel_broker.handlers.context import Request
-from pegel_controller.control.state_checks import (
+from pegel_controller.addons.locks.checks import (
     StateError,
     check_read,
 )
-from pegel_controller.metadata.shared_state import (
+from pegel_controller.addons.locks.messages import (
+    ChangeStateRequest,
+    ChangeStateResponse,
+)
+from pegel_controller.addons.locks.shared_state import (
     SharedState,
     StateEntry,
 )
-from pegel_controller.metadata.state_transaction import (
+from pegel_controller.addons.locks.transaction import (
     ENTRIES_MAX,
     Outcome,
     TooManyEntriesError,
     evaluate,
     keys_in,
-)
-from pegel_controller.rpc.state_messages import (
-    ChangeStateRequest,
-    ChangeStateResponse,
 )
 
 # Seconds that a large read waits for others before it is refused; clients give up after three.

@@ -14,9 +14,9 @@ from pegel.protocol.errors import ErrorCode
 from pegel.protocol.shared_state import OperationKind, resource_of
 from pegel.security.acl.rules import CLUSTER_NAME, Operation, Resource, Right, words
 from pegel_broker.handlers.context import Request
-from pegel_controller.control.state_checks import StateError
-from pegel_controller.metadata.state_transaction import Sees
-from pegel_controller.rpc.state_messages import ChangeStateRequest
+from pegel_controller.addons.locks.checks import StateError
+from pegel_controller.addons.locks.messages import ChangeStateRequest
+from pegel_controller.addons.locks.transaction import Sees
 
 
 class StateRights:

@@ -23,12 +23,12 @@ from pegel_broker.addons.locks.pacing import (
 )
 from pegel_broker.handlers.context import Request
 from pegel_broker.handlers.registry import handles
-from pegel_controller.control.state_checks import (
+from pegel_controller.addons.locks.checks import (
     StateError,
     check_offered,
     no_session,
 )
-from pegel_controller.rpc.state_messages import (
+from pegel_controller.addons.locks.messages import (
     CloseStateSessionRequest,
     CloseStateSessionResponse,
     OpenStateSessionRequest,

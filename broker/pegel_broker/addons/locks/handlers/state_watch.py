@@ -27,9 +27,9 @@ from pegel_broker.addons.locks.pacing import SLICE, Slices, cost_of
 from pegel_broker.addons.locks.watches import Ranges
 from pegel_broker.handlers.context import Broker, Request
 from pegel_broker.handlers.registry import handles
-from pegel_controller.control.state_checks import StateError, check_offered, check_transaction
-from pegel_controller.metadata.shared_state import SharedState, StateEvent, size_of_events
-from pegel_controller.rpc.state_messages import ChangeStateRequest
+from pegel_controller.addons.locks.checks import StateError, check_offered, check_transaction
+from pegel_controller.addons.locks.messages import ChangeStateRequest
+from pegel_controller.addons.locks.shared_state import SharedState, StateEvent, size_of_events
 
 RANGES_MAX = 1_000
 WAIT_MS_MAX = 30_000

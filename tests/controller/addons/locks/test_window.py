@@ -6,7 +6,7 @@ from random import Random
 
 import pytest
 
-from pegel_controller.metadata.window import BLOCK, Window
+from pegel_controller.addons.locks.window import BLOCK, Window
 
 
 @pytest.mark.parametrize("seed", range(20))

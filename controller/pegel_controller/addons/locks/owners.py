@@ -5,7 +5,7 @@ from __future__ import annotations
 from operator import attrgetter
 
 from pegel.protocol.shared_state import prefix_end, queue_prefix
-from pegel_controller.metadata.shared_state import SharedState, StateEntry
+from pegel_controller.addons.locks.shared_state import SharedState, StateEntry
 
 # The topic config that names the lock whose token producers need.
 FENCING_LOCK = "fencing.lock"

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
+from pegel_controller.addons.locks.owners import FENCING_LOCK
 from pegel_controller.config.kinds import trim
 from pegel_controller.metadata.image import RESOURCE_TOPIC, ConfigKeyPair
-from pegel_controller.metadata.locks import FENCING_LOCK
 
 Configs = Mapping[ConfigKeyPair, Mapping[str, str]]
 

@@ -12,9 +12,7 @@ from random import Random
 
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.shared_state import resource_of
-from pegel_controller.control.brokers import BrokerControl
-from pegel_controller.control.proposed_state import ProposedState
-from pegel_controller.control.state_checks import (
+from pegel_controller.addons.locks.checks import (
     StateError,
     StateRates,
     check_offered,
@@ -22,28 +20,30 @@ from pegel_controller.control.state_checks import (
     check_transaction,
     no_session,
 )
-from pegel_controller.control.state_limits import StateLimits
-from pegel_controller.metadata.image import SHARED_STATE
-from pegel_controller.metadata.records import (
-    Record,
-    StateChangedRecord,
-    StateSessionOpenedRecord,
-    StateSessionsEndedRecord,
-)
-from pegel_controller.metadata.shared_state import KEY_COST, SharedState, StateSession
-from pegel_controller.metadata.state_transaction import (
-    Outcome,
-    TooManyEntriesError,
-    TransactionError,
-    evaluate,
-)
-from pegel_controller.rpc.state_messages import (
+from pegel_controller.addons.locks.limits import StateLimits
+from pegel_controller.addons.locks.messages import (
     ChangeStateRequest,
     ChangeStateResponse,
     CloseStateSessionRequest,
     CloseStateSessionResponse,
     OpenStateSessionRequest,
     OpenStateSessionResponse,
+)
+from pegel_controller.addons.locks.shared_state import KEY_COST, SharedState, StateSession
+from pegel_controller.addons.locks.transaction import (
+    Outcome,
+    TooManyEntriesError,
+    TransactionError,
+    evaluate,
+)
+from pegel_controller.control.brokers import BrokerControl
+from pegel_controller.control.proposed_state import ProposedState
+from pegel_controller.metadata.image import SHARED_STATE
+from pegel_controller.metadata.records import (
+    Record,
+    StateChangedRecord,
+    StateSessionOpenedRecord,
+    StateSessionsEndedRecord,
 )
 
 # Sessions that end with one Raft entry, and keys after which no further session joins it.

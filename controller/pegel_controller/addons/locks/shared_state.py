@@ -12,8 +12,8 @@ from dataclasses import replace
 from typing import NamedTuple
 
 from pegel.protocol.immutable import immutable
-from pegel_controller.metadata.sorted_map import SortedMap
-from pegel_controller.metadata.window import Window
+from pegel_controller.addons.locks.sorted_map import SortedMap
+from pegel_controller.addons.locks.window import Window
 
 # What watchers can still get: this many revisions, and this many bytes of events.
 HISTORY_MAX = 10_000

@@ -4,7 +4,7 @@ from random import Random
 
 import pytest
 
-from pegel_controller.metadata.sorted_map import BLOCK_MAX, SortedMap
+from pegel_controller.addons.locks.sorted_map import BLOCK_MAX, SortedMap
 
 
 @pytest.mark.parametrize("seed", range(5))

@@ -1,8 +1,8 @@
 """Who owns a lock follows from when the keys in its queue were created."""
 
 from pegel.protocol.shared_state import ELECTIONS, LOCKS, lock_of, queue_key, resource_of
-from pegel_controller.metadata.locks import owner
-from pegel_controller.metadata.shared_state import SharedState, StateSession
+from pegel_controller.addons.locks.owners import owner
+from pegel_controller.addons.locks.shared_state import SharedState, StateSession
 
 
 def test_the_first_in_the_queue_is_the_owner() -> None:

@@ -16,9 +16,18 @@ from pegel.protocol.shared_state import (
     OperationKind,
     Order,
 )
+from pegel_controller.addons.locks.limits import StateLimits
+from pegel_controller.addons.locks.messages import (
+    ChangeStateRequest,
+    ChangeStateResponse,
+    CloseStateSessionRequest,
+    OpenStateSessionRequest,
+    RenewStateSessionsRequest,
+)
+from pegel_controller.addons.locks.shared_state import KEY_COST
+from pegel_controller.addons.locks.transaction import ENTRIES_MAX, StateCompare, StateOperation
 from pegel_controller.control.controller import Controller
 from pegel_controller.control.proposed_state import ProposedState
-from pegel_controller.control.state_limits import StateLimits
 from pegel_controller.metadata.answers import (
     STATE_ANSWER_BYTES_MAX,
     STATE_ANSWERS_MAX,
@@ -27,17 +36,8 @@ from pegel_controller.metadata.answers import (
 from pegel_controller.metadata.features import NOT_OFFERED, level_of
 from pegel_controller.metadata.image import SHARED_STATE
 from pegel_controller.metadata.records import EntryTimeRecord, decode_records, encode_records
-from pegel_controller.metadata.shared_state import KEY_COST
 from pegel_controller.metadata.snapshot import decode_snapshot, encode_snapshot
-from pegel_controller.metadata.state_transaction import ENTRIES_MAX, StateCompare, StateOperation
 from pegel_controller.rpc.feature_messages import FeatureUpdate, UpdateFeaturesRequest
-from pegel_controller.rpc.state_messages import (
-    ChangeStateRequest,
-    ChangeStateResponse,
-    CloseStateSessionRequest,
-    OpenStateSessionRequest,
-    RenewStateSessionsRequest,
-)
 from tests.controller.control.harness import Harness
 
 ABLE = ((SHARED_STATE, 1),)
@@ -215,7 +215,7 @@ def test_keys_cost_something_however_small_they_are(monkeypatch: pytest.MonkeyPa
     assert not change(h, *keys).error
     assert "1,000 bytes a second" in change(h, put("a")).message
     h.now += 10
-    monkeypatch.setattr("pegel_controller.metadata.state_transaction.ENTRIES_MAX", 50)
+    monkeypatch.setattr("pegel_controller.addons.locks.transaction.ENTRIES_MAX", 50)
     everything = get("", EVERYTHING, created_before=1)  # of which it finds nothing
     assert not change(h, everything, everything).error
     assert change(h, everything, everything, everything).error == ErrorCode.MESSAGE_TOO_LARGE
@@ -245,7 +245,9 @@ def test_what_is_only_looked_at_costs_something_even_if_it_is_refused() -> None:
 def test_watchers_can_get_only_as_many_events_as_there_is_room_for(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    monkeypatch.setattr("pegel_controller.metadata.shared_state.HISTORY_BYTES_MAX", 20 * KEY_COST)
+    monkeypatch.setattr(
+        "pegel_controller.addons.locks.shared_state.HISTORY_BYTES_MAX", 20 * KEY_COST
+    )
     h = started()
     for _ in range(5):
         change(h, *[put(f"{number}", b"") for number in range(8)])
@@ -398,7 +400,7 @@ def test_a_session_with_the_id_of_one_that_ended_with_the_feature_has_its_own_ti
 def test_snapshots_have_everything_also_what_watchers_may_still_ask_for(
     kept: int, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("pegel_controller.metadata.shared_state.HISTORY_MAX", kept)
+    monkeypatch.setattr("pegel_controller.addons.locks.shared_state.HISTORY_MAX", kept)
     h = started()
     revision = 0
     for number in range(10):

@@ -6,16 +6,8 @@ from collections.abc import Sequence
 
 from pegel.protocol.errors import ErrorCode
 from pegel.runtime.clock import Clock
-from pegel_controller.control.controller import Controller
-from pegel_controller.control.demanded_locks import DemandedLocks
-from pegel_controller.control.options import ControllerResult
-from pegel_controller.metadata.wire import Wire
-from pegel_controller.node.answered import response_to
-from pegel_controller.node.leadership import Leadership
-from pegel_controller.node.propagation import MetadataPropagation
-from pegel_controller.node.state_pacing import StatePacing
-from pegel_controller.rpc.framing import RpcRefusedError
-from pegel_controller.rpc.state_messages import (
+from pegel_controller.addons.locks.fencing_locks import DemandedLocks
+from pegel_controller.addons.locks.messages import (
     ChangeStateRequest,
     CloseStateSessionRequest,
     ConfirmStateRequest,
@@ -25,6 +17,14 @@ from pegel_controller.rpc.state_messages import (
     StateSessionsRequest,
     StateSessionsResponse,
 )
+from pegel_controller.addons.locks.pacing import StatePacing
+from pegel_controller.control.controller import Controller
+from pegel_controller.control.options import ControllerResult
+from pegel_controller.metadata.wire import Wire
+from pegel_controller.node.answered import response_to
+from pegel_controller.node.leadership import Leadership
+from pegel_controller.node.propagation import MetadataPropagation
+from pegel_controller.rpc.framing import RpcRefusedError
 
 # Changes that wait for their commit; elections need the rest of what Raft lets wait.
 CHANGES_WAITING_MAX = 1_000

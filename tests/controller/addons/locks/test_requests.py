@@ -11,6 +11,14 @@ from unittest.mock import patch
 from dev.support.node import free_port
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.shared_state import LOCKS, OperationKind, queue_key
+from pegel_controller.addons.locks import requests as state_requests
+from pegel_controller.addons.locks.messages import (
+    ChangeStateRequest,
+    ConfirmStateRequest,
+    ConfirmStateResponse,
+    OpenStateSessionRequest,
+)
+from pegel_controller.addons.locks.transaction import StateOperation
 from pegel_controller.control.options import ControllerResult
 from pegel_controller.metadata.features import level_of
 from pegel_controller.metadata.image import RESOURCE_TOPIC, SHARED_STATE
@@ -20,18 +28,10 @@ from pegel_controller.metadata.records import (
     StateRecord,
     decode_records,
 )
-from pegel_controller.metadata.state_transaction import StateOperation
-from pegel_controller.node import state_requests
 from pegel_controller.node.node import ControllerNode
 from pegel_controller.rpc import messages as m
 from pegel_controller.rpc.feature_messages import FeatureUpdate, UpdateFeaturesRequest
 from pegel_controller.rpc.hello import ROLE_CONTROLLER, HelloRequest
-from pegel_controller.rpc.state_messages import (
-    ChangeStateRequest,
-    ConfirmStateRequest,
-    ConfirmStateResponse,
-    OpenStateSessionRequest,
-)
 from tests.controller.node.test_node import Cluster, FakeBroker, run, until
 
 KEY = queue_key(LOCKS, "a", 1)

@@ -7,11 +7,11 @@ from random import Random
 import msgpack
 import pytest
 
+from pegel_controller.addons.locks.shared_state import SharedState, StateSession
 from pegel_controller.metadata import MetadataImage
 from pegel_controller.metadata.answers import Answer
 from pegel_controller.metadata.history import History
 from pegel_controller.metadata.pieces import PARTS_MAX, PIECE_BYTES
-from pegel_controller.metadata.shared_state import SharedState, StateSession
 from pegel_controller.metadata.snapshot import decode_snapshot_and_history, snapshot_pieces
 from pegel_controller.raft.ready import Snapshot
 from pegel_controller.raft.voters import Membership

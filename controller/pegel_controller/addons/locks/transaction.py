@@ -15,14 +15,14 @@ from pegel.protocol.shared_state import (
     OperationKind,
     Order,
 )
-from pegel_controller.metadata.shared_state import (
+from pegel_controller.addons.locks.shared_state import (
     KEY_COST,
     Draft,
     SharedState,
     StateChange,
     StateEntry,
 )
-from pegel_controller.metadata.sorted_map import SortedMap
+from pegel_controller.addons.locks.sorted_map import SortedMap
 from pegel_controller.metadata.wire import Wire
 
 # Keys that change at once: each takes every node some time, in which it does nothing else.

@@ -9,11 +9,12 @@ from unittest.mock import patch
 import pytest
 
 from dev.support.broker_session import NEVER, HandClock
-from pegel_controller.node import broker_probes, state_pacing
-from pegel_controller.node.state_pacing import ELECTION_PAUSE, WAIT_MAX, StatePacing
-from pegel_controller.rpc.state_messages import ConfirmStateRequest, RenewStateSessionsRequest
+from pegel_controller.addons.locks import pacing as state_pacing
+from pegel_controller.addons.locks.messages import ConfirmStateRequest, RenewStateSessionsRequest
+from pegel_controller.addons.locks.pacing import ELECTION_PAUSE, WAIT_MAX, StatePacing
+from pegel_controller.node import broker_probes
+from tests.controller.addons.locks.test_requests import PUT, offered
 from tests.controller.node.test_node import Cluster, run, until
-from tests.controller.node.test_state_requests import PUT, offered
 
 
 class Paced:

@@ -14,12 +14,12 @@ from pegel.protocol.shared_state import (
     OperationKind,
     Order,
 )
+from pegel_controller.addons.locks.limits import StateLimits
+from pegel_controller.addons.locks.shared_state import SharedState
+from pegel_controller.addons.locks.transaction import Outcome, StateCompare, StateOperation
 from pegel_controller.control.mutations import TokenBucket
-from pegel_controller.control.state_limits import StateLimits
 from pegel_controller.metadata.features import level_of
 from pegel_controller.metadata.image import SHARED_STATE, MetadataImage
-from pegel_controller.metadata.shared_state import SharedState
-from pegel_controller.metadata.state_transaction import Outcome, StateCompare, StateOperation
 
 _TARGETS, _OPERATORS = frozenset(CompareTarget), frozenset(CompareOperator)
 _KINDS, _ORDERS = frozenset(OperationKind), frozenset(Order)

@@ -7,7 +7,7 @@ it. "" may use any: there is no authorizer, or it is a super user.
 from dataclasses import field
 
 from pegel.protocol.immutable import immutable
-from pegel_controller.metadata.state_transaction import StateCompare, StateOperation, StateResult
+from pegel_controller.addons.locks.transaction import StateCompare, StateOperation, StateResult
 from pegel_controller.metadata.wire import Wire
 from pegel_controller.rpc.change import Change
 

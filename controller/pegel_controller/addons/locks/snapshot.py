@@ -7,8 +7,7 @@ from typing import Any
 
 import msgpack
 
-from pegel_controller.metadata.pieces import array_parts
-from pegel_controller.metadata.shared_state import (
+from pegel_controller.addons.locks.shared_state import (
     NO_STATE,
     SharedState,
     StateEntry,
@@ -17,8 +16,9 @@ from pegel_controller.metadata.shared_state import (
     size_of,
     size_of_events,
 )
-from pegel_controller.metadata.sorted_map import SortedMap
-from pegel_controller.metadata.window import Window
+from pegel_controller.addons.locks.sorted_map import SortedMap
+from pegel_controller.addons.locks.window import Window
+from pegel_controller.metadata.pieces import array_parts
 
 _ENTRY = (str, bytes, int, int, int, int)
 _SESSION = (int, int, str, str, int)
