@@ -19,6 +19,7 @@ from pegel.protocol.messages import REQUESTS, RESPONSES
 from pegel.protocol.record_batch.compression import Codec
 from pegel.protocol.record_batch.encode import encode_batch
 from pegel_broker.handlers.registry import advertised
+from pegel_controller.addons.locks.extension import LOCKS_EXTENSION
 from pegel_controller.metadata.wire import Wire
 from pegel_controller.raft.log_view import Entry, EntryKind
 from pegel_controller.raft.messages import AppendRequest, SnapshotChunk, VoteRequest, encode
@@ -213,7 +214,7 @@ def hello(role: str, node_id: int, cluster_id: str = "") -> bytes:
 def rpc_requests(r: Random) -> list[bytes]:
     """Requests of each method, without length prefix."""
     made = []
-    for name, (request, _response) in sorted(METHODS.items()):
+    for name, (request, _response) in sorted({**METHODS, **LOCKS_EXTENSION.methods}.items()):
         assert issubclass(request, Wire)
         for _ in range(6):
             made.append(

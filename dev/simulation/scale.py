@@ -78,7 +78,7 @@ class Scale:
             self.index += 1
             self.controller.replay(result.records, self.index)
             if self.controller.unfinished:
-                self._commit(self.controller.go_on())
+                self._commit(self.controller.next_deferred_batch())
         return result.response
 
     def fail(self, broker: int):  # type: ignore[no-untyped-def]

@@ -10,6 +10,7 @@ from uuid import UUID
 
 from pegel.runtime import World
 from pegel_broker.membership.broker_lifecycle import BrokerSession
+from pegel_broker.membership.session_hooks import BrokerStatus, SessionListener
 from pegel_controller.metadata import MetadataDelta, MetadataImage
 from pegel_controller.metadata.wire import Wire
 from pegel_controller.rpc import messages as m
@@ -92,6 +93,7 @@ class Session:
         self.controller = Controller(self.clock)
         self.leases: list[float] = []
         self.lost = 0
+        self.silences: list[int] = []  # how many heartbeats had been sent at each
         self.changes: list[MetadataDelta] = []
         self.asked: list[tuple[m.HandOver, ...]] = []
         self.resigned: tuple[m.HandOver, ...] = ()
@@ -106,17 +108,25 @@ class Session:
         self.session = BrokerSession(
             world,
             self.controller,
-            lambda: registration,
-            interval,  # type: ignore[arg-type]
-            lambda delta, _image: self.changes.append(delta),
-            self.leases.append,
-            self._on_lost,
-            self._on_hand_over,
-            lambda: self.stalled,
-            lambda: self.untold,
-            log_ends=self._log_ends,
+            registration=lambda: registration,
+            listener=SessionListener(
+                on_metadata=lambda delta, _image: self.changes.append(delta),
+                on_lease=self.leases.append,
+                on_lost=self._on_lost,
+                on_hand_over=self._on_hand_over,
+                on_silence=self._on_silence,
+            ),
+            status=BrokerStatus(
+                disk_stalled=lambda: self.stalled,
+                has_unreported_failures=lambda: self.untold,
+                log_ends=self._log_ends,
+            ),
+            interval=interval,
             image_at=lambda index, term: self.images.get((index, term)),
         )
+
+    def _on_silence(self) -> None:
+        self.silences.append(len(self.controller.named("heartbeat")))
 
     def _on_lost(self) -> None:
         self.lost += 1

@@ -13,6 +13,7 @@ from dev.support.replicas import LoopClock
 from pegel.runtime import World
 from pegel.runtime.network import RealNetwork
 from pegel_broker.membership.broker_lifecycle import BrokerSession
+from pegel_broker.membership.session_hooks import BrokerStatus, SessionListener
 from pegel_controller.metadata import MetadataImage, Record, encode_records
 from pegel_controller.metadata import records as r
 from pegel_controller.metadata.wire import Wire
@@ -72,12 +73,10 @@ def test_existing_metadata_is_applied_at_once() -> None:
         session = BrokerSession(
             World(LoopClock(), RealNetwork(), MemoryDisk(), LoopDiskQueues(), Random(1)),
             controller,  # type: ignore[arg-type]
-            lambda: m.RegisterBrokerRequest(1, INCARNATION, "h", 1),
-            0.01,
-            lambda _delta, image: seen.append(image),
-            lambda _until: None,
-            lambda: None,
-            lambda _partitions: (),
+            registration=lambda: m.RegisterBrokerRequest(1, INCARNATION, "h", 1),
+            listener=SessionListener(on_metadata=lambda _delta, image: seen.append(image)),
+            status=BrokerStatus(),
+            interval=0.01,
         )
         session.start()
         async with asyncio.timeout(120):
@@ -105,13 +104,10 @@ def test_metadata_counts_as_applied_once_its_replicas_exist() -> None:
         session = BrokerSession(
             World(LoopClock(), RealNetwork(), MemoryDisk(), LoopDiskQueues(), Random(1)),
             controller,  # type: ignore[arg-type]
-            lambda: m.RegisterBrokerRequest(1, INCARNATION, "h", 1),
-            60.0,
-            lambda _delta, _image: None,
-            lambda _until: None,
-            lambda: None,
-            lambda _partitions: (),
-            arriving=lambda: arriving,
+            registration=lambda: m.RegisterBrokerRequest(1, INCARNATION, "h", 1),
+            listener=SessionListener(on_metadata=lambda _delta, _image: None),
+            status=BrokerStatus(has_pending_replicas=lambda: arriving),
+            interval=60.0,
         )
         session.start()
         async with asyncio.timeout(120):

@@ -22,6 +22,7 @@ from dev.support.processes import PATIENT, WAIT, until
 from grafana.document import document, fixed, growing
 from pegel.metrics.http import MAX_API_REQUESTS, MAX_CONNECTIONS
 from pegel.testing import LocalCluster
+from pegel_broker.addons.locks.metrics import last_backup
 from pegel_broker.monitoring.metrics import declared as d
 from tests.grafana.tools import tool
 
@@ -63,7 +64,7 @@ def values(cluster: LocalCluster, name: str) -> dict[str, float]:
 
 
 def test_the_page_contains_exactly_the_declared_metrics(cluster: LocalCluster) -> None:
-    absent = {d.certificate_expiry.name, d.last_backup.name}  # it has neither
+    absent = {d.certificate_expiry.name, last_backup.name}  # it has neither
     declared = {metric.name for metric in d.BROKER} - absent
     seen: set[str] = set()
     for node_id in cluster.nodes:

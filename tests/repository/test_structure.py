@@ -57,7 +57,6 @@ ASSEMBLY = (
     "tools/pegel_tools/cli/consume.py",
     "tools/pegel_tools/cli/groups.py",
     "tools/pegel_tools/cli/topics.py",
-    "controller/pegel_controller/node/",
     "broker/pegel_broker/local_cluster/",
     "broker/pegel_broker/node/",
 )
@@ -67,8 +66,6 @@ NOT_YET_SEPARATED = {
     "tools/pegel_tools/dry_run/features.py",
     "tools/pegel_tools/exporter/collect.py",
     "tools/pegel_tools/health/diagnosis.py",
-    # Servers:
-    "broker/pegel_broker/handlers/context.py",
 }
 DEPENDENCIES = {
     "aiokafka",
@@ -119,6 +116,18 @@ CORES = [
     "controller/pegel_controller/raft/wal_format.py",
     "controller/pegel_controller/metadata",
     "controller/pegel_controller/control",
+    "controller/pegel_controller/addons/locks/checks.py",
+    "controller/pegel_controller/addons/locks/control.py",
+    "controller/pegel_controller/addons/locks/fencing_locks.py",
+    "controller/pegel_controller/addons/locks/limits.py",
+    "controller/pegel_controller/addons/locks/messages.py",
+    "controller/pegel_controller/addons/locks/owners.py",
+    "controller/pegel_controller/addons/locks/records.py",
+    "controller/pegel_controller/addons/locks/shared_state.py",
+    "controller/pegel_controller/addons/locks/snapshot.py",
+    "controller/pegel_controller/addons/locks/sorted_map.py",
+    "controller/pegel_controller/addons/locks/transaction.py",
+    "controller/pegel_controller/addons/locks/window.py",
     "controller/pegel_controller/rpc/credential_messages.py",
     "controller/pegel_controller/rpc/messages.py",
     "controller/pegel_controller/rpc/quorum_messages.py",

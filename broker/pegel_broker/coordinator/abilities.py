@@ -4,14 +4,22 @@ from __future__ import annotations
 
 from pegel_broker.coordinator.transaction import level as transactions
 from pegel_controller.metadata import MetadataImage
-from pegel_controller.metadata.features import GROUPS, SHARE_GROUPS, SUPPORTED, level_of
-from pegel_controller.metadata.image import SHARED_STATE
+from pegel_controller.metadata.features import (
+    GROUPS,
+    SHARE_GROUPS,
+    SUPPORTED,
+    extension_abilities,
+    level_of,
+)
+
+# The highest level of each feature that a broker supports.
+Abilities = tuple[tuple[str, int], ...]
 
 
-def abilities() -> tuple[tuple[str, int], ...]:
-    """The highest level of each feature that this broker supports, for the controller."""
-    further = ((name, SUPPORTED[name].highest) for name in (GROUPS, SHARE_GROUPS, SHARED_STATE))
-    return (*transactions.abilities(), *further)
+def abilities(*, has_extension: bool = False) -> Abilities:
+    """Those of this broker. ``has_extension``: it has the add-on that extends the metadata."""
+    groups = ((name, SUPPORTED[name].highest) for name in (GROUPS, SHARE_GROUPS))
+    return (*transactions.abilities(), *groups, *extension_abilities(has_extension=has_extension))
 
 
 def consumer_groups_offered(image: MetadataImage) -> bool:

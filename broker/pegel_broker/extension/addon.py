@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from types import ModuleType
-from typing import Protocol
+from typing import Any, Protocol
 
 from pegel.metrics.site import Site
 from pegel.runtime import World
@@ -17,10 +17,13 @@ from pegel_broker.coordinator.manager import GroupKind
 from pegel_broker.extension.cluster_page import ClusterContext, ClusterPage
 from pegel_broker.handlers.context import Broker
 from pegel_broker.handlers.services import BrokerService
+from pegel_broker.log.append_check import AppendCheck
 from pegel_broker.monitoring.metrics.collector import Readings
 from pegel_broker.monitoring.metrics.components import NodeComponents
 from pegel_broker.monitoring.metrics.group_lag import GroupProgress
+from pegel_broker.replication.partition.metadata_cache import MetadataCache
 from pegel_broker.security.tls import NodeNetworks
+from pegel_controller.node.extension import ControllerExtension
 
 
 @dataclass(frozen=True, slots=True)
@@ -57,7 +60,10 @@ class AddOn:
             It can add a coordinator with ``CoordinatorManager.add``.
         group_kind: a further kind of group, which the group coordinator stores and keeps alive.
         group_progress: says how far such groups have got, for the metrics of consumer lag.
-        page: creates routes for browsers. Only one add-on can have these.
+        append_check: creates a rule that leaders apply to the batches of clients. Only one add-on
+            can have this.
+        controller: its state in the metadata, and its part of a controller. Likewise.
+        page: creates routes for browsers. Likewise.
         api: creates routes for programs, which check rights themselves. Likewise.
         readings: the current values of the add-on's metrics. Runs beside the event loop, under the
             rules of ``monitoring/metrics/collector.py``.
@@ -70,6 +76,8 @@ class AddOn:
     service: Callable[[Broker], BrokerService] | None = None
     group_kind: GroupKind | None = None
     group_progress: Callable[[Broker], GroupProgress] | None = None
+    append_check: Callable[[MetadataCache], AppendCheck[Any]] | None = None
+    controller: ControllerExtension | None = None
     page: Callable[[SiteContext], AddOnSite] | None = None
     api: Callable[[SiteContext], AddOnSite] | None = None
     readings: Readings | None = None

@@ -36,8 +36,8 @@ def api_versions(request: Request) -> ApiVersionsResponse:
         return ApiVersionsResponse(error_code=ErrorCode.INVALID_REQUEST)
     answer = spoken(ErrorCode.NONE, own=message.client_software_name == CLIENT_NAME)
     if request.version >= 3:
-        answer.supported_features = features.supported(request.version)
-        answer.finalized_features = features.finalized(request.broker.image)
+        answer.supported_features = features.supported(request.broker, request.version)
+        answer.finalized_features = features.finalized(request.broker)
         answer.finalized_features_epoch = request.broker.image.index
     return answer
 

@@ -9,8 +9,8 @@ from typing import NamedTuple, Protocol, TypeVar, cast
 
 from pegel.protocol.schema import Message
 from pegel.runtime import World
-from pegel_broker.addons.locks.access import StateAccess
 from pegel_broker.config.principal import ANONYMOUS
+from pegel_broker.coordinator.abilities import Abilities, abilities
 from pegel_broker.coordinator.group.sessions import MemberConnections
 from pegel_broker.coordinator.inter_broker_client import InterBrokerClient
 from pegel_broker.coordinator.manager import CoordinatorManager
@@ -42,7 +42,13 @@ class Controllers(Protocol):
     controller_id: int
 
     async def call(
-        self, method: str, request: Wire, timeout: float, *, retry_sent: bool = True
+        self,
+        method: str,
+        request: Wire,
+        timeout: float,
+        *,
+        retry_sent: bool = True,
+        response_type: type[Wire] | None = None,
     ) -> Wire: ...
 
     async def finds_leader(self, within: float) -> bool: ...
@@ -70,6 +76,7 @@ class Broker:
     # The authorizer; None if there is none, so that everybody may do everything.
     authorizer: BrokerAuthorizer | None = None
     quotas: ClientQuotas = field(default_factory=lambda: ClientQuotas(Windows()))
+    abilities: Abilities = field(default_factory=abilities)
     # Internal topics that are being created, by name.
     creating: dict[str, asyncio.Future[None]] = field(default_factory=dict)
     # When active brokers were fenced, by this node's monotonic clock.
@@ -84,11 +91,8 @@ class Broker:
     verification: TransactionVerification = field(init=False)
     transactional_produce: TransactionalProduce = field(init=False)
     services: dict[type[BrokerService], BrokerService] = field(init=False)
-    # Locks, elections and small values of programs.
-    state: StateAccess = field(init=False)
 
     def __post_init__(self, new_services: Sequence[Callable[[Broker], BrokerService]]) -> None:
-        self.state = StateAccess(self.controllers, self.world.clock)
         self.member_connections = MemberConnections(self.world.clock)
         self.verification = TransactionVerification(self.coordinators, self.peers)
         self.transactional_produce = TransactionalProduce(
@@ -106,7 +110,6 @@ class Broker:
         if self.authorizer is not None:
             self.authorizer.follow(image)
         self.quotas.set_limits(kept(image))
-        self.state.on_metadata(image)
         for service in self.services.values():
             service.on_metadata(image)
         self.changed.set()
@@ -122,13 +125,17 @@ class Broker:
             service.on_disconnected(peer)
         self.member_connections.on_disconnected(peer)
 
+    def on_node_suspected(self) -> None:
+        """This node's controller has lost its connection to another node."""
+        for service in self.services.values():
+            service.on_node_suspected()
+
     async def close(self) -> None:
         """Stop the coordinators and the add-ons. Requests that wait for them get an error."""
         await self.coordinators.close()
         await self.verification.close()
         for service in self.services.values():
             await service.close()
-        await self.state.close()
 
     def value_now(self, name: str, listener: str = "") -> Value:
         """This node's current value of a broker config; ``listener`` may have its own."""

@@ -19,11 +19,9 @@ from pegel.protocol.messages.update_features import (
     UpdateFeaturesRequest,
     UpdateFeaturesResponse,
 )
-from pegel_broker.coordinator.abilities import abilities
-from pegel_broker.handlers.context import Request
+from pegel_broker.handlers.context import Broker, Request
 from pegel_broker.handlers.registry import handles
 from pegel_broker.handlers.topics import ask
-from pegel_controller.metadata import MetadataImage
 from pegel_controller.metadata.features import SUPPORTED, Levels, level_of
 from pegel_controller.rpc import feature_messages as m
 
@@ -43,21 +41,21 @@ _KNOWS_KINDS = 1
 _UPGRADE, _DOWNGRADE = 1, 2
 
 
-def _ranges() -> dict[str, Levels]:
-    changeable = {name: SUPPORTED[name] for name, _ in abilities()}
+def _ranges(broker: Broker) -> dict[str, Levels]:
+    changeable = {name: SUPPORTED[name] for name, _ in broker.abilities}
     return {name: Levels(level, level) for name, level in LEVELS.items()} | changeable
 
 
-def supported(version: int) -> list[SupportedFeatureKey]:
+def supported(broker: Broker, version: int) -> list[SupportedFeatureKey]:
     return [
         SupportedFeatureKey(name=name, min_version=lowest, max_version=highest)
-        for name, (lowest, highest) in _ranges().items()
+        for name, (lowest, highest) in _ranges(broker).items()
         if lowest or version >= _KNOWS_LEVEL_0
     ]
 
 
-def finalized(image: MetadataImage) -> list[FinalizedFeatureKey]:
-    used = {**LEVELS, **{name: level_of(image, name) for name, _ in abilities()}}
+def finalized(broker: Broker) -> list[FinalizedFeatureKey]:
+    used = {**LEVELS, **{name: level_of(broker.image, name) for name, _ in broker.abilities}}
     return [
         FinalizedFeatureKey(name=name, min_version_level=level, max_version_level=level)
         for name, level in used.items()
@@ -70,7 +68,7 @@ async def update_features(request: Request) -> UpdateFeaturesResponse:
     """All updates are applied or none; setting the current level is not an error."""
     message = request.message
     assert isinstance(message, UpdateFeaturesRequest)
-    changeable = {name for name, _ in abilities()}
+    changeable = {name for name, _ in request.broker.abilities}
     for update in message.feature_updates:
         if update.feature not in changeable:
             why = _refusal(update.feature, update.max_version_level)

@@ -14,5 +14,8 @@ class BrokerService:
     def on_disconnected(self, peer: str) -> None:
         """The connection of the client at this host:port has closed."""
 
+    def on_node_suspected(self) -> None:
+        """Another node may have died. Work that can wait should let elections go first."""
+
     async def close(self) -> None:
         """The broker stops. Its coordinators are closed already, its replicas are not."""

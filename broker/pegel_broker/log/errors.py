@@ -38,20 +38,6 @@ class MissingKeyError(RejectedRecordsError):
     """Records without a key, in a compacted topic."""
 
 
-class FencedRecordsError(RejectedRecordsError):
-    """Records without the token of a lock's current owner, in a topic that demands it.
-
-    Without ``records``, the message is about all records in the batch. That is the usual case, and
-    a producer that goes on for a while gets short responses.
-    """
-
-    def __init__(self, reason: str, records: list[tuple[int, str]]) -> None:
-        super().__init__(records or [(0, reason)])
-        self.records = records
-        if not records:
-            self.message = reason
-
-
 class NoRoomError(LogError):
     """The disk is full or nearly full. Clients retry after KAFKA_STORAGE_ERROR."""
 

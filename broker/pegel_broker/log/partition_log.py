@@ -6,6 +6,7 @@ import asyncio
 import uuid
 from collections.abc import Callable, Sequence
 from functools import partial
+from typing import Any
 
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.record_batch.batch import (
@@ -19,11 +20,11 @@ from pegel.protocol.record_batch.batch import (
 )
 from pegel.protocol.record_batch.compression import CorruptBatchError
 from pegel.protocol.record_batch.control import EndMarker, encode_marker, read_marker
+from pegel_broker.log.append_check import AppendCheck
 from pegel_broker.log.checkpoint_files import CLEANER_FILE, HIGH_WATERMARK_FILE
 from pegel_broker.log.config import LONG_MAX, LogConfig
 from pegel_broker.log.directory.checkpointing import DirectoryCheckpoints
 from pegel_broker.log.errors import LogError
-from pegel_broker.log.fencing import check_tokens, read_tokens
 from pegel_broker.log.leader_epochs import LeaderEpochs
 from pegel_broker.log.loading.load import LoadedLog
 from pegel_broker.log.producers.aborted_transactions import aborted_within
@@ -252,13 +253,13 @@ class PartitionLog:
         records: Buffer | CheckedBatch,
         leader_epoch: int,
         now_ms: int,
-        fencing_token: int | None = None,
+        check: AppendCheck[Any] | None = None,
     ) -> AppendResult:
         """Append a client's batch, writing the offsets and the epoch into it in place.
 
         Args:
             records: the batch, or the result of ``check_client_batch`` if that was done elsewhere.
-            fencing_token: of the owner of the lock that the topic names, if it does.
+            check: an add-on's rule that covers this topic.
 
         Raises:
             LogError: CORRUPT_MESSAGE, INVALID_RECORD, MESSAGE_TOO_LARGE, RECORD_LIST_TOO_LARGE,
@@ -273,8 +274,8 @@ class PartitionLog:
             self._check_writable(len(records.records), own=own)
         else:
             self._check_writable(len(records), own=own)
-            records = check_client_batch(records, config, now_ms, self.sampling)
-        header, batch, tokens = records
+            records = check_client_batch(records, config, now_ms, self.sampling, check)
+        header, batch, found = records
         if header.producer_id >= 0:
             earlier = state.producers.check(header)
             if earlier is not None:
@@ -287,10 +288,9 @@ class PartitionLog:
                     0,
                     0,
                 )
-        if config.fencing_lock and not own:
-            if tokens is None:  # the topic has named its lock since the batch was checked
-                tokens = read_tokens(batch)
-            check_tokens(tokens, config.fencing_lock, fencing_token)
+        if check is not None and not own:
+            # The topic's config may have changed since the batch was checked on another thread.
+            check.decide(check.read(batch) if found is None else found, config)
         return self._lead(header, batch, leader_epoch, now_ms)
 
     def append_for_coordinator(self, batch: Buffer, leader_epoch: int, now_ms: int) -> AppendResult:

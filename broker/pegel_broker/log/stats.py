@@ -123,10 +123,6 @@ class ReplicationStats:
         "duplicate_batches_total",
         "Retries of idempotent producers that were already in the log.",
     )
-    fenced: int = counter(
-        "fenced_batches_total",
-        "Batches without the token of the lock's owner, rejected by topics with fencing.lock.",
-    )
     metadata_errors: int = counter(
         "metadata_errors_total", "Metadata changes that this node could not apply."
     )

@@ -19,7 +19,7 @@ Kafka's LogValidator. But the cost must be per batch, not per record. Therefore:
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.record_batch.batch import (
@@ -35,9 +35,9 @@ from pegel.protocol.record_batch.compression import Codec, CorruptBatchError, co
 from pegel.protocol.record_batch.decode import decode_batch, records_section
 from pegel.protocol.record_batch.encode import encode_batch
 from pegel.protocol.record_batch.examine import FEW_RECORDS, examine, skim
+from pegel_broker.log.append_check import AppendCheck
 from pegel_broker.log.config import LogConfig
 from pegel_broker.log.errors import LogError, MissingKeyError, RejectedRecordsError
-from pegel_broker.log.fencing import Tokens, read_tokens
 from pegel_broker.log.results import Buffer
 
 NO_TIMESTAMP = -1
@@ -70,12 +70,12 @@ _LZ4_FAST, _LZ4_SLOW_MIN, _LZ4_SLOW_MAX = 9, 3, 12
 class CheckedBatch(NamedTuple):
     """A valid batch and its header, unchanged or corrected.
 
-    ``tokens`` is only read if the topic has a ``fencing.lock``.
+    ``found``: what an ``AppendCheck`` has read from it; None if none has.
     """
 
     header: BatchHeader
     records: Buffer
-    tokens: Tokens | None = None
+    found: object = None
 
 
 class RecordSampling:
@@ -109,7 +109,12 @@ class RecordSampling:
         self._at_once = self.AFTER_A_WRONG_ONE
 
 
-def is_costly(records: Buffer, config: LogConfig, sampling: RecordSampling) -> bool:
+def is_costly(
+    records: Buffer,
+    config: LogConfig,
+    sampling: RecordSampling,
+    check: AppendCheck[Any] | None = None,
+) -> bool:
     """Whether to run ``check_client_batch`` off the event loop, and without ``sampling``.
 
     Call this once for each batch.
@@ -117,7 +122,7 @@ def is_costly(records: Buffer, config: LogConfig, sampling: RecordSampling) -> b
     if len(records) < COSTLY_BYTES:
         return False
     codec = records[_ATTRIBUTES_AT] & _CODEC_MASK
-    if config.fencing_lock or codec != _CODECS.get(config.compression_type, codec):
+    if check is not None or codec != _CODECS.get(config.compression_type, codec):
         return True
     if not codec:
         return False
@@ -135,10 +140,12 @@ def check_client_batch(
     config: LogConfig,
     now_ms: int,
     sampling: RecordSampling | None = None,
+    check: AppendCheck[Any] | None = None,
 ) -> CheckedBatch:
     """Validate the one batch in ``records``, and recompress it if the topic requires that.
 
-    Without ``sampling`` all records are checked, whatever that costs.
+    Without ``sampling`` all records are checked, whatever that costs. ``check`` reads the batch,
+    but does not decide yet.
 
     Raises:
         LogError: CORRUPT_MESSAGE, INVALID_RECORD, MESSAGE_TOO_LARGE, RECORD_LIST_TOO_LARGE.
@@ -158,8 +165,8 @@ def check_client_batch(
                 ErrorCode.INVALID_RECORD, "a produce request may have one batch per partition"
             )
         checked = _check_records(records, header, config, now_ms, sampling)
-        if config.fencing_lock:
-            checked = checked._replace(tokens=read_tokens(checked.records))
+        if check is not None:
+            checked = checked._replace(found=check.read(checked.records))
         return checked
     except CorruptBatchError as error:
         if sampling is not None:

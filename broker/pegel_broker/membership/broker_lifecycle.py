@@ -6,7 +6,7 @@ import asyncio
 import logging
 import uuid
 from collections import deque
-from collections.abc import Awaitable, Callable
+from collections.abc import Callable
 from contextlib import suppress
 
 from pegel.errors import error_name
@@ -15,12 +15,14 @@ from pegel.runtime import World
 from pegel.runtime.log_events import Event
 from pegel.runtime.ticks import next_tick
 from pegel.runtime.timeouts import BroadcastEvent, end_tasks
+from pegel_broker.membership.session_hooks import BrokerStatus, SessionListener
 from pegel_controller.metadata import MetadataDelta, MetadataImage, decode_records, decode_snapshot
+from pegel_controller.metadata.extension import MetadataExtension
 from pegel_controller.rpc import messages as m
 from pegel_controller.rpc.channel import ControllerChannel, ControllerUnavailableError
 from pegel_controller.rpc.framing import RpcError, RpcRefusedError
 from pegel_controller.rpc.node_messages import ahead_at_least_ms
-from pegel_controller.rpc.recovery_messages import LogEnd, ReportLogEndsRequest, Wanted
+from pegel_controller.rpc.recovery_messages import ReportLogEndsRequest, Wanted
 
 _log = logging.getLogger("pegel.broker")
 
@@ -52,46 +54,27 @@ KNOWN_MAX = 20
 class BrokerSession:
     """Follows the metadata log and keeps the broker registered.
 
-    ``on_metadata(delta, image)`` is called for every change, in order. ``on_lease(until)`` says
-    until when (monotonic seconds) this broker may act as a leader. ``on_lost()`` revokes that: the
-    broker was fenced, is about to ask for it, or is no longer registered.
-
-    ``on_hand_over(partitions)`` stops writes to partitions that will get another leader, and
-    returns all that wait for one; ``acknowledge(partitions)`` waits briefly for acknowledgements of
-    earlier writes. ``log_ends(wanted)`` returns the log ends of leaderless partitions that no
-    longer change.
-
-    ``disk_stalled()`` returns for how many seconds the disk has not responded, ``disk_full()``
-    whether it has no room for records. ``holds_back()`` says whether the controller must learn
-    something before it may elect this broker. ``unreachable()`` returns the nodes that do not
-    respond to this one. ``image_at(index, term)`` returns the image after a metadata entry if this
-    process already has it. ``is_loading()`` says whether its standby coordinators are still
-    replaying their logs.
-    ``on_failed(reason)`` is called if the session cannot continue.
+    Args:
+        registration: returns the request that registers this broker. Not called before ``start``.
+        interval: seconds between heartbeats.
+        disk_timeout: after its disk has stalled for so many seconds, the broker asks to be fenced.
+        extension: decodes an add-on's part of the metadata, if this node has the add-on.
+        image_at: returns the image after the entry with this index and term, if a controller in
+            this process has it already. Sharing it saves time and memory.
     """
 
     def __init__(
         self,
         world: World,
         channel: ControllerChannel,
+        *,
         registration: Callable[[], m.RegisterBrokerRequest],
+        listener: SessionListener,
+        status: BrokerStatus,
         interval: float,
-        on_metadata: Callable[[MetadataDelta, MetadataImage], None],
-        on_lease: Callable[[float], None],
-        on_lost: Callable[[], None],
-        on_hand_over: Callable[[tuple[m.HandOver, ...]], tuple[m.HandOver, ...]],
-        disk_stalled: Callable[[], float] = lambda: 0.0,
-        holds_back: Callable[[], bool] = lambda: False,
-        arriving: Callable[[], bool] = lambda: False,
-        log_ends: Callable[[tuple[Wanted, ...]], tuple[LogEnd, ...]] = lambda _wanted: (),
-        disk_full: Callable[[], bool] = lambda: False,
-        acknowledge: Callable[[tuple[m.HandOver, ...]], Awaitable[None]] | None = None,
-        image_at: Callable[[int, int], MetadataImage | None] = lambda _index, _term: None,
-        unreachable: Callable[[], tuple[int, ...]] = lambda: (),
         disk_timeout: float = DISK_STALL_MAX,
-        is_loading: Callable[[], bool] = lambda: False,
-        on_failed: Callable[[str], None] = lambda _reason: None,
-        on_silence: Callable[[], None] = lambda: None,
+        extension: MetadataExtension | None = None,
+        image_at: Callable[[int, int], MetadataImage | None] = lambda _index, _term: None,
     ) -> None:
         self.image = MetadataImage()
         self.broker_epoch = -1
@@ -102,19 +85,10 @@ class BrokerSession:
         self._channel = channel
         self._get_registration = registration
         self._interval = interval
-        self._on_metadata = on_metadata
-        self._on_lease = on_lease
-        self._on_lost = on_lost
-        self._on_hand_over = on_hand_over
-        self._disk_stalled = disk_stalled
-        self._holds_back = holds_back
-        self._arriving = arriving
-        self._log_ends = log_ends
-        self._disk_full = disk_full
-        self._is_loading = is_loading
-        self._acknowledge = acknowledge
+        self._listener = listener
+        self._status = status
+        self._extension = extension
         self._image_at = image_at
-        self._unreachable = unreachable
         # By how much this broker's wall clock is ahead of the active controller's, at least.
         self.clock_ahead_ms = 0
         # For recent heartbeats: when the response arrived, and the metadata index at that time.
@@ -129,15 +103,12 @@ class BrokerSession:
         self._wants_shutdown = False
         # It has asked to be fenced and does not know yet whether it is: until then it must not
         # accept a lease.
-        self._yields = False
+        self._has_asked_for_fence = False
         self._may_leave = asyncio.Event()
         self._woken = False
         self._wakeup = BroadcastEvent()  # ends the wait for the next heartbeat
         self._tasks: list[asyncio.Task[None]] = []
         self._heartbeat_timeout = HEARTBEAT_TIMEOUT
-        self.on_failed = on_failed
-        # Called again and again while no controller responds.
-        self.on_silence = on_silence
         self._silence: asyncio.TimerHandle  # while a heartbeat waits for its response
 
     @property
@@ -152,7 +123,7 @@ class BrokerSession:
     @property
     def applied_index(self) -> int:
         """Up to where this broker has applied the metadata. CreateTopics waits for this."""
-        if not self._arriving():
+        if not self._status.has_pending_replicas():
             self._applied_index = self.image.index
         return self._applied_index
 
@@ -188,7 +159,7 @@ class BrokerSession:
             return
         self._fail(f"the task {task.get_name()} of this broker failed", error)
 
-    def on_untaken(self, error: Exception) -> None:
+    def on_metadata_not_applied(self, error: Exception) -> None:
         """Metadata could not be applied to some replicas: treat it like a failed task."""
         self._fail("this broker cannot apply the metadata", error)
 
@@ -196,8 +167,8 @@ class BrokerSession:
         _log.critical(what, exc_info=error)
         for other in self._tasks:
             other.cancel()
-        self._on_lost()
-        self.on_failed(f"{what}: {type(error).__name__}: {error}")
+        self._listener.on_lost()
+        self._listener.on_failed(f"{what}: {type(error).__name__}: {error}")
 
     async def close(self) -> None:
         await end_tasks(self._tasks)
@@ -229,7 +200,7 @@ class BrokerSession:
                 interval = await self._heartbeat()
             except RpcError as error:
                 _log.info("heartbeat failed: %s", error)
-                self.on_silence()
+                self._listener.on_silence()
                 interval = EAGER_INTERVAL * 5
             if not self._woken:
                 with suppress(TimeoutError):
@@ -263,19 +234,19 @@ class BrokerSession:
         if wants_fence and not self.fenced:
             # The controller elects others as soon as it reads this, so there must be no append
             # afterwards.
-            self._yields = True
-            self._on_lost()
+            self._has_asked_for_fence = True
+            self._listener.on_lost()
         request = m.HeartbeatRequest(
             self._registration.broker_id,
             self.broker_epoch,
             self.applied_index,
             wants_fence=wants_fence,
             wants_shutdown=self._wants_shutdown,
-            disk_full=self._disk_full(),
+            disk_full=self._status.disk_full(),
             features=self._registration.features,
             clock_ahead_ms=self.clock_ahead_ms,
-            unreachable=self._unreachable(),
-            is_loading=self._is_loading(),
+            unreachable=self._status.unreachable(),
+            is_loading=self._status.is_loading(),
         )
         self._expect_response()
         try:
@@ -303,7 +274,7 @@ class BrokerSession:
             _log.warning("no longer registered (%s): registering again", error_name(response.error))
             self.broker_epoch = -1
             self._set_fenced(True)
-            self._on_lost()
+            self._listener.on_lost()
             return 0.0
         if response.should_shut_down:
             self._may_leave.set()
@@ -313,11 +284,11 @@ class BrokerSession:
         self._set_fenced(response.fenced)
         if response.lease_ms > 0 and not wants_fence:
             # The call may have been repeated, so count from the first attempt to be safe.
-            self._on_lease(sent_at + response.lease_ms / 1000)
-        resigned = self._on_hand_over(response.hand_over)
+            self._listener.on_lease(sent_at + response.lease_ms / 1000)
+        resigned = self._listener.on_hand_over(response.hand_over)
         if resigned:
-            if response.hand_over and self._acknowledge is not None:
-                await self._acknowledge(response.hand_over)
+            if response.hand_over and self._listener.acknowledge is not None:
+                await self._listener.acknowledge(response.hand_over)
             resign = m.ResignRequest(self._registration.broker_id, self.broker_epoch, resigned)
             await self._channel.call("resign", resign, HEARTBEAT_TIMEOUT)
         if response.ends_wanted:
@@ -335,7 +306,7 @@ class BrokerSession:
         self._silence = loop.call_later(HEARTBEAT_TIMEOUT, self._on_no_response)
 
     def _on_no_response(self) -> None:
-        self.on_silence()
+        self._listener.on_silence()
         self._expect_response()
 
     async def _report_log_ends(self, wanted: tuple[Wanted, ...]) -> None:
@@ -343,7 +314,7 @@ class BrokerSession:
 
         The controller soon asks again for any that are missing.
         """
-        ends = self._log_ends(wanted)
+        ends = self._status.log_ends(wanted)
         if ends:
             request = ReportLogEndsRequest(self._registration.broker_id, self.broker_epoch, ends)
             await self._channel.call("report_log_ends", request, HEARTBEAT_TIMEOUT)
@@ -361,9 +332,9 @@ class BrokerSession:
         Once requested, the request is repeated until the broker learns that it is fenced, even if
         the disk recovers: an earlier request may have been read, or may yet be.
         """
-        if self._yields or (self.fenced and self._holds_back()):
+        if self._has_asked_for_fence or (self.fenced and self._status.has_unreported_failures()):
             return True
-        stalled = self._disk_stalled()
+        stalled = self._status.disk_stalled()
         if stalled < self.disk_timeout:
             return False
         own = self._registration.broker_id
@@ -378,9 +349,9 @@ class BrokerSession:
             broker = self._registration.broker_id
             _log.info(Event("fenced_here" if fenced else "unfenced_here", broker=broker))
         if fenced:
-            self._yields = False
+            self._has_asked_for_fence = False
             self.unfenced.clear()
-            self._on_lost()
+            self._listener.on_lost()
         else:
             self.unfenced.set()
 
@@ -408,30 +379,35 @@ class BrokerSession:
     def _take(self, response: m.MetadataFetchResponse) -> None:
         new = self._fetched
         if response.snapshot is not None:
-            new = decode_snapshot(response.snapshot)
+            new = decode_snapshot(response.snapshot, self._extension)
         entries = [entry for entry in response.entries if entry.index > new.index]
         for count in range(len(entries), 0, -1):  # this node's controller may lack the last ones
             known = self._image_at(entries[count - 1].index, entries[count - 1].term)
             if known is not None:
                 new, entries = known, entries[count:]
                 break
+        extension_types = self._extension.record_types if self._extension else None
         for entry in entries:
-            new = new.apply(decode_records(entry.data), entry.index)
+            new = new.apply(decode_records(entry.data, extension_types), entry.index)
         self._fetched = new
         if self._history_end is None:
             self._history_end = response.commit_index
         # The log's history is applied in one step: halfway through, topics of logs on this broker
         # may not exist yet, and their files would be treated as strays.
-        if new is not self.image and new.index >= self._history_end and self._knows_this_life(new):
+        if (
+            new is not self.image
+            and new.index >= self._history_end
+            and self._has_this_incarnation(new)
+        ):
             self._adopt(new)
 
     def _adopt(self, image: MetadataImage) -> None:
         old, self.image = self.image, image
-        self._on_metadata(MetadataDelta.between(old, image), image)
+        self._listener.on_metadata(MetadataDelta.between(old, image), image)
         if self.fenced:
             self.wake()
 
-    def _knows_this_life(self, image: MetadataImage) -> bool:
+    def _has_this_incarnation(self, image: MetadataImage) -> bool:
         """Whether the metadata is about this process, and not about its predecessor.
 
         Until the registration of a restarted broker is committed, the metadata may name it as the

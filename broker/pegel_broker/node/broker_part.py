@@ -30,6 +30,7 @@ from pegel_broker.membership import past_incarnations
 from pegel_broker.membership.broker_lifecycle import BrokerSession
 from pegel_broker.membership.link_checks import LinkChecks
 from pegel_broker.membership.reachability import Reachability
+from pegel_broker.membership.session_hooks import BrokerStatus, SessionListener
 from pegel_broker.monitoring.metrics.group_lag import GroupLag
 from pegel_broker.network.authentication import new_sasl_server, prepare_users
 from pegel_broker.network.listener import ClientListener, ListenerOptions
@@ -115,8 +116,6 @@ class BrokerPart:
             self.broker.coordinators,
             [addon.group_progress(self.broker) for addon in context.addons if addon.group_progress],
         )
-        if controller is not None:
-            controller.on_suspicion = self.broker.state.small_reads.pause
 
     # -- assembly
 
@@ -131,6 +130,7 @@ class BrokerPart:
 
     def _new_replicas(self, world: World) -> ReplicaManager:
         config, number = self._config, self._config.number_at_start
+        addons = self._context.addons
         return ReplicaManager(
             world,
             config.node_id,
@@ -150,6 +150,7 @@ class BrokerPart:
             pending_replicas=PendingReplicas(
                 on_all_here=self.wake_session, on_failed=self._on_metadata_not_applied
             ),
+            new_append_check=next((a.append_check for a in addons if a.append_check), None),
         )
 
     def _new_broker(self, world: World) -> Broker:
@@ -186,6 +187,7 @@ class BrokerPart:
             quotas=ClientQuotas(
                 Windows(number("quota.window.num"), number("quota.window.size.seconds"))
             ),
+            abilities=abilities(has_extension=self._context.controller_extension is not None),
             new_services=[addon.service for addon in addons if addon.service],
         )
 
@@ -205,27 +207,33 @@ class BrokerPart:
     def _new_session(self) -> BrokerSession:
         replicas, logs, controller = self.replicas, self._storage.logs, self._controller
         number = self._config.number_at_start
+        extension = self._context.controller_extension
         return BrokerSession(
             self._context.world,
             self._channel,
             registration=lambda: self._registration,
+            listener=SessionListener(
+                on_metadata=self._on_metadata,
+                on_lease=replicas.on_lease,
+                on_lost=replicas.resign,
+                on_hand_over=replicas.hand_over,
+                acknowledge=partial(replicas.acknowledge, timeout=HAND_OVER_TIMEOUT),
+                on_silence=self._on_silence,
+                on_failed=self._context.fail,
+            ),
+            status=BrokerStatus(
+                disk_stalled=logs.stalled_seconds,
+                disk_full=lambda: logs.is_full,
+                has_unreported_failures=self.offline.pending,
+                has_pending_replicas=replicas.pending_replicas.pending,
+                is_loading=self.broker.coordinators.is_loading,
+                unreachable=self._unreachable,
+                log_ends=replicas.log_ends,
+            ),
             interval=number("broker.heartbeat.interval.ms") / 1000,
-            on_metadata=self._on_metadata,
-            on_lease=replicas.on_lease,
-            on_lost=replicas.resign,
-            on_hand_over=replicas.hand_over,
-            disk_stalled=logs.stalled_seconds,
-            holds_back=self.offline.pending,
-            arriving=replicas.pending_replicas.pending,
-            log_ends=replicas.log_ends,
-            disk_full=lambda: logs.is_full,
-            acknowledge=partial(replicas.acknowledge, timeout=HAND_OVER_TIMEOUT),
-            image_at=controller.image_at if controller else lambda _index, _term: None,
-            unreachable=self._unreachable,
             disk_timeout=number("broker.disk.timeout.ms") / 1000,
-            is_loading=self.broker.coordinators.is_loading,
-            on_failed=self._context.fail,
-            on_silence=self._on_silence,
+            extension=extension.metadata if extension else None,
+            image_at=controller.image_at if controller else lambda _index, _term: None,
         )
 
     # -- start
@@ -289,7 +297,7 @@ class BrokerPart:
             cluster_id=self._storage.cluster_id,
             log_dirs=tuple(sorted(logs.directory_ids.values())),
             advertised_http_port=self._http_port,
-            features=abilities(),
+            features=self.broker.abilities,
             encrypted=config.encrypts_clients,
             listeners=tuple(
                 (listener.name, *address)
@@ -353,8 +361,8 @@ class BrokerPart:
     def _on_metadata(self, delta: MetadataDelta, image: MetadataImage) -> None:
         before = self.broker.image
         self.broker.on_metadata(delta, image)
-        if image.state is not before.state and image.is_same_but_state(before):
-            self.replicas.on_shared_state(image)
+        if image.differs_only_in_extension(before):
+            self.replicas.apply_extension(image)
             return
         if (
             before.credentials is not image.credentials
@@ -373,7 +381,7 @@ class BrokerPart:
             self.maintenance.cleaner.on_configs_changed()
 
     def _on_metadata_not_applied(self, error: Exception) -> None:
-        self.session.on_untaken(error)
+        self.session.on_metadata_not_applied(error)
 
     def _on_silence(self) -> None:
         """No controller responds. Once others must be leading, disconnect the producers.

@@ -21,7 +21,7 @@ _log = logging.getLogger("pegel.broker")
 
 
 class ControllerPart:
-    """Runs a ``ControllerNode``. ``on_controllers`` is called with those that joined or left."""
+    """Runs a ``ControllerNode``. ``on_controllers`` and ``on_suspicion`` are passed on to it."""
 
     def __init__(
         self,
@@ -30,6 +30,7 @@ class ControllerPart:
         *,
         secrets: NodeSecrets | None,
         on_controllers: Callable[[Controllers], None],
+        on_suspicion: Callable[[], None],
     ) -> None:
         self._context = context
         self._directory = directory
@@ -45,11 +46,13 @@ class ControllerPart:
             address=config.controller_listen,
             known=directory.controllers,
             on_controllers=on_controllers,
+            on_suspicion=on_suspicion,
             on_fatal=self.on_metadata_log_failed,
             strangers_max=context.files.strangers,
             secrets=secrets,
             may_form=not directory.has_joined,
             log_id=directory.log_id,
+            extension=context.controller_extension,
         )
 
     async def start(self) -> Address:

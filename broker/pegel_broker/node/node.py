@@ -154,7 +154,11 @@ class Node:
         self, directory: DataDirectory, secrets: NodeSecrets | None
     ) -> None:
         controller = ControllerPart(
-            self.context, directory, secrets=secrets, on_controllers=self._on_controllers
+            self.context,
+            directory,
+            secrets=secrets,
+            on_controllers=self._on_controllers,
+            on_suspicion=self._on_suspicion,
         )
         self.addresses.controller = await self._add(controller).start()
         if ROLE_BROKER not in self.config.roles:
@@ -217,6 +221,10 @@ class Node:
             directory.close()
 
     # -- events that concern parts which may have been created later
+
+    def _on_suspicion(self) -> None:
+        if self.broker is not None:
+            self.broker.on_node_suspected()
 
     def _on_controller_found(self) -> None:
         if broker := self.part(BrokerPart):

@@ -9,11 +9,13 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Awaitable, Callable, Iterable
+from typing import Any
 from uuid import UUID
 
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.record_batch.control import EndMarker
 from pegel.runtime import World
+from pegel_broker.log.append_check import AppendCheck
 from pegel_broker.log.manager.log_manager import LogManager
 from pegel_broker.log.stats import ReplicationStats
 from pegel_broker.replication.follower.fetchers import ReplicaFetchers
@@ -23,7 +25,6 @@ from pegel_broker.replication.leader.compression_queue import CompressionQueue
 from pegel_broker.replication.leader.delete_records import RecordDeletion
 from pegel_broker.replication.leader.follower_fetch import FollowerFetches
 from pegel_broker.replication.leader.follower_progress import FollowerProgress
-from pegel_broker.replication.leader.lock_owners import LockOwners
 from pegel_broker.replication.leader.producing import ProduceRequests
 from pegel_broker.replication.leader.reading import Source
 from pegel_broker.replication.leader.retried_batches import RetriedBatches
@@ -68,6 +69,7 @@ class ReplicaManager:
 
     ``alter_partition`` sends to the active controller. ``broker_epoch`` returns the epoch of the
     current registration. ``on_offline()`` is called each time the log of a replica fails.
+    ``new_append_check`` creates an add-on's rule for the batches of clients.
     """
 
     def __init__(
@@ -80,6 +82,7 @@ class ReplicaManager:
         broker_epoch: Callable[[], int],
         on_offline: Callable[[], None] | None = None,
         pending_replicas: PendingReplicas | None = None,
+        new_append_check: Callable[[MetadataCache], AppendCheck[Any]] | None = None,
     ) -> None:
         clock = self.clock = world.clock
         self.node_id = node_id
@@ -108,8 +111,14 @@ class ReplicaManager:
         )
         # As a leader.
         retried_batches = self.retried_batches = RetriedBatches()
+        self.append_check = new_append_check(metadata) if new_append_check else None
         appender = self._appender = Appender(
-            clock, lease, isr, retried_batches, LockOwners(metadata), self.stats
+            clock=clock,
+            lease=lease,
+            isr=isr,
+            retried_batches=retried_batches,
+            check=self.append_check,
+            stats=self.stats,
         )
         self._compression_queue = CompressionQueue(world, purgatory, appender, retried_batches)
         self._producing = ProduceRequests(
@@ -272,8 +281,8 @@ class ReplicaManager:
         else:
             self._fetchers.close_idle()
 
-    def on_shared_state(self, image: MetadataImage) -> None:
-        """Like ``apply``, if only shared state has changed: topics may demand another token."""
+    def apply_extension(self, image: MetadataImage) -> None:
+        """Like ``apply``, if only an add-on's state has changed: ``append_check`` may need it."""
         self._metadata.image = image
 
     # -- requests

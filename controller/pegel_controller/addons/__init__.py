@@ -1,0 +1,1 @@
+"""Optional parts of a controller. The rest of this package imports none of them."""

@@ -13,6 +13,7 @@ NOT_PREALLOCATED = (
     "the size of a segment file must show where its records end, also after a crash; on Linux, "
     "Kafka's preallocated files do not reserve disk space either"
 )
+FENCING_LOCK = "fencing.lock"
 NOT_TIERED = "tiered storage is not supported: logs are stored completely on their brokers"
 
 
@@ -31,17 +32,17 @@ def _topic(
     why: str = "",
 ) -> ConfigKey:
     return ConfigKey(
-        name,
-        kind,
-        str(default),
-        doc,
-        "topic",
-        synonym,
-        True,
-        low,
-        high,
-        choices,
-        also,
+        name=name,
+        type=kind,
+        default=str(default),
+        doc=doc,
+        scope="topic",
+        broker_synonym=synonym,
+        dynamic=True,
+        minimum=low,
+        maximum=high,
+        choices=choices,
+        also=also,
         check=check,
         effect=effect,
         why=why,
@@ -66,7 +67,7 @@ TOPIC_CONFIGS = table([
            "log.cleaner.delete.retention.ms", 0),
     _topic("errors.deadletterqueue.group.enable", _T.BOOLEAN, "false",
            "Whether brokers may write the dead letters of share groups to this topic."),
-    _topic("fencing.lock", _T.STRING, "",
+    _topic(FENCING_LOCK, _T.STRING, "",
            "Name of a lock. Records are accepted only with the token of its owner, in the header "
            "fencing-token."),
     _topic("file.delete.delay.ms", _T.LONG, 60_000, "Delay before a file is deleted.",

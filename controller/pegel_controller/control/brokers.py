@@ -135,17 +135,17 @@ class BrokerControl:
                 records += lost
         epoch = proposed.image.last_broker_epoch + 1
         registered = BrokerRegisteredRecord(
-            request.broker_id,
-            epoch,
-            request.incarnation,
-            request.host,
-            request.port,
-            request.rack,
-            request.boot_id,
-            request.log_dirs,
-            request.advertised_http_port,
-            request.encrypted,
-            request.listeners,
+            node_id=request.broker_id,
+            broker_epoch=epoch,
+            incarnation=request.incarnation,
+            host=request.host,
+            port=request.port,
+            rack=request.rack,
+            boot_id=request.boot_id,
+            log_dirs=request.log_dirs,
+            advertised_http_port=request.advertised_http_port,
+            encrypted=request.encrypted,
+            listeners=request.listeners,
         )
         proposed.apply([registered])
         session = Session(now + self.options.session_timeout, features=abilities)
@@ -195,7 +195,7 @@ class BrokerControl:
             unfenced = BrokerUnfencedRecord(broker_id, broker.broker_epoch)
             proposed.apply([unfenced])
             self.crash_loops.on_unfenced(now, broker_id)
-            records = [unfenced, *self.deferred_changes.of_return(proposed, broker_id)]
+            records = [unfenced, *self.deferred_changes.on_broker_returned(proposed, broker_id)]
         abilities = dict(request.features)
         if session.features != abilities:
             session.features = abilities
@@ -216,7 +216,10 @@ class BrokerControl:
         if not broker.shutting_down:
             asked = BrokerShutdownRequestedRecord(broker_id, broker.broker_epoch)
             proposed.apply([asked])
-            return [asked, *self.deferred_changes.of_end(proposed, broker_id, "shutdown")], False
+            return [
+                asked,
+                *self.deferred_changes.on_broker_left(proposed, broker_id, "shutdown"),
+            ], False
         if broker_id in self.deferred_changes:
             return [], False
         if self.behind(proposed, self.sessions[broker_id].shutdown_index):
@@ -241,7 +244,7 @@ class BrokerControl:
         )
         proposed.apply([fenced])
         self.crash_loops.on_fenced(now, broker_id, planned=reason == "shutdown")
-        changes = self.deferred_changes.of_end(proposed, broker_id, reason)
+        changes = self.deferred_changes.on_broker_left(proposed, broker_id, reason)
         session = self.sessions.get(broker_id)
         if session is not None:
             session.serve_from_index = NEVER

@@ -8,19 +8,12 @@ from random import Random
 from typing import Concatenate, ParamSpec, TypeVar
 
 from pegel.protocol.errors import ErrorCode
-from pegel_controller.addons.locks.control import StateControl
-from pegel_controller.addons.locks.messages import (
-    ChangeStateRequest,
-    CloseStateSessionRequest,
-    OpenStateSessionRequest,
-    RenewStateSessionsRequest,
-    RenewStateSessionsResponse,
-)
 from pegel_controller.config import is_secret
 from pegel_controller.control import elections, features, handover, reassignment, replacement
 from pegel_controller.control.brokers import BrokerControl, check_epoch
 from pegel_controller.control.configs import named_twice, plan_configs
 from pegel_controller.control.credentials import plan_credentials
+from pegel_controller.control.extension import NewControlExtension
 from pegel_controller.control.move_limit import MoveLimit
 from pegel_controller.control.mutations import Mutations
 from pegel_controller.control.options import ControllerOptions, ControllerResult
@@ -41,7 +34,7 @@ from pegel_controller.control.topics import (
 )
 from pegel_controller.metadata import records as r
 from pegel_controller.metadata.history import History
-from pegel_controller.metadata.image import RESOURCE_BROKER, MetadataImage, changed_state
+from pegel_controller.metadata.image import RESOURCE_BROKER, MetadataImage
 from pegel_controller.metadata.log_id import log_id_record
 from pegel_controller.metadata.wire import Wire
 from pegel_controller.rpc import messages as m
@@ -76,20 +69,28 @@ def _atomic(handler: Handler[P]) -> Handler[P]:
             if before is not None:
                 self._proposed = ProposedState(before, self.options.static_configs)
                 self.brokers.on_failure(before)
-                self.state.on_failure(before.state)
+                if self.extension is not None:
+                    self.extension.on_failure(before)
             raise
 
     return guarded
 
 
 class Controller:
-    """Works on the proposed state; each result must be proposed as one Raft entry, in order.
+    """Makes all decisions about the metadata.
+
+    It works on the proposed state, so each result must be proposed as one Raft entry, in order.
 
     Inactive until `on_leadership`. `on_leadership_lost` drops the proposed state, since its
     records may never be committed.
     """
 
-    def __init__(self, random: Random, options: ControllerOptions | None = None) -> None:
+    def __init__(
+        self,
+        random: Random,
+        options: ControllerOptions | None = None,
+        extension: NewControlExtension | None = None,
+    ) -> None:
         self.options = options or ControllerOptions()
         self.committed = MetadataImage()
         self.history = History()
@@ -100,7 +101,7 @@ class Controller:
         self.move_limit = MoveLimit()
         self.recoveries = Recoveries(self.options.recovery_timeout)
         self.mutations = Mutations(self.options.mutation_span)
-        self.state = StateControl(self.options.state_limits, random, self.brokers)
+        self.extension = None if extension is None else extension(random, self.brokers)
         self._random = random
         self._proposed: ProposedState | None = None
         self._next_balance = 0.0
@@ -145,7 +146,8 @@ class Controller:
         self.move_limit.clear()
         self.recoveries.clear()
         self.mutations.clear()
-        self.state.take_over(now, image.state)
+        if self.extension is not None:
+            self.extension.take_over(now, image)
         self._next_balance = now + self.options.balance_interval
         self._next_advance = now
 
@@ -154,24 +156,14 @@ class Controller:
         self.brokers.sessions = {}
         self.brokers.deferred_changes.clear()
 
-    def replay(self, records: Sequence[r.Record], index: int) -> r.StateRecord | None:
-        """Apply a committed entry; called on every controller, in log order.
-
-        Returns its record about shared state, if it is about nothing else.
-        """
+    def replay(self, records: Sequence[r.Record], index: int) -> None:
+        """Apply a committed entry; called on every controller, in log order."""
         before = self.committed
-        step = changed_state if self._proposed is None else self._proposed.on_state_committed
-        only = r.only_state_record(records)
-        if only is not None:
-            self.history.remember(records, index)  # it has no events
-            self.committed = before.with_state(step(before.state, only), index)
-            return only
         self.history.append(before, records, index, is_secret)
-        self.committed = before.apply(records, index, step)
+        self.committed = before.apply(records, index)
         for record in records:
             if not isinstance(record, r.PartitionChangeRecord | r.PartitionRecord):
                 self.brokers.replayed(record, index)
-        return None
 
     def restore(self, image: MetadataImage, history: History) -> None:
         """Replace the committed image and its history by a snapshot (never while active)."""
@@ -456,39 +448,21 @@ class Controller:
         record = r.ProducerIdsRecord(request.broker_id, request.broker_epoch, first + count)
         return self._done([record], m.AllocateProducerIdsResponse(0, "", first, count))
 
-    # -- shared state
+    # -- add-on
 
     @_atomic
-    def change_state(self, now: float, request: ChangeStateRequest) -> ControllerResult:
-        records, response = self.state.change(now, self.proposed, self.committed.index, request)
+    def decide_in_extension(self, now: float, now_ms: int, request: Wire) -> ControllerResult:
+        """Pass a request for a change to the add-on that it belongs to."""
+        assert self.extension is not None
+        index = self.committed.index
+        records, response = self.extension.decide(now, now_ms, self.proposed, index, request)
         return ControllerResult(tuple(records), response)
-
-    @_atomic
-    def open_state_session(
-        self, now: float, now_ms: int, request: OpenStateSessionRequest
-    ) -> ControllerResult:
-        records, response = self.state.open_session(now, now_ms, self.proposed, request)
-        return ControllerResult(tuple(records), response)
-
-    @_atomic
-    def close_state_session(
-        self, now: float, request: CloseStateSessionRequest
-    ) -> ControllerResult:
-        records, response = self.state.close_session(self.proposed, self.committed.index, request)
-        return ControllerResult(tuple(records), response)
-
-    def renew_state_sessions(
-        self, now: float, request: RenewStateSessionsRequest
-    ) -> RenewStateSessionsResponse:
-        """Without records: renewals are not in the log."""
-        renewed = self.state.renew(now, self.proposed, request.sessions)
-        return RenewStateSessionsResponse(sessions=renewed)
 
     # -- time
 
     @property
     def unfinished(self) -> bool:
-        """Whether partitions remain to be updated: call `go_on` soon."""
+        """Whether partitions remain to be updated: call `next_deferred_batch` soon."""
         return self._proposed is not None and bool(self.brokers.deferred_changes)
 
     @property
@@ -497,15 +471,18 @@ class Controller:
         return self.brokers.deferred_changes.is_awaited(self.proposed)
 
     @_atomic
-    def go_on(self) -> ControllerResult:
+    def next_deferred_batch(self) -> ControllerResult:
         """The next batch of `unfinished` changes."""
-        return ControllerResult(tuple(self.brokers.deferred_changes.go_on(self.proposed)))
+        return ControllerResult(
+            tuple(self.brokers.deferred_changes.next_deferred_batch(self.proposed))
+        )
 
     @_atomic
     def tick(self, now: float) -> ControllerResult:
         """Session expiry, recoveries, reassignments, replacements, preferred leader elections."""
         records = self.brokers.expire(now, self.proposed)
-        records += self.state.expire(now, self.proposed, self.committed.index)
+        if self.extension is not None:
+            records += self.extension.expire(now, self.proposed, self.committed.index)
         if now >= self._next_advance:
             self._next_advance = now + self.options.reassignment_check_interval
             records += self.recoveries.advance(now, self.proposed)
@@ -530,13 +507,14 @@ class Controller:
     def next_deadline(self) -> float | None:
         if self._proposed is None:
             return None
-        sessions = self.brokers.next_deadline(), self.state.next_deadline()
-        deadlines = [self._next_balance, *(at for at in sessions if at is not None)]
+        deadlines = [self._next_balance, self.brokers.next_deadline()]
+        if self.extension is not None:
+            deadlines.append(self.extension.next_deadline())
         unfinished = self._proposed.moving or self._proposed.absent or self._proposed.leaderless
         limited = self.move_limit.is_set(self._proposed)
         if unfinished or limited or self.replacements.is_behind(self._proposed):
             deadlines.append(self._next_advance)
-        return min(deadlines)
+        return min(at for at in deadlines if at is not None)
 
 
 def _attempt(plan: Callable[[], T]) -> tuple[T | None, TopicError | None]:

@@ -12,7 +12,7 @@ WAIT_MIN = 10.0
 
 
 class CrashLoops:
-    """Soft state; a new active controller starts with none.
+    """Tracks how long brokers stay up. This is not in the log, so a new controller starts afresh.
 
     The first short run counts as an accident. After the next one, a broker has to stay up for twice
     as long as it did then.

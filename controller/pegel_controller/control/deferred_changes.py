@@ -21,7 +21,7 @@ PIECE = 1_000
 
 
 class DeferredChanges:
-    """The partitions that still have to be updated; call `go_on` until it is falsy."""
+    """The partitions that still have to be updated. Call `next_deferred_batch` while any remain."""
 
     def __init__(self) -> None:
         # By absent broker: the reason, and the partitions whose ISR may still include it.
@@ -60,7 +60,7 @@ class DeferredChanges:
         if left := deque(partitions):
             self._gone[broker] = reason, left
 
-    def of_end(self, proposed: ProposedState, broker: int, reason: str) -> list[Record]:
+    def on_broker_left(self, proposed: ProposedState, broker: int, reason: str) -> list[Record]:
         """The first changes for a broker that may no longer lead; applied to `proposed`."""
         partitions = proposed.partitions_of(broker)
         later: list[PartitionKey] = []
@@ -74,7 +74,7 @@ class DeferredChanges:
         self._leave(broker, reason, later)
         return changes
 
-    def of_return(self, proposed: ProposedState, broker: int) -> list[Record]:
+    def on_broker_returned(self, proposed: ProposedState, broker: int) -> list[Record]:
         """The first elections that an unfenced broker makes possible; applied to `proposed`."""
         held = [key for key in proposed.leaderless if broker in proposed.partition(key).replicas]
         changes = proposed.revive(held[:PIECE])
@@ -82,7 +82,7 @@ class DeferredChanges:
         self._leaderless.extend(held[PIECE:])
         return changes
 
-    def go_on(self, proposed: ProposedState) -> list[Record]:
+    def next_deferred_batch(self, proposed: ProposedState) -> list[Record]:
         """The next changes, applied to `proposed`. Elections first: clients wait for them."""
         while self._leaderless:
             piece = list(islice(self._leaderless, PIECE))

@@ -81,14 +81,14 @@ def alter_partitions(
         error = 0 if new.leader == request.broker_id else ErrorCode.NEW_LEADER_ELECTED
         results.append(
             m.AlterPartitionResult(
-                item.topic_id,
-                item.partition,
-                error,
-                new.leader,
-                new.leader_epoch,
-                new.isr,
-                new.leader_recovery_state,
-                new.partition_epoch,
+                topic_id=item.topic_id,
+                partition=item.partition,
+                error=error,
+                leader=new.leader,
+                leader_epoch=new.leader_epoch,
+                isr=new.isr,
+                leader_recovery_state=new.leader_recovery_state,
+                partition_epoch=new.partition_epoch,
             )
         )
     return records, results
@@ -156,8 +156,8 @@ def elect_leaders(
         old = None if topic is None else proposed.find((topic.topic_id, number))
         if topic is None or old is None:
             missing = ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
-            told = f"No such partition as {name}-{number}"
-            results.append(m.ElectLeaderResult(name, number, missing, told))
+            message = f"No such partition as {name}-{number}"
+            results.append(m.ElectLeaderResult(name, number, missing, message))
             continue
         key = (topic.topic_id, number)
         change, code, why = _elect_one(proposed, key, old, request.election_type, recoveries)
@@ -340,10 +340,10 @@ def offline_replicas(
     """
     broker_id, topics = request.broker_id, proposed.image.topics_by_id
     known = proposed.image.brokers[broker_id]
-    told = dict(zip(request.partitions, chain(request.reasons, repeat("")), strict=False))
+    reasons = dict(zip(request.partitions, chain(request.reasons, repeat("")), strict=False))
     reasons = {
-        (topic_id, number): told[topic_id, number][:FAILURE_LENGTH_MAX]
-        for topic_id, number in sorted(told)
+        (topic_id, number): reasons[topic_id, number][:FAILURE_LENGTH_MAX]
+        for topic_id, number in sorted(reasons)
         if topic_id in topics and 0 <= number < len(topics[topic_id].partitions)
     }
     failed = tuple(reasons)

@@ -13,11 +13,9 @@ from collections.abc import Mapping
 
 from pegel.protocol import dead_letters
 from pegel.protocol.errors import ErrorCode
-from pegel.protocol.shared_state import ELECTIONS, LOCKS, resource_of
-from pegel.runtime.plurals import counted
-from pegel_controller.addons.locks.owners import FENCING_LOCK
-from pegel_controller.addons.locks.shared_state import SharedState
+from pegel_controller.config.topic_keys import FENCING_LOCK
 from pegel_controller.control.proposed_state import ProposedState
+from pegel_controller.metadata.extension import SHARED_STATE
 from pegel_controller.metadata.features import (
     NOT_OFFERED,
     OF_CONTROLLERS,
@@ -26,7 +24,6 @@ from pegel_controller.metadata.features import (
     level_of,
 )
 from pegel_controller.metadata.group_configs import configs_of, groups_with_configs
-from pegel_controller.metadata.image import SHARED_STATE
 from pegel_controller.metadata.records import FeatureRecord, Record
 from pegel_controller.rpc.feature_messages import (
     FeatureUpdate,
@@ -36,7 +33,7 @@ from pegel_controller.rpc.feature_messages import (
 
 # By feature, the highest level that a broker supports; features it does not know are absent.
 Abilities = Mapping[str, int]
-# The other controllers: what each supports, or None if it has not been heard of.
+# The controllers: what each supports, or None if it has not been heard of.
 Controllers = Mapping[int, Abilities | None]
 # Upgrade types, as in Kafka: 2 is a safe downgrade, 3 an unsafe one.
 UPGRADE, UNSAFE_DOWNGRADE = 1, 3
@@ -160,24 +157,9 @@ def _refusal(
         ]
         if fenced:
             return f"The topic {min(fenced)} needs it: first remove its {FENCING_LOCK}."
-        if asked.kind != UNSAFE_DOWNGRADE and proposed.image.state.entries:
-            lost = _described(proposed.image.state)
+        state = proposed.image.extension
+        if asked.kind != UNSAFE_DOWNGRADE and state is not None and (lost := state.contents()):
             return f"{lost} would be deleted: only an unsafe downgrade (--unsafe) does that."
     if asked.level > current and asked.kind != UPGRADE:
         return "Can't downgrade to a newer version."
     return ""
-
-
-def _described(state: SharedState) -> str:
-    """How much there is, such as "2 locks, 1 election and 12 values"."""
-    queues: dict[str, set[str]] = {LOCKS: set(), ELECTIONS: set()}
-    values = 0
-    for key in state.entries.keys():  # noqa: SIM118 (not a dict)
-        kind = next((kind for kind in queues if key.startswith(kind)), None)
-        if kind is None:
-            values += 1
-        else:
-            queues[kind].add(resource_of(key))
-    counts = {"lock": len(queues[LOCKS]), "election": len(queues[ELECTIONS]), "value": values}
-    *most, last = [counted(count, what) for what, count in counts.items() if count]
-    return f"{', '.join(most)} and {last}" if most else last

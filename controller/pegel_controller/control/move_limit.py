@@ -15,7 +15,7 @@ GRACE_SECONDS = 10.0
 
 
 class MoveLimit:
-    """Soft state: since when a throttle has been set with no reassignment in progress."""
+    """Removes the throttle once it has been set for a while without any reassignment."""
 
     def __init__(self) -> None:
         self._idle_since: float | None = None

@@ -68,7 +68,7 @@ class Allowance:
 
 
 class Mutations:
-    """The buckets; `span` is the number of seconds for which tokens can be saved up."""
+    """The token buckets of all clients. Tokens can be saved up for `span` seconds."""
 
     def __init__(self, span: float) -> None:
         self._span = span

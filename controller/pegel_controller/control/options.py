@@ -5,7 +5,6 @@ from dataclasses import dataclass, field
 
 from pegel.protocol.immutable import immutable
 from pegel.runtime.clock import CLOCK_DRIFT
-from pegel_controller.addons.locks.limits import StateLimits
 from pegel_controller.metadata.records import Record
 from pegel_controller.metadata.wire import Wire
 
@@ -15,7 +14,11 @@ TAKEOVER_GRACE = 1.4
 
 @dataclass(frozen=True, slots=True)
 class ControllerOptions:
-    """Times in seconds. Session and `takeover_grace` must outlast a lease at `CLOCK_DRIFT`."""
+    """Settings of the pure controller; times are in seconds.
+
+    `session_timeout` and `takeover_grace` must outlast a lease, even if clocks differ by
+    `CLOCK_DRIFT`. Otherwise a partition could have two leaders that accept writes.
+    """
 
     lease: float = 1.2
     session_timeout: float = 2.0
@@ -31,7 +34,6 @@ class ControllerOptions:
     # For how many seconds a client can save up its controller mutation quota (`mutations`).
     mutation_span: float = 11.0
     static_configs: Mapping[str, str] = field(default_factory=dict)
-    state_limits: StateLimits = field(default_factory=StateLimits)
 
     def __post_init__(self) -> None:
         assert self.lease * CLOCK_DRIFT < self.session_timeout
@@ -40,8 +42,9 @@ class ControllerOptions:
 
 @immutable
 class ControllerResult:
-    """`records` must be proposed as ONE entry; send `response` only once they are committed.
+    """A decision of the controller: the records to propose, and the response.
 
+    The records must be proposed as ONE entry, and the response sent only once that is committed.
     They are already applied to the controller's proposed state. `response` is None for events that
     nobody waits for.
     """

@@ -45,16 +45,16 @@ def change_to(
     # change. In a new epoch the leader forgets that replica's old fetch position (as in Kafka).
     goes = not set(old.replicas) <= set(new.replicas)
     return PartitionChangeRecord(
-        topic_id,
-        number,
-        new.isr,
-        new.elr,
-        new.last_known_elr,
-        new.leader,
-        next_epoch(old, new.leader, resigned=resigned or goes),
-        old.partition_epoch + 1,
-        new.leader_recovery_state,
-        new.reason,
+        topic_id=topic_id,
+        partition=number,
+        isr=new.isr,
+        elr=new.elr,
+        last_known_elr=new.last_known_elr,
+        leader=new.leader,
+        leader_epoch=next_epoch(old, new.leader, resigned=resigned or goes),
+        partition_epoch=old.partition_epoch + 1,
+        leader_recovery_state=new.leader_recovery_state,
+        reason=new.reason,
         replicas=replicas,
         adding=adding,
         removing=removing,
@@ -93,16 +93,16 @@ def change_like(
     """Another partition's change for one with equal `election_inputs`; no start of a move."""
     assert not other.replicas
     return PartitionChangeRecord(
-        topic_id,
-        number,
-        other.isr,
-        other.elr,
-        other.last_known_elr,
-        other.leader,
-        next_epoch(old, other.leader),
-        old.partition_epoch + 1,
-        other.leader_recovery_state,
-        other.reason,
+        topic_id=topic_id,
+        partition=number,
+        isr=other.isr,
+        elr=other.elr,
+        last_known_elr=other.last_known_elr,
+        leader=other.leader,
+        leader_epoch=next_epoch(old, other.leader),
+        partition_epoch=old.partition_epoch + 1,
+        leader_recovery_state=other.leader_recovery_state,
+        reason=other.reason,
         is_last_known_empty=other.is_last_known_empty,
     )
 
@@ -149,7 +149,16 @@ def next_partition(
     )
     recovery = old.leader_recovery_state if recovery_state is None else recovery_state
     known = _last_known(old, trusted, lost, emptied)
-    leader, unsafe = _elect(old, isr, trusted, known, eligible, unclean, ranking, prefer)
+    leader, unsafe = _elect(
+        old=old,
+        isr=isr,
+        trusted=trusted,
+        known=known,
+        eligible=eligible,
+        unclean=unclean,
+        ranking=ranking,
+        prefer=prefer,
+    )
     if leader != NO_LEADER and leader not in isr:
         isr = (leader,)
     if unsafe:
@@ -166,20 +175,20 @@ def next_partition(
     if (isr, leader, elr, known, recovery) == before and is_empty == was_empty:
         return None
     new = PartitionState(
-        old.replicas,
-        isr,
-        leader,
-        old.leader_epoch,
-        old.partition_epoch,
-        elr,
-        known,
-        recovery,
-        old.adding,
-        old.removing,
-        reason,
-        old.original,
-        old.stand_ins,
-        is_empty,
+        replicas=old.replicas,
+        isr=isr,
+        leader=leader,
+        leader_epoch=old.leader_epoch,
+        partition_epoch=old.partition_epoch,
+        elr=elr,
+        last_known_elr=known,
+        leader_recovery_state=recovery,
+        adding=old.adding,
+        removing=old.removing,
+        reason=reason,
+        original=old.original,
+        stand_ins=old.stand_ins,
+        is_last_known_empty=is_empty,
     )
     return change_to(topic_id, number, old, new)
 

@@ -1,11 +1,9 @@
 """The speculative image (committed and proposed records), with indexes by broker and state."""
 
-from collections import deque
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import replace
 from uuid import UUID
 
-from pegel_controller.addons.locks.shared_state import SharedState
 from pegel_controller.config import Value, topic_value, value_now
 from pegel_controller.control.partitions import change_like, election_inputs, next_partition
 from pegel_controller.metadata.image import (
@@ -14,7 +12,6 @@ from pegel_controller.metadata.image import (
     MetadataImage,
     PartitionState,
     changed_partition,
-    changed_state,
 )
 from pegel_controller.metadata.records import (
     BrokerFencedRecord,
@@ -24,7 +21,6 @@ from pegel_controller.metadata.records import (
     PartitionChangeRecord,
     PartitionRecord,
     Record,
-    StateRecord,
     TopicRemovedRecord,
 )
 
@@ -44,8 +40,6 @@ class ProposedState:
         self._image = image
         # Changed partitions that are not in ``_image`` yet.
         self._changed: dict[PartitionKey, PartitionState] = {}
-        # Records about shared state that are not committed yet, with the state before and after.
-        self._steps: deque[tuple[StateRecord, SharedState, SharedState]] = deque()
         self.static = static
         self._partitions_of: dict[int, dict[PartitionKey, None]] = {}
         # Partitions with a reassignment in progress, oldest first.
@@ -103,24 +97,6 @@ class ProposedState:
             elif isinstance(record, BrokerUnfencedRecord):
                 self.absent.pop(record.node_id, None)
         self._image = image
-
-    def apply_to_state(self, record: StateRecord) -> None:
-        """Like `apply`; the result is kept for `on_state_committed`."""
-        image = self._image
-        after = changed_state(image.state, record)
-        self._image = image.with_state(after, image.index)
-        self._steps.append((record, image.state, after))
-
-    def on_state_committed(self, before: SharedState, record: StateRecord) -> SharedState:
-        """The committed state after `record`. It is worked out only if that was not done before."""
-        steps = self._steps
-        # Records that were proposed before this object was made have no step.
-        while any(step[0] is record for step in steps):
-            proposed, base, after = steps.popleft()
-            # They are only compared after a miss; from then on, they are the same object again.
-            if proposed is record and (base is before or base == before):
-                return after
-        return changed_state(before, record)
 
     def _change(self, records: Sequence[PartitionChangeRecord]) -> None:
         """Like `apply`, when only partitions change."""
@@ -305,12 +281,12 @@ def _with_who_is_needed(change: PartitionChangeRecord) -> PartitionChangeRecord:
     if change.isr or change.elr or not change.last_known_elr:
         return change
     first = change.last_known_elr[0]
-    told = (
+    detail = (
         f"log ends are compared when broker {first} is back, and the others are or had their time"
     )
     if change.is_last_known_empty:
-        told = (
+        detail = (
             f"broker {first} has lost its disk; log ends are compared when a replica with records "
             "is back, or all are"
         )
-    return replace(change, detail=told)
+    return replace(change, detail=detail)

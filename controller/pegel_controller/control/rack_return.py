@@ -17,7 +17,7 @@ REASON = "rack is back"
 
 
 class RackReturn:
-    """Soft state: the metadata in which nothing could be moved, so that it is scanned only once."""
+    """Plans these moves. It remembers metadata that allows none, so as not to scan it again."""
 
     def __init__(self) -> None:
         self._in_vain: tuple[object, object, Set[int]] | None = None

@@ -105,7 +105,7 @@ class Recoveries:
         self, now: float, proposed: ProposedState, request: ReportLogEndsRequest
     ) -> list[Record]:
         """Process a broker's report, and make the elections it decides; applied to `proposed`."""
-        told: dict[PartitionKey, None] = {}
+        reported: dict[PartitionKey, None] = {}
         for end in request.ends:
             key = (end.topic_id, end.partition)
             if key not in proposed.leaderless:
@@ -114,8 +114,8 @@ class Recoveries:
             if end.leader_epoch == state.leader_epoch and request.broker_id in state.replicas:
                 answer = (request.broker_epoch, (end.last_epoch, end.end_offset))
                 self._round(key, state).ends[request.broker_id] = answer
-                told[key] = None
-        return self._decide(now, proposed, list(told))
+                reported[key] = None
+        return self._decide(now, proposed, list(reported))
 
     def advance(self, now: float, proposed: ProposedState) -> list[Record]:
         """Hold the elections that have waited long enough; applied to `proposed`."""
@@ -206,7 +206,7 @@ class Recoveries:
             reason="log ends compared",
         )
         assert change is not None
-        return replace(change, detail=_told(state, ends))
+        return replace(change, detail=_describe_ends(state, ends))
 
 
 def _seen(proposed: ProposedState) -> _Seen:
@@ -227,11 +227,11 @@ def _may_have_an_end(proposed: ProposedState, key: PartitionKey, replica: int) -
     return broker is not None and (broker.fenced or key not in broker.offline_replicas)
 
 
-def _told(state: PartitionState, ends: Mapping[int, End]) -> str:
+def _describe_ends(state: PartitionState, ends: Mapping[int, End]) -> str:
     """A summary of the log ends that were compared, for people."""
-    told = []
+    parts = []
     for replica in state.replicas:
         epoch, offset = ends.get(replica, (-1, -1))
         where = "is not known" if offset < 0 else f"ends at {offset}"
-        told.append(f"broker {replica} {where}" + (f" in epoch {epoch}" if epoch >= 0 else ""))
-    return ", ".join(told)[:DETAIL_LENGTH_MAX]
+        parts.append(f"broker {replica} {where}" + (f" in epoch {epoch}" if epoch >= 0 else ""))
+    return ", ".join(parts)[:DETAIL_LENGTH_MAX]

@@ -28,7 +28,7 @@ MOVES_PER_RECEIVER_MAX = 4
 
 
 class Replacements:
-    """Soft state: since when each absent broker that has replicas has been gone."""
+    """Plans replacements. Keeps in memory since when each absent broker has been gone."""
 
     def __init__(self) -> None:
         self._gone_since: dict[int, float] = {}

@@ -50,8 +50,8 @@ def plan_rights(
             found, problem = [], f"Cannot remove more than {MAX_CHANGES} rules in a single request"
         gone.update(dict.fromkeys(found))
         code = ErrorCode.INVALID_REQUEST if problem else ErrorCode.NONE
-        told = tuple([rule[:] for rule in sorted(map(rule_of, found))])
-        removed.append(FilterResult(code, problem, told))
+        rules = tuple([rule[:] for rule in sorted(map(rule_of, found))])
+        removed.append(FilterResult(code, problem, rules))
     for key in gone:
         del keys[key]
     made: dict[str, None] = {}

@@ -7,16 +7,17 @@ from random import Random
 from uuid import UUID
 
 from pegel.protocol.errors import ErrorCode
-from pegel_controller.addons.locks.owners import FENCING_LOCK
 from pegel_controller.config import (
     InvalidConfigError,
     validate_topic_configs,
 )
+from pegel_controller.config.topic_keys import FENCING_LOCK
 from pegel_controller.control.options import ControllerOptions
 from pegel_controller.control.placement import place
 from pegel_controller.control.proposed_state import ProposedState
+from pegel_controller.metadata.extension import SHARED_STATE
 from pegel_controller.metadata.features import level_of
-from pegel_controller.metadata.image import RESOURCE_TOPIC, SHARED_STATE, MetadataImage, TopicState
+from pegel_controller.metadata.image import RESOURCE_TOPIC, MetadataImage, TopicState
 from pegel_controller.metadata.records import (
     ConfigRecord,
     PartitionRecord,

@@ -15,16 +15,15 @@ from pegel_controller.metadata.wire import Wire
 # Requests are repeated within a minute. Beyond these limits the oldest responses are dropped.
 ANSWERS_MAX = 10_000
 ANSWER_BYTES_MAX = 8 * 1024 * 1024
-# Changes of shared state are repeated within ``STATE_REPEATED_WITHIN`` seconds. The limits of their
-# rate (``addons/locks/limits.py``) keep all of their responses for that long.
-STATE_REPEATED_WITHIN = 15
-STATE_ANSWERS_MAX = 30_000
-STATE_ANSWER_BYTES_MAX = 25 * 1024 * 1024
+# The same for the changes of an add-on, which are far more frequent. It must limit their rate so
+# that responses are kept for as long as its clients repeat requests.
+EXTENSION_ANSWERS_MAX = 30_000
+EXTENSION_ANSWER_BYTES_MAX = 25 * 1024 * 1024
 
 
 @immutable
 class Answer(Wire):
-    """`index`: the Raft entry with the change. `body`: the packed fields of the response."""
+    """A stored response: `body` has its packed fields, `index` is the entry with the change."""
 
     request_id: bytes
     index: int

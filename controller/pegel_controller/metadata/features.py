@@ -9,7 +9,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import NamedTuple
 
-from pegel_controller.metadata.image import SHARED_STATE, MetadataImage
+from pegel_controller.metadata.extension import SHARED_STATE
+from pegel_controller.metadata.image import MetadataImage
 
 TRANSACTIONS = "transaction.version"
 GROUPS = "group.version"
@@ -34,9 +35,9 @@ SUPPORTED: Mapping[str, Levels] = {
 OF_CONTROLLERS = frozenset({SHARED_STATE})
 
 
-def abilities() -> tuple[tuple[str, int], ...]:
-    """The highest levels that a controller of this release supports."""
-    return tuple((name, SUPPORTED[name].highest) for name in sorted(OF_CONTROLLERS))
+def extension_abilities(*, has_extension: bool) -> tuple[tuple[str, int], ...]:
+    """The feature of the metadata's extension and its highest level, if this node has it."""
+    return ((SHARED_STATE, SUPPORTED[SHARED_STATE].highest),) if has_extension else ()
 
 
 def level_of(image: MetadataImage, feature: str) -> int:

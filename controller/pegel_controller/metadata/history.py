@@ -6,20 +6,21 @@ same history; snapshots include it. The newest `limit` events are kept.
 
 from collections import deque
 from collections.abc import Callable, Sequence
+from dataclasses import replace
 from functools import partial
 from itertools import chain, islice, repeat
 from uuid import UUID
 
 from pegel.protocol.immutable import immutable
 from pegel.runtime.parsing.addresses import write_address
-from pegel_controller.addons.locks.shared_state import NO_STATE
 from pegel_controller.metadata import records as r
 from pegel_controller.metadata.answers import (
-    STATE_ANSWER_BYTES_MAX,
-    STATE_ANSWERS_MAX,
+    EXTENSION_ANSWER_BYTES_MAX,
+    EXTENSION_ANSWERS_MAX,
     Answer,
     Answers,
 )
+from pegel_controller.metadata.extension import ExtensionRecord
 from pegel_controller.metadata.image import (
     RESOURCE_BROKER,
     RESOURCE_TOPIC,
@@ -88,11 +89,13 @@ class History:
         next_sequence: int = 1,
         limit: int = EVENTS_MAX,
         answers: Sequence[Answer] = (),
-        state_answers: Sequence[Answer] = (),
+        extension_answers: Sequence[Answer] = (),
     ) -> None:
         self.answers = Answers(answers)
-        # Apart, because there can be so many that the others would not be kept for long.
-        self.state_answers = Answers(state_answers, STATE_ANSWERS_MAX, STATE_ANSWER_BYTES_MAX)
+        # Separate, because an add-on makes so many changes that they would push out the others.
+        self.extension_answers = Answers(
+            extension_answers, EXTENSION_ANSWERS_MAX, EXTENSION_ANSWER_BYTES_MAX
+        )
         self._events = deque(events, maxlen=limit)
         self._next_sequence = next_sequence
         self._late: deque[Callable[[], None]] = deque()
@@ -151,21 +154,22 @@ class History:
 
         `is_secret`: whether the value of a broker setting must be hidden.
         """
-        self.remember(records, index)
-        before = before.with_state(NO_STATE, before.index)  # it may be kept for long
-        self._late.append(partial(self._tell, before, records, index, is_secret))
+        self._remember_answer(records, index)
+        if all(isinstance(record, r.EntryTimeRecord | ExtensionRecord) for record in records):
+            return  # it has no events, and must not bring forward the work on those of a failover
+        before = replace(before, extension=None)  # that may be large, and this is kept for long
+        self._late.append(partial(self._derive_events, before, records, index, is_secret))
         if len(self._late) > ENTRIES_LATE:
             self._late.popleft()()
 
-    def remember(self, records: Sequence[r.Record], index: int) -> None:
-        """Keep only the response that a committed entry contains."""
+    def _remember_answer(self, records: Sequence[r.Record], index: int) -> None:
         for record in records:
             if isinstance(record, r.EntryTimeRecord) and record.request_id:
-                about_state = isinstance(records[-1], r.StateRecord)
-                answers = self.state_answers if about_state else self.answers
+                of_extension = isinstance(records[-1], ExtensionRecord)
+                answers = self.extension_answers if of_extension else self.answers
                 answers.add(Answer(record.request_id, index, record.answer))
 
-    def _tell(
+    def _derive_events(
         self,
         before: MetadataImage,
         records: Sequence[r.Record],
@@ -275,8 +279,8 @@ class History:
         known = before.brokers.get(node)
         old = () if known is None else known.offline_replicas
         reasons = chain(record.reasons, repeat(""))
-        told = zip(record.offline_replicas, reasons, strict=False)
-        new = {key: reason for key, reason in told if key not in old}
+        reported = zip(record.offline_replicas, reasons, strict=False)
+        new = {key: reason for key, reason in reported if key not in old}
         for (topic_id, partition), reason in new.items():
             if reason:
                 name = _topic_name(before, {}, topic_id)

@@ -3,11 +3,10 @@
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field, fields, replace
 from operator import attrgetter, is_
-from typing import Any
 from uuid import UUID
 
 from pegel.protocol.immutable import immutable
-from pegel_controller.addons.locks.shared_state import NO_STATE, SharedState, StateSession
+from pegel_controller.metadata.extension import SHARED_STATE, ExtensionRecord, ExtensionState
 from pegel_controller.metadata.records import (
     NO_RENEWAL,
     BrokerFencedRecord,
@@ -30,19 +29,12 @@ from pegel_controller.metadata.records import (
     ScramCredentialRecord,
     ScramCredentialRemovedRecord,
     SecretRenewal,
-    StateChangedRecord,
-    StateRecord,
-    StateSessionOpenedRecord,
-    StateSessionsEndedRecord,
     TopicRecord,
     TopicRemovedRecord,
-    only_state_record,
 )
 from pegel_controller.metadata.wire import Wire
 
 NO_LEADER = -1
-# The feature without which there is no shared state.
-SHARED_STATE = "state.version"
 RESOURCE_TOPIC = 2
 RESOURCE_BROKER = 4
 RESOURCE_GROUP = 32
@@ -55,7 +47,9 @@ INTERNAL_TOPICS = frozenset({"__consumer_offsets", "__share_group_state", "__tra
 
 @immutable
 class PartitionState(Wire):
-    """Invariants: leader ∈ ISR or -1; ISR ⊆ replicas; ISR ∩ ELR = ∅.
+    """The replicas and the leader of a partition.
+
+    Invariants: leader ∈ ISR or -1; ISR ⊆ replicas; ISR ∩ ELR = ∅.
 
     During a reassignment (KIP-455), `replicas` has the target's, preferred leader first, followed
     by those in `removing`. `adding` has the target's new replicas, and `original` the ones to go
@@ -110,20 +104,20 @@ def changed_partition(old: PartitionState, r: PartitionChangeRecord) -> Partitio
     """The partition after this change."""
     moves = bool(r.replicas)
     return PartitionState(
-        r.replicas or old.replicas,
-        r.isr,
-        r.leader,
-        r.leader_epoch,
-        r.partition_epoch,
-        r.elr,
-        r.last_known_elr,
-        r.leader_recovery_state,
-        r.adding if moves else old.adding,
-        r.removing if moves else old.removing,
-        r.reason,
-        r.original if moves else old.original,
-        r.stand_ins if moves else old.stand_ins,
-        r.is_last_known_empty,
+        replicas=r.replicas or old.replicas,
+        isr=r.isr,
+        leader=r.leader,
+        leader_epoch=r.leader_epoch,
+        partition_epoch=r.partition_epoch,
+        elr=r.elr,
+        last_known_elr=r.last_known_elr,
+        leader_recovery_state=r.leader_recovery_state,
+        adding=r.adding if moves else old.adding,
+        removing=r.removing if moves else old.removing,
+        reason=r.reason,
+        original=r.original if moves else old.original,
+        stand_ins=r.stand_ins if moves else old.stand_ins,
+        is_last_known_empty=r.is_last_known_empty,
     )
 
 
@@ -176,21 +170,6 @@ class ScramCredential(Wire):
 
 
 ConfigKeyPair = tuple[int, str]
-StateStep = Callable[[SharedState, StateRecord], SharedState]
-
-
-def changed_state(state: SharedState, record: StateRecord) -> SharedState:
-    """The shared state after this record."""
-    match record:
-        case StateChangedRecord():
-            return state.change(record.revision, record.changes)
-        case StateSessionOpenedRecord(session_id, ttl_ms, name, principal, opened_at_ms):
-            return state.open_session(
-                StateSession(session_id, ttl_ms, name, principal, opened_at_ms)
-            )
-        case StateSessionsEndedRecord(revision, session_ids):
-            return state.end_sessions(revision, session_ids)
-    raise ValueError(f"record {type(record).__name__} has no rule")
 
 
 @immutable
@@ -215,28 +194,17 @@ class MetadataImage:
     secret_renewal: SecretRenewal = NO_RENEWAL
     # Newest last.
     removed_topics: Mapping[UUID, None] = field(default_factory=dict, repr=False)
-    state: SharedState = field(default=NO_STATE, repr=False)
+    # The state of an add-on; None until it has stored something.
+    extension: ExtensionState | None = field(default=None, repr=False)
 
-    def apply(
-        self, records: Iterable[Record], index: int, step: StateStep = changed_state
-    ) -> "MetadataImage":
-        """The image after `records`, atomically. Raises `ValueError` if one does not fit.
+    def apply(self, records: Iterable[Record], index: int) -> "MetadataImage":
+        """The image after `records`, atomically. Raises `ValueError` if one does not fit."""
+        return _Builder(self).apply(records).build(index)
 
-        `step`: like `changed_state`, for a caller that may know the result already.
-        """
-        if isinstance(records, list) and (only := only_state_record(records)) is not None:
-            return self.with_state(step(self.state, only), index)
-        return _Builder(self).apply(records, step).build(index)
-
-    def with_state(self, state: SharedState, index: int) -> "MetadataImage":
-        """The image after an entry that has changed nothing but the shared state."""
-        values: tuple[Any, ...] = (self.cluster_id, index, *_between_index_and_state(self), state)
-        return MetadataImage(*values)
-
-    def is_same_but_state(self, other: "MetadataImage") -> bool:
-        """Whether all but the index and the shared state is taken over from `other`."""
-        return self.cluster_id == other.cluster_id and all(
-            map(is_, _between_index_and_state(self), _between_index_and_state(other))
+    def differs_only_in_extension(self, earlier: "MetadataImage") -> bool:
+        """Whether the entries since `earlier` have changed the add-on's state, and nothing else."""
+        return self.extension is not earlier.extension and all(
+            map(is_, _core_fields(self), _core_fields(earlier))
         )
 
     def with_partitions(
@@ -252,9 +220,9 @@ class MetadataImage:
         return state.partitions[partition]
 
 
-_FIELDS = [one.name for one in fields(MetadataImage)]
-assert (*_FIELDS[:2], _FIELDS[-1]) == ("cluster_id", "index", "state"), "see ``with_state``"
-_between_index_and_state: Callable[[MetadataImage], tuple[object, ...]] = attrgetter(*_FIELDS[2:-1])
+_core_fields: Callable[[MetadataImage], tuple[object, ...]] = attrgetter(
+    *(one.name for one in fields(MetadataImage) if one.name not in {"index", "extension"})
+)
 
 
 class _Builder:
@@ -268,6 +236,7 @@ class _Builder:
         "_controllers",
         "_copied",
         "_credentials",
+        "_extension",
         "_features",
         "_last_broker_epoch",
         "_next_producer_id",
@@ -275,7 +244,6 @@ class _Builder:
         "_removed",
         "_renewal",
         "_secret",
-        "_state",
     )
 
     def __init__(self, base: MetadataImage) -> None:
@@ -293,11 +261,11 @@ class _Builder:
         self._cluster_id = base.cluster_id
         self._next_producer_id = base.next_producer_id
         self._last_broker_epoch = base.last_broker_epoch
-        self._state = base.state
+        self._extension = base.extension
 
-    def apply(self, records: Iterable[Record], step: StateStep) -> "_Builder":
+    def apply(self, records: Iterable[Record]) -> "_Builder":
         for record in records:
-            self._apply_one(record, step)
+            self._apply_one(record)
         return self
 
     def replace_partitions(self, changed: Mapping[tuple[UUID, int], PartitionState]) -> "_Builder":
@@ -305,7 +273,7 @@ class _Builder:
             self._partitions(topic_id)[number] = state
         return self
 
-    def _apply_one(self, record: Record, step: StateStep) -> None:
+    def _apply_one(self, record: Record) -> None:
         match record:
             case PartitionChangeRecord():
                 self._change_partition(record)
@@ -334,8 +302,8 @@ class _Builder:
                 if self._features is None:
                     self._features = dict(self._base.features)
                 self._features[name] = level
-                if name == SHARED_STATE and level <= 0:
-                    self._state = self._state.cleared()
+                if name == SHARED_STATE and level <= 0 and self._extension is not None:
+                    self._extension = self._extension.cleared()
             case ControllerRegisteredRecord(node_id, host, port):
                 self._controllers = {**self._controllers, node_id: (host, port)}
             case ControllerUnregisteredRecord(node_id):
@@ -344,8 +312,8 @@ class _Builder:
                 self._change_credential(record)
             case InterBrokerSecretRecord(secret, renewal):
                 self._secret, self._renewal = secret, renewal
-            case StateRecord():
-                self._state = step(self._state, record)
+            case ExtensionRecord():
+                self._extension = record.applied_to(self._extension)
             case _:
                 self._change_broker(record)
 
@@ -389,13 +357,13 @@ class _Builder:
         match record:
             case BrokerRegisteredRecord() as r:
                 brokers[r.node_id] = BrokerState(
-                    r.node_id,
-                    r.host,
-                    r.port,
-                    r.rack,
-                    r.broker_epoch,
-                    r.incarnation,
-                    r.boot_id,
+                    node_id=r.node_id,
+                    host=r.host,
+                    port=r.port,
+                    rack=r.rack,
+                    broker_epoch=r.broker_epoch,
+                    incarnation=r.incarnation,
+                    boot_id=r.boot_id,
                     log_dirs=r.log_dirs,
                     advertised_http_port=r.advertised_http_port,
                     encrypted=r.encrypted,
@@ -465,19 +433,19 @@ class _Builder:
                 new_id[topic_id] = topic
             by_name, by_id = new_name, new_id
         return MetadataImage(
-            self._cluster_id,
-            index,
-            by_name,
-            by_id,
-            base.brokers if self._brokers is None else self._brokers,
-            base.configs if self._configs is None else self._configs,
-            base.features if self._features is None else self._features,
-            self._next_producer_id,
-            self._last_broker_epoch,
-            self._controllers,
-            base.credentials if self._credentials is None else self._credentials,
-            self._secret,
-            self._renewal,
-            removed,
-            self._state,
+            cluster_id=self._cluster_id,
+            index=index,
+            topics_by_name=by_name,
+            topics_by_id=by_id,
+            brokers=base.brokers if self._brokers is None else self._brokers,
+            configs=base.configs if self._configs is None else self._configs,
+            features=base.features if self._features is None else self._features,
+            next_producer_id=self._next_producer_id,
+            last_broker_epoch=self._last_broker_epoch,
+            controllers=self._controllers,
+            credentials=base.credentials if self._credentials is None else self._credentials,
+            inter_broker_secret=self._secret,
+            secret_renewal=self._renewal,
+            removed_topics=removed,
+            extension=self._extension,
         )

@@ -5,7 +5,7 @@ A Raft entry is a msgpack array of records, applied atomically; a record is
 can read a newer record.
 """
 
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Mapping
 from dataclasses import field
 from typing import ClassVar, TypeVar
 from uuid import UUID
@@ -20,6 +20,16 @@ class UnknownRecordError(ValueError):
     """A record type that this release does not know: skipping it would make its state diverge."""
 
 
+class MissingAddOnError(ValueError):
+    """The metadata contains state of an add-on that this node does not have (`extension`)."""
+
+    def __init__(self, what: str) -> None:
+        super().__init__(
+            f"{what} needs the add-on for locks and shared state, which this node does not have: "
+            "start it from an installation that includes the add-on"
+        )
+
+
 class Record(Wire):
     """Base of all metadata records. `record_type` and `version` precede the fields."""
 
@@ -29,12 +39,15 @@ class Record(Wire):
 
 
 RECORD_TYPES: dict[int, type[Record]] = {}
+# Reserved for the records of the add-on `locks` (`extension`).
+EXTENSION_RECORD_TYPES = frozenset({60, 61, 62})
 R = TypeVar("R", bound=type[Record])
 
 
 def _declare(record_type: int, version: int = 0) -> Callable[[R], R]:
     def register(cls: R) -> R:
         assert record_type not in RECORD_TYPES, f"record type {record_type} declared twice"
+        assert record_type not in EXTENSION_RECORD_TYPES, f"record type {record_type} is reserved"
         cls.record_type = record_type
         cls.version = version
         RECORD_TYPES[record_type] = cls
@@ -289,53 +302,6 @@ class InterBrokerSecretRecord(Record):
     renewal: SecretRenewal = NO_RENEWAL
 
 
-class StateRecord(Record):
-    """Base of records about shared state (`shared_state`).
-
-    They are written only while the feature is on, so that no node stops at them whose release does
-    not know them.
-    """
-
-    __slots__ = ()
-
-
-@_declare(60)
-@immutable
-class StateChangedRecord(StateRecord):
-    """One transaction: key, value (None: deleted) and session id of each entry that changes."""
-
-    revision: int
-    changes: tuple[tuple[str, bytes | None, int], ...] = field(repr=False)
-
-
-@_declare(61)
-@immutable
-class StateSessionOpenedRecord(StateRecord):
-    session_id: int
-    ttl_ms: int
-    name: str
-    principal: str
-    opened_at_ms: int
-
-
-@_declare(62)
-@immutable
-class StateSessionsEndedRecord(StateRecord):
-    """Their keys are deleted with them, in this revision. `reason`: closed or expired."""
-
-    revision: int
-    session_ids: tuple[int, ...]
-    reason: str = ""
-
-
-def only_state_record(records: Sequence[Record]) -> StateRecord | None:
-    """The record of an entry that is about shared state, and about nothing else."""
-    if len(records) == 2 and isinstance(records[0], EntryTimeRecord):
-        record = records[1]
-        return record if isinstance(record, StateRecord) else None
-    return None
-
-
 def encode_records(records: Iterable[Record]) -> bytes:
     """One Raft entry."""
     packed = msgpack.packb([[r.record_type, r.version, *r.to_wire()] for r in records])
@@ -343,22 +309,30 @@ def encode_records(records: Iterable[Record]) -> bytes:
     return packed
 
 
-def decode_records(data: bytes) -> list[Record]:
-    """Inverse of `encode_records`. Raises `ValueError` (`UnknownRecordError`)."""
+def decode_records(
+    data: bytes, extension_types: Mapping[int, type[Record]] | None = None
+) -> list[Record]:
+    """Inverse of `encode_records`. `extension_types`: the add-on's records, if this node has it.
+
+    Raises:
+        ValueError: also `UnknownRecordError` and `MissingAddOnError`.
+    """
     try:
         items = msgpack.unpackb(data, strict_map_key=False)
     except (ValueError, msgpack.UnpackException) as error:
         raise ValueError(f"not a metadata entry: {error}") from None
     if type(items) is not list:
         raise ValueError("a metadata entry must be an array")
-    return [decode_record(item) for item in items]
+    return [_decode_record(item, extension_types or {}) for item in items]
 
 
-def decode_record(item: object) -> Record:
+def _decode_record(item: object, extension_types: Mapping[int, type[Record]]) -> Record:
     """One record from its `[type, version, fields…]` array. Raises `ValueError`."""
     if type(item) is not list or len(item) < 2 or type(item[0]) is not int:
         raise ValueError("a metadata record must be an array of type, version, fields")
-    cls = RECORD_TYPES.get(item[0])
+    cls = RECORD_TYPES.get(item[0]) or extension_types.get(item[0])
+    if cls is None and item[0] in EXTENSION_RECORD_TYPES:
+        raise MissingAddOnError(f"metadata record type {item[0]}")
     if cls is None:
         raise UnknownRecordError(f"unknown metadata record type {item[0]}")
     return cls.from_wire(item[2:])

@@ -51,13 +51,13 @@ def rule_of(key: str) -> Rule:
     """Inverse of ``key_of``."""
     permission, principal, operation, resource, pattern, name, host = key.split(" ")
     return Rule(
-        Resource[resource.upper()],
-        Pattern[pattern.upper()],
-        unquote(name),
-        unquote(principal),
-        unquote(host),
-        Operation[operation.upper()],
-        Permission[permission.upper()],
+        resource=Resource[resource.upper()],
+        pattern=Pattern[pattern.upper()],
+        name=unquote(name),
+        principal=unquote(principal),
+        host=unquote(host),
+        operation=Operation[operation.upper()],
+        permission=Permission[permission.upper()],
     )
 
 

@@ -6,10 +6,9 @@ import msgpack
 
 from pegel_controller.metadata.answers import Answer
 from pegel_controller.metadata.wire import Wire
-from pegel_controller.rpc.messages import METHODS
-
-_RESPONSES = dict(METHODS.values())  # by request type
+from pegel_controller.rpc.messages import Methods
 
 
-def response_to(request: Wire, answer: Answer) -> Wire:
-    return _RESPONSES[type(request)].from_wire(msgpack.unpackb(answer.body))
+def response_to(request: Wire, answer: Answer, methods: Methods) -> Wire:
+    response_type = dict(methods.values())[type(request)]
+    return response_type.from_wire(msgpack.unpackb(answer.body))

@@ -82,4 +82,6 @@ class BrokerProbes:
         gone = await process_is_gone(self._world.network, broker.host, broker.port)
         if self._may_be_dead(broker_id):
             now = self._world.clock.monotonic()
-            self._leadership.propose_unasked(self._controller.on_probe_result(now, broker_id, gone))
+            self._leadership.propose_without_response(
+                self._controller.on_probe_result(now, broker_id, gone)
+            )

@@ -18,10 +18,10 @@ def merge_controllers(first: Mapping[int, Address], joined: Controllers) -> dict
 
 
 class ControllerAddresses:
-    """``known`` has all controllers by node id, always including this one.
+    """The addresses of all controllers: ``known`` has them by node id, including this one.
 
-    ``listens``: where this one listens. That is also what the others are told, unless it stands for
-    all addresses of the host and a better one is known.
+    ``listens`` is the address that this controller listens on. It is also the one that it reports,
+    unless it is a wildcard such as 0.0.0.0 and a specific one is known.
     """
 
     def __init__(

@@ -11,7 +11,7 @@ from pegel.runtime.clock import Clock
 from pegel.runtime.timeouts import refuse
 from pegel_controller.control.controller import Controller
 from pegel_controller.control.options import ControllerResult
-from pegel_controller.metadata import decode_records, encode_records
+from pegel_controller.metadata import encode_records
 from pegel_controller.metadata.records import (
     EntryTimeRecord,
     Record,
@@ -31,7 +31,7 @@ from pegel_controller.rpc.server import RpcServer
 SESSION_GRACE = 0.5
 SESSION_GRACE_MAX = 2.0
 # Between batches that nobody waits for: each keeps every node busy for some ten milliseconds.
-PAUSE = 0.5
+DEFERRED_BATCH_PAUSE = 0.5
 
 
 class Leadership:
@@ -42,16 +42,17 @@ class Leadership:
 
     def __init__(
         self,
+        *,
         controller: Controller,
         raft: RaftRunner,
         server: RpcServer,
-        spreading: MetadataPropagation,
+        propagation: MetadataPropagation,
         clock: Clock,
     ) -> None:
         self._controller = controller
         self._raft = raft
         self._server = server
-        self._spreading = spreading
+        self._propagation = propagation
         self._clock = clock
         # Requests waiting for a proposed entry to be applied, by its index.
         self._waiting: dict[int, list[asyncio.Future[None]]] = {}
@@ -60,7 +61,7 @@ class Leadership:
         self._proposed: dict[int, tuple[bytes, Sequence[Record]]] = {}
         self._timer = DeadlineTimer(clock.monotonic, self.on_timer)
         self._closed = False
-        self._pieces = DeadlineTimer(clock.monotonic, self._go_on)
+        self._deferred_timer = DeadlineTimer(clock.monotonic, self._propose_deferred_batch)
 
     @property
     def active(self) -> bool:
@@ -71,7 +72,7 @@ class Leadership:
         committed = self._controller.committed
         self._controller.on_leadership(now, committed, lull=self._raft.lull(now))
         self._last_proposed = committed.index
-        self._go_on_soon()
+        self._schedule_deferred_batch()
 
     def lose(self) -> None:
         """Proposed records may never be committed: drop them, and disconnect the brokers.
@@ -84,7 +85,7 @@ class Leadership:
         error = self.not_controller()
         for waiter in [w for waiters in waiting.values() for w in waiters]:
             refuse(waiter, error)
-        self._spreading.fail(error)
+        self._propagation.fail(error)
         for connection in self._server.connections(ROLE_BROKER):
             self._server.disconnect(connection, "this controller is not active any more")
 
@@ -92,7 +93,7 @@ class Leadership:
         """Stop acting on timers."""
         self._closed = True
         self._timer.cancel()
-        self._pieces.cancel()
+        self._deferred_timer.cancel()
 
     def not_controller(self) -> RpcRefusedError:
         leader = self._raft.leader_id
@@ -125,32 +126,28 @@ class Leadership:
                 self._raft.step_down()
                 raise self.not_controller() from None
         self.arm()
-        self._go_on_soon()
+        self._schedule_deferred_batch()
         return self._last_proposed
 
-    def _go_on_soon(self) -> None:
+    def _schedule_deferred_batch(self) -> None:
         """Continue unfinished updates after other work has had its turn."""
         if self._controller.unfinished and not self._closed:
-            pause = 0.0 if self._controller.is_awaited else PAUSE
-            self._pieces.arm(self._clock.monotonic() + pause)
+            pause = 0.0 if self._controller.is_awaited else DEFERRED_BATCH_PAUSE
+            self._deferred_timer.arm(self._clock.monotonic() + pause)
 
-    def _go_on(self) -> None:
+    def _propose_deferred_batch(self) -> None:
         if self.active and self._controller.unfinished:
-            self.propose_unasked(self._controller.go_on())
+            self.propose_without_response(self._controller.next_deferred_batch())
 
-    def propose_unasked(self, result: ControllerResult) -> None:
+    def propose_without_response(self, result: ControllerResult) -> None:
         """Propose when nobody is waiting: if this leader has just been deposed, do nothing."""
         with contextlib.suppress(RpcRefusedError):
             self._propose(result)
 
-    def records_of(self, index: int, data: bytes) -> Sequence[Record]:
-        """The records of a committed entry; an entry proposed by this node need not be decoded.
-
-        Raises:
-            ValueError: as ``decode_records``.
-        """
+    def take_proposed(self, index: int, data: bytes) -> Sequence[Record] | None:
+        """The records of a committed entry if this node proposed it, so it need not be decoded."""
         proposed = self._proposed.pop(index, None)
-        return proposed[1] if proposed and proposed[0] is data else decode_records(data)
+        return proposed[1] if proposed and proposed[0] is data else None
 
     def on_applied(self, index: int) -> None:
         for waiter in self._waiting.pop(index, ()):
@@ -168,15 +165,19 @@ class Leadership:
         await self._committed(self._propose(self._controller.note(record)))
 
     async def respond(
-        self, result: ControllerResult, *, request_id: bytes = b"", rests_on_tip: bool = True
+        self,
+        result: ControllerResult,
+        *,
+        request_id: bytes = b"",
+        depends_on_uncommitted: bool = True,
     ) -> Wire:
         """The response, once whatever it depends on is committed; stored under ``request_id``.
 
         Without records of its own, it depends on everything proposed before, unless
-        ``rests_on_tip`` is false: then it contains nothing that is not committed yet.
+        ``depends_on_uncommitted`` is false: then it contains nothing that is not committed yet.
         """
         index = self._propose(result, request_id)
-        if result.records or rests_on_tip:
+        if result.records or depends_on_uncommitted:
             await self._committed(index)
         if not result.records and not self._raft.lease_valid(self._clock.monotonic()):
             # No commit has proved that this controller still leads, and its lease has expired:
@@ -223,7 +224,7 @@ class Leadership:
             if self._raft.lease_valid(now) and not woke:
                 try:
                     self._propose(self._controller.tick(now))
-                    self._spreading.check()
+                    self._propagation.check()
                 except RpcRefusedError:
                     return
             else:

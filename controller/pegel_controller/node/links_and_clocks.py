@@ -19,7 +19,7 @@ VERSION_MAX = 64
 
 
 class NodeLinks:
-    """Only the active controller has this information, and drops it when it stops leading."""
+    """Collects the reports. They are not in the log, so a new active controller has none."""
 
     def __init__(self, controller: Controller, raft: RaftRunner, clock: Clock) -> None:
         self._controller = controller
@@ -28,13 +28,13 @@ class NodeLinks:
         self._leads_since = 0.0
         # Reports of controllers that are not brokers, and so send no heartbeats: when they
         # reported, and which nodes they cannot reach.
-        self._told: dict[int, tuple[float, tuple[int, ...]]] = {}
+        self._reports: dict[int, tuple[float, tuple[int, ...]]] = {}
         # Of each node that has connected since this one was started, the latest last.
         self._versions: dict[int, str] = {}
 
-    def on_told(self, node_id: int, unreachable: tuple[int, ...]) -> None:
+    def on_unreachable_reported(self, node_id: int, unreachable: tuple[int, ...]) -> None:
         """A controller is alive, and cannot reach the nodes in ``unreachable``."""
-        self._told[node_id] = self._clock.monotonic(), unreachable
+        self._reports[node_id] = self._clock.monotonic(), unreachable
 
     def on_hello(self, node_id: int, version: str) -> None:
         """A node has connected to this one; ``version`` is empty for an earlier release."""
@@ -71,7 +71,7 @@ class NodeLinks:
             node_id: NodeStatus(node_id, session.clock_ahead_ms, session.unreachable)
             for node_id, session in self._controller.brokers.sessions.copy().items()
         }
-        for node_id, (at, unreachable) in self._told.copy().items():
+        for node_id, (at, unreachable) in self._reports.copy().items():
             if now - at < HEARD_WITHIN:
                 found.setdefault(node_id, NodeStatus(node_id, 0, unreachable))
         own = self._raft.node_id

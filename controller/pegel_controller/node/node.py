@@ -18,23 +18,22 @@ from pegel.metrics.listener import ListenerCounters
 from pegel.protocol.errors import ErrorCode
 from pegel.runtime import World
 from pegel.runtime.log_events import Event, LogLimit
-from pegel_controller.addons.locks.pacing import StatePacing
-from pegel_controller.addons.locks.requests import StateRequests
 from pegel_controller.control.controller import Controller, NotActiveError
 from pegel_controller.control.options import ControllerOptions
 from pegel_controller.metadata import (
     MetadataImage,
     decode_snapshot_and_history,
 )
-from pegel_controller.metadata.features import level_of
-from pegel_controller.metadata.image import SHARED_STATE
+from pegel_controller.metadata.extension import SHARED_STATE
+from pegel_controller.metadata.features import extension_abilities, level_of
 from pegel_controller.metadata.log_id import are_different, log_id_of, log_id_record
-from pegel_controller.metadata.records import BrokerFencedRecord
+from pegel_controller.metadata.records import BrokerFencedRecord, decode_records
 from pegel_controller.metadata.snapshot import snapshot_pieces
 from pegel_controller.metadata.wire import Wire
 from pegel_controller.node.broker_probes import BrokerProbes
 from pegel_controller.node.controller_addresses import Address, ControllerAddresses, Controllers
 from pegel_controller.node.events import log_events
+from pegel_controller.node.extension import ControllerExtension
 from pegel_controller.node.leadership import Leadership
 from pegel_controller.node.links_and_clocks import NodeLinks
 from pegel_controller.node.metadata_feed import MetadataFeed
@@ -67,15 +66,22 @@ FOREIGN_WARNING_INTERVAL = 60.0
 class ControllerNode:
     """One controller.
 
-    ``voters``: addresses by node id of the controllers that a new cluster starts with. A controller
-    that is not among them joins a running cluster; it needs an
-    ``address`` of its own, and votes once it has been added. ``known``: what ``on_controllers``
-    reported in an earlier run: controllers that joined, and (None) those that left. ``cluster_id``:
-    as stored in the data directory; empty on the very first start, when the first leader generates
-    one. ``secrets``: other nodes must prove that they know one of these. ``may_form``: false if
-    this node is known to have belonged to a cluster. An empty log then means that the log was lost,
-    so the node waits for its cluster instead of forming a new one. ``log_id``: of the metadata log
-    that this node's records belong to, if it is known; messages from other logs are ignored.
+    Args:
+        voters: addresses by node id of the controllers that a new cluster starts with. A controller
+            that is not among them joins a running cluster, and votes once it has been added.
+        cluster_id: as stored in the data directory. Empty on the very first start, when the first
+            leader generates one.
+        address: its own, if it is not among ``voters``.
+        known: what ``on_controllers`` reported in an earlier run: controllers that joined, and
+            (None) those that left.
+        on_fatal: called if the metadata log cannot be written or applied. This node has stopped.
+        on_suspicion: called when another node may have died.
+        secrets: other nodes must prove that they know one of these.
+        may_form: false if this node is known to have belonged to a cluster. An empty log then means
+            that the log was lost, so the node waits for its cluster instead of forming a new one.
+        log_id: of the metadata log that this node's records belong to, if it is known. Messages
+            from other logs are ignored.
+        extension: that of the add-on, if this node has it.
     """
 
     def __init__(
@@ -92,10 +98,12 @@ class ControllerNode:
         known: Controllers | None = None,
         on_controllers: Callable[[Controllers], None] | None = None,
         on_fatal: Callable[[Exception], None] | None = None,
+        on_suspicion: Callable[[], None] = lambda: None,
         strangers_max: int = MAX_CONNECTIONS,
         secrets: NodeSecrets | None = None,
         may_form: bool = True,
         log_id: str = "",
+        extension: ControllerExtension | None = None,
     ) -> None:
         own = address or voters.get(node_id) or (known or {}).get(node_id)
         if own is None:
@@ -105,8 +113,7 @@ class ControllerNode:
         self.stats = ControllerStats(node_id)
         self.feed = MetadataFeed()
         self.leader_known = asyncio.Event()  # a controller leads, or has led
-        # Called when another node may have died.
-        self.on_suspicion: Callable[[], None] = lambda: None
+        self._on_suspicion = on_suspicion
         self._wanted_cluster_id = cluster_id
         self._wanted_log_id = log_id
         self._log_limit = LogLimit(world.clock.monotonic, FOREIGN_WARNING_INTERVAL)
@@ -117,60 +124,72 @@ class ControllerNode:
         # The newest images, with the index and term of the entry that produced each.
         self._recent: deque[tuple[int, int, MetadataImage]] = deque(maxlen=IMAGES_KEPT)
         self._addresses = ControllerAddresses(node_id, own, voters, known or {})
-        self.controller = Controller(Random(world.random.getrandbits(64)), options)
-        # What each other controller supports; one may say so before it is known here.
-        self._abilities: dict[int, Mapping[str, int]] = {}
+        self._metadata_extension = extension.metadata if extension else None
+        features = extension_abilities(has_extension=extension is not None)
+        methods = {**m.METHODS, **(extension.methods if extension else {})}
+        self.controller = Controller(
+            Random(world.random.getrandbits(64)), options, extension.control if extension else None
+        )
+        # What each controller supports; one may say so before it is known here.
+        self._abilities: dict[int, Mapping[str, int]] = {node_id: dict(features)}
         self._expect_controllers()
-        self._server = RpcServer(world, self, strangers_max, secrets)
+        self._server = RpcServer(world, self, strangers_max, secrets, methods)
         self.links = RaftLinks(
             world,
             node_id,
             self._addresses.known,
-            self.cluster_id,
-            self._on_link,
-            self._on_peer_refused,
-            self._server.controller,
-            self.on_raft_message,
-            secrets,
-            self.log_id,
+            cluster_id=self.cluster_id,
+            on_connected=self._on_link,
+            on_refused=self._on_peer_refused,
+            incoming=self._server.controller,
+            on_message=self.on_raft_message,
+            secrets=secrets,
+            log_id=self.log_id,
+            features=features,
         )
         self.raft = RaftRunner(
             world,
             node_id,
             directory,
-            voters,
-            self.links,
-            raft_options or RaftOptions(),
-            self,
-            on_fatal,
+            voters=voters,
+            transport=self.links,
+            options=raft_options or RaftOptions(),
+            state_machine=self,
+            on_fatal=on_fatal,
             may_form=may_form,
         )
-        spreading = MetadataPropagation(self.controller.brokers_behind)
-        self._leadership = Leadership(
-            self.controller, self.raft, self._server, spreading, world.clock
+        controller, clock = self.controller, world.clock
+        propagation = MetadataPropagation(controller.brokers_behind)
+        self._leadership = leadership = Leadership(
+            controller=controller,
+            raft=self.raft,
+            server=self._server,
+            propagation=propagation,
+            clock=clock,
         )
-        self._probes = BrokerProbes(self.controller, self._leadership, self._server, world)
+        self._probes = BrokerProbes(controller, leadership, self._server, world)
         self._membership = VoterChanges(
-            self.controller, self._leadership, self.raft, self.links, self._addresses, world.clock
+            controller=controller,
+            leadership=leadership,
+            raft=self.raft,
+            links=self.links,
+            addresses=self._addresses,
+            clock=clock,
         )
-        self.surroundings = NodeLinks(self.controller, self.raft, world.clock)
-        self._pacing = StatePacing(self.controller.state.changes_allowed, world.clock)
-        state = StateRequests(
-            self.controller,
-            self._leadership,
-            spreading,
-            self._pacing,
-            world.clock,
+        self.node_links = NodeLinks(controller, self.raft, clock)
+        self._request_extension = (
+            extension.requests(controller, leadership, propagation, clock) if extension else None
         )
         self.requests = ControllerRequests(
-            self.controller,
-            self._leadership,
-            self._membership,
-            self.feed,
-            spreading,
-            world.clock,
-            self.surroundings,
-            state,
+            controller=controller,
+            leadership=leadership,
+            membership=self._membership,
+            feed=self.feed,
+            propagation=propagation,
+            clock=clock,
+            node_links=self.node_links,
+            methods=methods,
+            extension=self._request_extension,
         )
 
     # -- life
@@ -180,13 +199,15 @@ class ControllerNode:
 
         Raises:
             OSError: the listener's address is in use.
-            RaftError: the metadata log is damaged, or its disk is full or fails.
+            RaftError: the metadata log is damaged or needs an add-on, or its disk is full or fails.
         """
         await self._server.start(*self._own)
         try:
             await self.raft.start()
         except OSError as error:  # callers take an OSError for an address in use
             raise RaftError(f"the metadata log cannot be opened: {error}") from error
+        except ValueError as error:
+            raise RaftError(f"the metadata log cannot be read: {error}") from error
         self.links.start()
 
     async def close(self) -> None:
@@ -272,14 +293,17 @@ class ControllerNode:
     # -- RaftStateMachine
 
     def apply(self, index: int, term: int, data: bytes) -> None:
-        records = self._leadership.records_of(index, data)
+        records = self._leadership.take_proposed(index, data)
+        if records is None:
+            extension = self._metadata_extension
+            records = decode_records(data, extension.record_types if extension else None)
         before = self.image
         self.controller.replay(records, index)
         self._recent.append((index, term, self.image))
         if self.image.controllers is not before.controllers:
             self._take_controllers()
         if level_of(before, SHARED_STATE) > 0 >= level_of(self.image, SHARED_STATE):
-            self._forget_state(index)
+            self._drop_extension_records(index)
         else:
             self.feed.append(m.MetadataEntry(index, term, data))
         self._leadership.on_applied(index)
@@ -287,13 +311,14 @@ class ControllerNode:
             log_events(before, records, self.world.clock.wall_ms())
             self.stats.on_records(before, records)
             if any(isinstance(record, BrokerFencedRecord) for record in records):
-                self._pacing.pause()
+                self._on_broker_suspected()
             self._leadership.arm()
 
-    def _forget_state(self, index: int) -> None:
-        """Older releases may take part from now on, but stop at records that they do not know.
+    def _drop_extension_records(self, index: int) -> None:
+        """The extension was disabled, so nodes without its add-on may take part from now on.
 
-        So put a snapshot in place of those: in this controller's log, and for brokers.
+        They would stop at its records. So put a snapshot in place of those: in this controller's
+        log, and for brokers.
         """
         self.feed.restart(index)
         self.raft.snapshot_soon(index)
@@ -304,7 +329,7 @@ class ControllerNode:
     def restore(self, index: int, term: int, data: bytes) -> None:
         if self.controller.active:
             self._leadership.lose()
-        self.controller.restore(*decode_snapshot_and_history(data))
+        self.controller.restore(*decode_snapshot_and_history(data, self._metadata_extension))
         if self.image.controllers:
             self._take_controllers()
         # The last log entries may have had no metadata records; brokers never see those.
@@ -321,8 +346,7 @@ class ControllerNode:
 
     def _expect_controllers(self) -> None:
         """Features that all controllers must support depend on those that there are now."""
-        others = [node_id for node_id in self.controllers if node_id != self.node_id]
-        self.controller.brokers.controllers = {i: self._abilities.get(i) for i in others}
+        self.controller.brokers.controllers = {i: self._abilities.get(i) for i in self.controllers}
 
     def on_leader_change(self, leader_id: int | None, term: int, is_leader: bool) -> None:
         if self._closed:
@@ -334,7 +358,7 @@ class ControllerNode:
         if is_leader and not self.controller.active:
             _log.info(Event("active_controller", controller=self.node_id, term=term))
             self._leadership.begin(now)
-            self.surroundings.on_leadership(now)
+            self.node_links.on_leadership(now)
             if not log_id_of(self.image):
                 # The Raft runner must not be re-entered from its own callback.
                 asyncio.get_running_loop().call_soon(self._bootstrap)
@@ -352,10 +376,10 @@ class ControllerNode:
         named = self.status().membership.log_id
         log_id = self.log_id() or (named or new_directory(self.world.random)).hex()
         if self.image.cluster_id:
-            self._leadership.propose_unasked(self.controller.note(log_id_record(log_id)))
+            self._leadership.propose_without_response(self.controller.note(log_id_record(log_id)))
         else:
             made = self._wanted_cluster_id or _new_cluster_id(self.world)
-            self._leadership.propose_unasked(self.controller.bootstrap(made, log_id))
+            self._leadership.propose_without_response(self.controller.bootstrap(made, log_id))
 
     # -- RpcService
 
@@ -369,12 +393,12 @@ class ControllerNode:
             )
         if hello.role == ROLE_CONTROLLER:
             self._refuse_unknown(hello)
-        self.surroundings.on_hello(hello.node_id, hello.version)
+        self.node_links.on_hello(hello.node_id, hello.version)
         if hello.role == ROLE_CONTROLLER:
             self._abilities[hello.node_id] = dict(hello.features)
             self._expect_controllers()
             if self.active:
-                self._leadership.propose_unasked(self.controller.settle_features())
+                self._leadership.propose_without_response(self.controller.settle_features())
         leader = -1 if self.raft.leader_id is None else self.raft.leader_id
         active = self.active and bool(self.image.cluster_id)
         at = self.controllers.get(leader, ("", -1))
@@ -414,15 +438,19 @@ class ControllerNode:
             _log.error("%s", other_log(self.log_id(), peer_id, log_id))
 
     def on_ping(self, peer_id: int, unreachable: Sequence[int]) -> None:
-        self.surroundings.on_told(peer_id, tuple(unreachable))
+        self.node_links.on_unreachable_reported(peer_id, tuple(unreachable))
 
     def on_peer_closed(self, connection: RpcConnection, reason: str) -> None:
         if connection.peer_role == ROLE_CONTROLLER:
             self.links.check(connection.peer_id)
-            self.on_suspicion()
+            self._on_suspicion()
         elif not self._closed and self._probes.on_connection_closed(connection.peer_id):
-            self._pacing.pause()
-            self.on_suspicion()
+            self._on_broker_suspected()
+            self._on_suspicion()
+
+    def _on_broker_suspected(self) -> None:
+        if self._request_extension is not None:
+            self._request_extension.on_broker_suspected()
 
     # -- RaftLinks
 

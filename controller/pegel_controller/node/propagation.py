@@ -15,7 +15,7 @@ Behind = Callable[[int], Sequence[int]]
 
 
 class MetadataPropagation:
-    """Waits by index; call ``check`` when a broker has applied more or was fenced."""
+    """The requests that wait for brokers. Call ``check`` when one has applied more or is fenced."""
 
     def __init__(self, behind: Behind) -> None:
         self._behind = behind

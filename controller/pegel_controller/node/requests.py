@@ -8,17 +8,13 @@ from dataclasses import replace
 
 from pegel.protocol.errors import ErrorCode
 from pegel.runtime.clock import Clock
-from pegel_controller.addons.locks.messages import (
-    ChangeStateResponse,
-    OpenStateSessionResponse,
-)
-from pegel_controller.addons.locks.requests import StateRequest, StateRequests
 from pegel_controller.control.controller import Controller
 from pegel_controller.control.options import ControllerResult
 from pegel_controller.metadata.answers import Answer, Answers
 from pegel_controller.metadata.snapshot import snapshot_pieces
 from pegel_controller.metadata.wire import Wire
 from pegel_controller.node.answered import response_to
+from pegel_controller.node.extension import RequestExtension
 from pegel_controller.node.leadership import Leadership
 from pegel_controller.node.links_and_clocks import NodeLinks
 from pegel_controller.node.metadata_feed import MetadataFeed
@@ -46,36 +42,32 @@ REQUEST_ID_BYTES_MAX = 64
 # time in which a broken link between two nodes may keep a request back.
 WITHOUT_EFFECT_MAX, WITHOUT_EFFECT_BYTES_MAX = 1_000, 4 * 1024 * 1024
 
-_TRIED_AGAIN = {
-    ErrorCode.NONE,
-    ErrorCode.THROTTLING_QUOTA_EXCEEDED,
-    ErrorCode.UNSUPPORTED_VERSION,
-    ErrorCode.CONCURRENT_TRANSACTIONS,
-}
-
 
 class ControllerRequests:
     """Serves brokers and operators while this controller is active."""
 
     def __init__(
         self,
+        *,
         controller: Controller,
         leadership: Leadership,
         membership: VoterChanges,
         feed: MetadataFeed,
-        spreading: MetadataPropagation,
+        propagation: MetadataPropagation,
         clock: Clock,
-        surroundings: NodeLinks,
-        state: StateRequests,
+        node_links: NodeLinks,
+        methods: m.Methods,
+        extension: RequestExtension | None,
     ) -> None:
         self._controller = controller
         self._leadership = leadership
         self._membership = membership
         self._feed = feed
-        self._spreading = spreading
+        self._propagation = propagation
         self._clock = clock
-        self._surroundings = surroundings
-        self._state = state
+        self._node_links = node_links
+        self._methods = methods
+        self._extension = extension
         # Changes in progress, by request id.
         self._under_way: dict[bytes, asyncio.Future[Wire]] = {}
         # Responses to changes that had no effect, so that they are not in the log. A broker that
@@ -95,7 +87,7 @@ class ControllerRequests:
             return await asyncio.shield(under_way)
         answer = self._without_effect.get(request_id)
         if answer is not None:
-            return response_to(request, answer)
+            return response_to(request, answer, self._methods)
         future: asyncio.Future[Wire] = asyncio.get_running_loop().create_future()
         self._under_way[request_id] = future
         try:
@@ -115,7 +107,9 @@ class ControllerRequests:
 
     def _remember(self, request_id: bytes, response: Wire) -> None:
         """Keep a response that is not in the log."""
-        if self._controller.history.answers.get(request_id) is None and _is_final(response):
+        if self._extension is not None and self._extension.is_retriable(response):
+            return
+        if self._controller.history.answers.get(request_id) is None:
             self._without_effect.add(Answer(request_id, 0, pack(response.to_wire())))
 
     async def _serve(self, request: Wire, request_id: bytes) -> Wire:
@@ -123,12 +117,12 @@ class ControllerRequests:
         respond = self._leadership.respond
         if isinstance(request, AddVoterRequest | RemoveVoterRequest):
             return await self._membership.change(request)
-        if isinstance(request, StateRequest):
-            return await self._state.serve(request, request_id)
+        if self._extension is not None and self._extension.handles(request):
+            return await self._extension.serve(request, request_id)
         answer = controller.history.answers.get(request_id)
         if answer is not None:
-            response = response_to(request, answer)
-            await self._spreading.wait(answer.index, _timeout_of(request))
+            response = response_to(request, answer, self._methods)
+            await self._propagation.wait(answer.index, _timeout_of(request))
             if isinstance(request, m.ElectLeadersRequest):
                 return await self._handed_over(response, now + _timeout_of(request))
             return response
@@ -141,31 +135,31 @@ class ControllerRequests:
                 return await respond(controller.alter_partition(now, request))
             case m.CreateTopicsRequest():
                 result = controller.create_topics(now, request)
-                return await self._spread(result, request, request_id)
+                return await self._respond_when_propagated(result, request, request_id)
             case m.DeleteTopicsRequest():
                 result = controller.delete_topics(now, request)
-                return await self._spread(result, request, request_id)
+                return await self._respond_when_propagated(result, request, request_id)
             case m.CreatePartitionsRequest():
                 result = controller.create_partitions(now, request)
-                return await self._spread(result, request, request_id)
+                return await self._respond_when_propagated(result, request, request_id)
             case m.AlterConfigsRequest():
                 result = controller.alter_configs(now, request)
-                return await self._spread(result, request, request_id)
+                return await self._respond_when_propagated(result, request, request_id)
             case AlterCredentialsRequest():
                 result = controller.alter_credentials(now, request)
-                return await self._spread(result, request, request_id)
+                return await self._respond_when_propagated(result, request, request_id)
             case AlterRightsRequest():
                 result = controller.alter_rights(now, request)
-                return await self._spread(result, request, request_id)
+                return await self._respond_when_propagated(result, request, request_id)
             case AlterQuotasRequest():
                 result = controller.alter_quotas(now, request)
-                return await self._spread(result, request, request_id)
+                return await self._respond_when_propagated(result, request, request_id)
             case UpdateFeaturesRequest():
                 result = controller.update_features(now, request)
-                return await self._spread(result, request, request_id)
+                return await self._respond_when_propagated(result, request, request_id)
             case AlterReassignmentsRequest():
                 result = controller.alter_reassignments(now, request)
-                return await self._spread(result, request, request_id)
+                return await self._respond_when_propagated(result, request, request_id)
             case m.ElectLeadersRequest():
                 return await self._elect(request, request_id)
             case m.ResignRequest():
@@ -184,7 +178,7 @@ class ControllerRequests:
             case m.StatusRequest():
                 return self._membership.describe()
             case NodesRequest():
-                return self._surroundings.describe()
+                return self._node_links.describe()
             case m.EventsRequest():
                 return await self._events(request)
         raise RpcRefusedError(ErrorCode.UNSUPPORTED_VERSION, f"no rule for {type(request)}")
@@ -202,19 +196,21 @@ class ControllerRequests:
         controller, broker = self._controller, request.broker_id
         result = controller.heartbeat(self._clock.monotonic(), request)
         assert isinstance(result.response, m.HeartbeatResponse)
-        self._spreading.check()
+        self._propagation.check()
         settled = controller.proposed.image.brokers.get(broker) == controller.committed.brokers.get(
             broker
         )
-        rests_on_tip = not settled or bool(result.response.ends_wanted)
-        response = await self._leadership.respond(result, rests_on_tip=rests_on_tip)
+        depends_on_uncommitted = not settled or bool(result.response.ends_wanted)
+        response = await self._leadership.respond(
+            result, depends_on_uncommitted=depends_on_uncommitted
+        )
         assert isinstance(response, m.HeartbeatResponse)
         return replace(response, wall_ms=self._clock.wall_ms())
 
     async def _fetch(self, request: m.MetadataFetchRequest) -> m.MetadataFetchResponse:
         """Long poll; the request also reports what the broker has applied."""
         self._controller.on_metadata_applied(request.broker_id, request.applied_index)
-        self._spreading.check()
+        self._propagation.check()
         if request.from_index > self._feed.index:
             # Either this controller was suspended and another is active, or the log really did lose
             # its end. Only in the second case must the broker go back.
@@ -251,17 +247,19 @@ class ControllerRequests:
             if not self._leadership.active:
                 raise self._leadership.not_controller()
 
-    async def _spread(self, result: ControllerResult, request: Wire, request_id: bytes) -> Wire:
+    async def _respond_when_propagated(
+        self, result: ControllerResult, request: Wire, request_id: bytes
+    ) -> Wire:
         """Respond when every live broker has applied the change, or the time is up."""
         response = await self._leadership.respond(result, request_id=request_id)
         if result.records:
-            await self._spreading.wait(self._controller.committed.index, _timeout_of(request))
+            await self._propagation.wait(self._controller.committed.index, _timeout_of(request))
         return response
 
     async def _elect(self, request: m.ElectLeadersRequest, request_id: bytes) -> Wire:
         now = self._clock.monotonic()
         result = self._controller.elect_leaders(now, request)
-        response = await self._spread(result, request, request_id)
+        response = await self._respond_when_propagated(result, request, request_id)
         return await self._handed_over(response, now + _timeout_of(request))
 
     async def _handed_over(self, response: Wire, deadline: float) -> Wire:
@@ -275,7 +273,7 @@ class ControllerRequests:
         if not late:
             if response.awaited:
                 left = deadline - self._clock.monotonic()
-                await self._spreading.wait(self._controller.committed.index, max(0.0, left))
+                await self._propagation.wait(self._controller.committed.index, max(0.0, left))
             return replace(response, awaited=())
         code = ErrorCode.REQUEST_TIMED_OUT
         partitions = tuple(
@@ -291,17 +289,6 @@ class ControllerRequests:
             if state is not None and state.leader != state.preferred_leader:
                 late.add((topic, number))
         return late
-
-
-def _is_final(response: Wire) -> bool:
-    """Whether a request with this response is not meant to be tried again.
-
-    Clients repeat changes of shared state with the same id. What these have changed is remembered
-    in the log.
-    """
-    if isinstance(response, ChangeStateResponse | OpenStateSessionResponse):
-        return response.error not in _TRIED_AGAIN
-    return True
 
 
 def _timeout_of(request: Wire) -> float:

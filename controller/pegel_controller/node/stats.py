@@ -28,7 +28,7 @@ def election_type(old: PartitionState, new: r.PartitionChangeRecord) -> str | No
 
 
 class ControllerStats:
-    """Times are monotonic seconds."""
+    """Counts elections and measures controller failovers. Times are monotonic seconds."""
 
     def __init__(self, node_id: int) -> None:
         self._node_id = node_id

@@ -57,6 +57,7 @@ class VoterChanges:
 
     def __init__(
         self,
+        *,
         controller: Controller,
         leadership: Leadership,
         raft: RaftRunner,
@@ -263,7 +264,14 @@ class VoterChanges:
             host, port = self._addresses.known.get(node_id, ("", -1))
             if node_id == status.node_id:
                 return m.VoterStatus(
-                    node_id, host, port, status.last_index, 0, is_voter, 0, status.directory
+                    node_id=node_id,
+                    host=host,
+                    port=port,
+                    log_end_index=status.last_index,
+                    last_heard_ms=0,
+                    is_voter=is_voter,
+                    last_caught_up_ms=0,
+                    directory=status.directory,
                 )
             view = followers.get(node_id)
             has_vote = membership.directory_of(node_id) if is_voter else ANY_DIRECTORY
@@ -271,14 +279,14 @@ class VoterChanges:
                 directory = b"" if has_vote == NO_DIRECTORY else has_vote
                 return m.VoterStatus(node_id, host, port, is_voter=is_voter, directory=directory)
             return m.VoterStatus(
-                node_id,
-                host,
-                port,
-                view.match_index,
-                _ago(now, view.heard_at),
-                is_voter,
-                _ago(now, view.caught_up_at),
-                view.directory,
+                node_id=node_id,
+                host=host,
+                port=port,
+                log_end_index=view.match_index,
+                last_heard_ms=_ago(now, view.heard_at),
+                is_voter=is_voter,
+                last_caught_up_ms=_ago(now, view.caught_up_at),
+                directory=view.directory,
             )
 
         without_vote = [
@@ -293,7 +301,17 @@ class VoterChanges:
         for broker_id, applied in self._controller.brokers.applied_indexes().items():
             if broker_id not in status.voters and broker_id not in status.learners:
                 ago = 0 if applied >= committed.index else -1
-                observers.append(m.VoterStatus(broker_id, "", -1, applied, 0, False, ago))
+                observers.append(
+                    m.VoterStatus(
+                        node_id=broker_id,
+                        host="",
+                        port=-1,
+                        log_end_index=applied,
+                        last_heard_ms=0,
+                        is_voter=False,
+                        last_caught_up_ms=ago,
+                    )
+                )
         return m.StatusResponse(
             leader_id=-1 if status.leader_id is None else status.leader_id,
             term=status.term,

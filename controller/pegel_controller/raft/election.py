@@ -63,13 +63,13 @@ class Election:
         }
         for peer, directory in directories.items():
             request = VoteRequest(
-                server.term + pre_vote,
-                log.last_index,
-                log.last_term,
-                pre_vote,
-                transfer,
-                directory,
-                log.commit_index > 0,
+                term=server.term + pre_vote,
+                last_index=log.last_index,
+                last_term=log.last_term,
+                pre_vote=pre_vote,
+                transfer=transfer,
+                directory=directory,
+                is_formed=log.commit_index > 0,
             )
             send(peer, request)
         self._count(state, now)
@@ -99,13 +99,13 @@ class Election:
             committed = server.log.commit_index
             is_formed = committed > 0 or not server.may_form
             return VoteResponse(
-                term,
-                granted,
-                request.pre_vote,
-                server.directory,
-                is_formed,
-                committed,
-                server.log.term_at(committed) or 0,
+                term=term,
+                granted=granted,
+                pre_vote=request.pre_vote,
+                directory=server.directory,
+                is_formed=is_formed,
+                commit_index=committed,
+                commit_term=server.log.term_at(committed) or 0,
             )
 
         if not request.transfer and role.hears_leader(now) and request.term > server.term:
@@ -165,7 +165,7 @@ class Election:
             return
         if sender not in state.votes:
             state.votes[sender] = response.granted
-            if server.is_whole(sender, response.directory):
+            if server.holds_vote(sender, response.directory):
                 state.remembering.add(sender)
         self._count(state, now)
 

@@ -21,7 +21,7 @@ SNAPSHOT_BYTES_MAX = 1 << 30
 
 
 class Following:
-    """Collects the snapshot that is arriving: its term, index, index's term, and its bytes.
+    """Appends the leader's entries, and installs its snapshots once all chunks have arrived.
 
     The leader's messages may show that this directory has lost something that it had acknowledged,
     because it was restored from an old copy or its end is missing. Then it gets another id, and has
@@ -30,6 +30,7 @@ class Following:
 
     def __init__(self, server: ServerState, role: Role, random: Random) -> None:
         self._server, self._role, self._random = server, role, random
+        # The snapshot that is arriving: the leader's term, its index, and that entry's term.
         self._incoming_key: tuple[int, int, int] | None = None
         self._incoming = bytearray()
 

@@ -10,7 +10,7 @@ from pegel_controller.raft.voters import Membership
 
 
 class Memberships:
-    """``newest`` is at ``newest_index``, whether committed or not."""
+    """The memberships by log index. ``newest`` is at ``newest_index``, even if uncommitted."""
 
     def __init__(self, index: int, first: Membership) -> None:
         self._known: list[tuple[int, Membership]] = [(index, first)]  # in order, never empty

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 
 @dataclass(frozen=True, slots=True)
 class RaftOptions:
-    """Times in seconds, sizes in bytes.
+    """Timeouts and limits of a Raft node. Times are in seconds, sizes in bytes.
 
     Raises:
         ValueError: the values would make elections unstable, or a window empty.

@@ -11,7 +11,10 @@ COMMITTED_MAX = 200
 
 
 class Outbox:
-    """``now`` may be sent at once, ``after_sync`` once everything in this Ready is durable."""
+    """Collects effects for the next Ready.
+
+    Messages in ``now`` may be sent at once, those in ``after_sync`` once that Ready is durable.
+    """
 
     def __init__(self, hard: HardState, last_index: int, applied_index: int) -> None:
         self.now: list[Envelope] = []
@@ -71,15 +74,17 @@ class Outbox:
         # After a restart, it must be known that a membership is committed (``deciding``).
         renewed = changed and any(entry.kind is EntryKind.MEMBERSHIP for entry in unapplied)
         result = Ready(
-            hard if changed else None,
-            self._snapshot,
-            self._truncate_from,
-            entries,
-            tuple(self.now),
-            tuple(self.after_sync),
-            committed,
-            tuple(self.reads),
-            bool(voted or renewed or entries or self._snapshot or self._truncate_from is not None),
+            hard_state=hard if changed else None,
+            snapshot=self._snapshot,
+            truncate_from=self._truncate_from,
+            entries=entries,
+            messages=tuple(self.now),
+            messages_after_sync=tuple(self.after_sync),
+            committed=committed,
+            reads=tuple(self.reads),
+            must_sync=bool(
+                voted or renewed or entries or self._snapshot or self._truncate_from is not None
+            ),
         )
         self._hard, self._snapshot, self._truncate_from = hard, None, None
         self._entries_to, self._applied_to = last, self._applied_to + len(committed)

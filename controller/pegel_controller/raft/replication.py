@@ -106,14 +106,14 @@ class Replication:
         server.send_now(
             peer,
             AppendRequest(
-                server.term,
-                previous,
-                previous_term,
-                commit,
-                leader.sequence,
-                tuple(entries),
-                progress.directory or b"",
-                progress.match_index,
+                term=server.term,
+                previous_index=previous,
+                previous_term=previous_term,
+                commit_index=commit,
+                read_sequence=leader.sequence,
+                entries=tuple(entries),
+                directory=progress.directory or b"",
+                confirmed_index=progress.match_index,
             ),
         )
         progress.commit_sent = commit
@@ -239,7 +239,7 @@ class Replication:
         others = [
             peer
             for peer in server.memberships.newest.voters
-            if peer != server.node_id and server.is_whole(peer, leader.progress[peer].directory)
+            if peer != server.node_id and server.holds_vote(peer, leader.progress[peer].directory)
         ]
         if not others or (to is not None and to not in others):
             raise RaftError(f"node {to} is not another voter")

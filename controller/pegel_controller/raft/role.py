@@ -20,7 +20,7 @@ LEGAL: dict[type[State], tuple[type[State], ...]] = {
 
 
 class Role:
-    """The only place where ``state`` is assigned."""
+    """Moves a server between follower, candidate and leader. Nothing else assigns ``state``."""
 
     def __init__(
         self, server: ServerState, timeouts: ElectionTimeouts, options: RaftOptions, now: float

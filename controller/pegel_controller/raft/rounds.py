@@ -40,7 +40,7 @@ class Rounds:
             voter
             for membership in server.deciding
             for voter in membership.voters
-            if server.is_whole(voter, heard.get(voter))
+            if server.holds_vote(voter, heard.get(voter))
         }
 
     def _confirmed(self, leader: Leader) -> int:

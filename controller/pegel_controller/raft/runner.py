@@ -33,8 +33,9 @@ class RaftRunner:
 
     ``voters`` is the first configuration (node id to host and port); an existing log takes
     precedence. All methods must be called on one event loop. ``on_fatal`` is called once if the
-    disk fails: the node has stopped, and must not be trusted to have stored anything since. A full
-    disk has not failed (``RaftStorage``). ``may_form``: see ``RaftNode``.
+    disk fails or the state machine raises: the node has stopped, and must not be trusted to have
+    stored anything since. A full disk has not failed (``RaftStorage``). ``may_form``: see
+    ``RaftNode``.
     """
 
     def __init__(
@@ -72,7 +73,7 @@ class RaftRunner:
         self._syncing = False
         self._sync_began = 0.0
         self._waiting = Waiting()
-        self._told: tuple[int | None, int, bool] = (None, 0, False)
+        self._reported_leadership: tuple[int | None, int, bool] = (None, 0, False)
         self._awake_since = float("-inf")  # when this process last continued after a standstill
         self._applied_index = 0  # what the state machine has applied
         # By peer: when it last answered a request for its vote, and from which directory.
@@ -188,7 +189,7 @@ class RaftRunner:
         self._waiting.fail(error)
 
     def _die(self, error: Exception) -> None:
-        """The disk failed. It is unknown what it contains, so this node must not send any more."""
+        """Stop for good: it is unknown what the disk or the state machine contains now."""
         if self._closed:
             return
         closed = RaftClosedError(f"the Raft log failed: {error}")
@@ -344,10 +345,14 @@ class RaftRunner:
             self._unsaved.append(ready)
         self._sync()
         if ready is not None:
-            self._apply(ready)
+            try:
+                self._apply(ready)
+            except Exception as error:
+                self._die(error)  # later entries would be applied to a state that lacks this one
+                raise
             if self._applied_index < self._node.log.commit_index:  # more than fit into one Ready
                 self._schedule_pump()
-        self._tell()
+        self._report_leadership()
         self._arm()
 
     def _send(self, envelopes: Sequence[Envelope]) -> None:
@@ -408,13 +413,13 @@ class RaftRunner:
         self._waiting.on_reads(ready.reads, self._applied_index, self.leader_id)
         self._snapshots.take_if_due(self._node)
 
-    def _tell(self) -> None:
+    def _report_leadership(self) -> None:
         """Report a change of leadership, and fail calls that only a leader could complete."""
         assert self._node is not None
         now = (self._node.leader_id, self._node.term, self._node.is_leader)
-        if now == self._told:
+        if now == self._reported_leadership:
             return
-        before, self._told = self._told, now
+        before, self._reported_leadership = self._reported_leadership, now
         self.stats.on_leader(before[0], now[0], now[1])
         # It may have accepted proposals before an entry of its term was applied, so ``is_leader``
         # is not enough. If it leads in a newer term, it has lost its leadership in between.

@@ -108,7 +108,7 @@ class ServerState:
         # An older candidate does not know whether another directory has had the vote since.
         return self.node_id not in named.voters or named.is_voter(self.node_id, self.directory)
 
-    def is_whole(self, voter: int, directory: bytes | None) -> bool:
+    def holds_vote(self, voter: int, directory: bytes | None) -> bool:
         """Whether ``directory`` is the one that has the vote of ``voter``. None: not known yet."""
         if directory is None or voter == self.node_id:
             return True

@@ -12,7 +12,7 @@ from pegel_controller.raft.ready import HardState
 
 @dataclass(slots=True)
 class RaftStats:
-    """Times are monotonic seconds. ``_proposed``: what this leader proposed and has not applied."""
+    """Counts elections and measures commits. Times are monotonic seconds."""
 
     elections: int = counter("raft_elections_total", "Elections that this controller started.")
     leader_changes: int = counter(

@@ -27,19 +27,19 @@ class FollowerView:
 def status(node: RaftNode) -> RaftStatus:
     log, members = node.log, node.membership
     return RaftStatus(
-        node.node_id,
-        node.role,
-        node.term,
-        node.leader_id,
-        log.commit_index,
-        node.applied_index,
-        log.last_index,
-        log.snapshot_index,
-        members.voters,
-        members.learners,
-        node.directory,
-        members,
-        node.is_voter,
+        node_id=node.node_id,
+        role=node.role,
+        term=node.term,
+        leader_id=node.leader_id,
+        commit_index=log.commit_index,
+        applied_index=node.applied_index,
+        last_index=log.last_index,
+        snapshot_index=log.snapshot_index,
+        voters=members.voters,
+        learners=members.learners,
+        directory=node.directory,
+        membership=members,
+        is_voter=node.is_voter,
     )
 
 

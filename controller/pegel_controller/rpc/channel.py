@@ -27,7 +27,7 @@ from pegel_controller.rpc.framing import (
 )
 from pegel_controller.rpc.hello import (
     CONNECT_TIMEOUT,
-    PATIENT_TIMEOUT,
+    LONG_CONNECT_TIMEOUT,
     ROLE_BROKER,
     HelloRequest,
     RpcStrangerError,
@@ -43,8 +43,8 @@ BACK_OFF_MIN = 0.010
 BACK_OFF_MAX = 0.200
 REQUEST_ID_BYTES = 16
 # Seconds. If no active controller was found for this long, they may be too busy for a quick
-# handshake: then every other round is patient.
-PATIENT_AFTER = 5.0
+# handshake: then every other round has a longer timeout.
+LONG_TIMEOUT_AFTER = 5.0
 
 W = TypeVar("W", bound=Wire)
 
@@ -104,7 +104,9 @@ class ControllerChannel:
         self._connected = asyncio.Event()
         self._lost = asyncio.Event()
         self._hint = -1
-        self._told: dict[int, tuple[str, int]] = {}  # addresses reported along with the hint
+        self._hinted_addresses: dict[
+            int, tuple[str, int]
+        ] = {}  # addresses reported along with the hint
         self._served = False  # this connection has returned a response
         self._remembers = False  # its controller recognises repeated requests by id
         self._silent: set[int] = set()  # controllers that could not be reached at the last attempt
@@ -156,7 +158,13 @@ class ControllerChannel:
             connection.retire("looking for the active controller")
 
     async def call(
-        self, method: str, request: Wire, timeout: float, *, retry_sent: bool = True
+        self,
+        method: str,
+        request: Wire,
+        timeout: float,
+        *,
+        retry_sent: bool = True,
+        response_type: type[Wire] | None = None,
     ) -> Wire:
         """The active controller's response, within ``timeout`` seconds.
 
@@ -168,11 +176,13 @@ class ControllerChannel:
         being active while a request waits for its records drops the connection instead of
         responding.
 
+        ``response_type`` is needed only for the methods of an add-on.
+
         Raises:
             ControllerUnavailableError: no response in time.
             RpcRefusedError: the controller rejected the request.
         """
-        response_type = METHODS[method][1]
+        response_type = response_type or METHODS[method][1]
         is_change = isinstance(request, Change)
         if isinstance(request, Change) and not request.request_id:
             request = request.under(self._world.random.randbytes(REQUEST_ID_BYTES))
@@ -227,7 +237,7 @@ class ControllerChannel:
                 known = {**self._first, **known}
             order = sorted(known)
             hint, self._hint = self._hint, -1
-            address = known.get(hint) or self._told.get(hint)
+            address = known.get(hint) or self._hinted_addresses.get(hint)
             if address is not None:
                 target = hint
             else:
@@ -256,8 +266,8 @@ class ControllerChannel:
         One that cannot be reached must not delay finding a new leader.
         """
         searching = self._world.clock.monotonic() - self._searching_since
-        patient = last == CONNECT_TIMEOUT and searching > PATIENT_AFTER
-        return PATIENT_TIMEOUT if patient else CONNECT_TIMEOUT
+        is_slow = last == CONNECT_TIMEOUT and searching > LONG_TIMEOUT_AFTER
+        return LONG_CONNECT_TIMEOUT if is_slow else CONNECT_TIMEOUT
 
     async def _try(self, target: int, address: tuple[str, int], timeout: float) -> bool:
         """Whether ``target``, expected at ``address``, is active and now connected."""
@@ -290,8 +300,8 @@ class ControllerChannel:
             connection.drop("not the active controller")
             if response.leader_id != target:
                 self._hint = response.leader_id
-                told = (response.leader_host, response.leader_port)
-                self._told = {response.leader_id: told} if told[1] >= 0 else {}
+                address = (response.leader_host, response.leader_port)
+                self._hinted_addresses = {response.leader_id: address} if address[1] >= 0 else {}
             return False
         self._connection, self.controller_id, self.foreign = connection, target, None
         self._served, self._remembers = False, response.remembers

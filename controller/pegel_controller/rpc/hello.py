@@ -22,7 +22,7 @@ ROLE_CONTROLLER = "controller"
 # a new attempt succeeds sooner than the one in progress.
 CONNECT_TIMEOUT = 0.5
 # For some of the later attempts: a node may be too busy for a quick handshake.
-PATIENT_TIMEOUT = 3 * CONNECT_TIMEOUT
+LONG_CONNECT_TIMEOUT = 3 * CONNECT_TIMEOUT
 # Which end a proof is from. The responding end uses its role, but callers have the same roles.
 CALLER = "caller"
 

@@ -18,11 +18,10 @@ from pegel.runtime import World
 from pegel.runtime.log_events import LogLimit
 from pegel.runtime.timeouts import end_tasks, retrieve
 from pegel.runtime.version import current_version
-from pegel_controller.metadata.features import abilities
 from pegel_controller.rpc.framing import Frame, RpcConnection, RpcError
 from pegel_controller.rpc.hello import (
     CONNECT_TIMEOUT,
-    PATIENT_TIMEOUT,
+    LONG_CONNECT_TIMEOUT,
     PING,
     ROLE_CONTROLLER,
     HelloRequest,
@@ -86,7 +85,7 @@ class RaftLinks:
     Messages that come back on its own connections go to ``on_message``.
 
     Each message carries ``log_id()``. The handshake could not: a connection may be older than the
-    metadata log of either end.
+    metadata log of either end. ``features``: what this controller supports, for the handshake.
     """
 
     def __init__(
@@ -94,6 +93,7 @@ class RaftLinks:
         world: World,
         node_id: int,
         peers: Mapping[int, tuple[str, int]],
+        *,
         cluster_id: Callable[[], str],
         on_connected: Callable[[int], None],
         on_refused: Callable[[int], None],
@@ -101,12 +101,14 @@ class RaftLinks:
         on_message: Callable[[int, bytes, str], None],
         secrets: NodeSecrets | None = None,
         log_id: Callable[[], str] = str,
+        features: tuple[tuple[str, int], ...] = (),
     ) -> None:
         self._world = world
         self._node_id = node_id
         self._peers = {peer: address for peer, address in peers.items() if peer != node_id}
         self._cluster_id = cluster_id
         self._log_id = log_id
+        self._features = features
         self._on_connected = on_connected
         self._on_refused = on_refused
         self._incoming = incoming
@@ -200,7 +202,7 @@ class RaftLinks:
     async def _keep(self, peer: int) -> None:
         """Reconnect for as long as this node runs."""
         back_off, lost = BACK_OFF_MIN, self._lost[peer]
-        timeouts = cycle((CONNECT_TIMEOUT, PATIENT_TIMEOUT))
+        timeouts = cycle((CONNECT_TIMEOUT, LONG_CONNECT_TIMEOUT))
         while True:
             lost.clear()
             link = self._links.get(peer)
@@ -214,7 +216,7 @@ class RaftLinks:
                 ROLE_CONTROLLER,
                 self._cluster_id(),
                 version=current_version(),
-                features=abilities(),
+                features=self._features,
             )
             try:
                 connection, _ = await open_rpc(

@@ -5,24 +5,11 @@ only ever appended, with a default. `error` is a Kafka error code (0 = none), `m
 for it.
 """
 
+from collections.abc import Mapping
 from dataclasses import field
 from uuid import UUID
 
 from pegel.protocol.immutable import immutable
-from pegel_controller.addons.locks.messages import (
-    ChangeStateRequest,
-    ChangeStateResponse,
-    CloseStateSessionRequest,
-    CloseStateSessionResponse,
-    ConfirmStateRequest,
-    ConfirmStateResponse,
-    OpenStateSessionRequest,
-    OpenStateSessionResponse,
-    RenewStateSessionsRequest,
-    RenewStateSessionsResponse,
-    StateSessionsRequest,
-    StateSessionsResponse,
-)
 from pegel_controller.metadata.history import Event
 from pegel_controller.metadata.wire import Wire
 from pegel_controller.rpc.change import Change
@@ -513,7 +500,9 @@ class StatusResponse(Wire):
     cluster_id: str = ""
 
 
-METHODS: dict[str, tuple[type[Wire], type[Wire]]] = {
+Methods = Mapping[str, tuple[type[Wire], type[Wire]]]
+
+METHODS: Methods = {
     "register_broker": (RegisterBrokerRequest, RegisterBrokerResponse),
     "heartbeat": (HeartbeatRequest, HeartbeatResponse),
     "resign": (ResignRequest, ResignResponse),
@@ -538,11 +527,17 @@ METHODS: dict[str, tuple[type[Wire], type[Wire]]] = {
     "nodes": (NodesRequest, NodesResponse),
     "add_voter": (AddVoterRequest, ChangeVoterResponse),
     "remove_voter": (RemoveVoterRequest, ChangeVoterResponse),
-    "change_state": (ChangeStateRequest, ChangeStateResponse),
-    "confirm_state": (ConfirmStateRequest, ConfirmStateResponse),
-    "open_state_session": (OpenStateSessionRequest, OpenStateSessionResponse),
-    "close_state_session": (CloseStateSessionRequest, CloseStateSessionResponse),
-    "renew_state_sessions": (RenewStateSessionsRequest, RenewStateSessionsResponse),
-    "state_sessions": (StateSessionsRequest, StateSessionsResponse),
 }
 """Method name → (request, response): the one table server and channel derive from."""
+
+# Reserved for the methods of the add-on `locks` (`node.extension`).
+EXTENSION_METHODS = frozenset(
+    {
+        "change_state",
+        "confirm_state",
+        "open_state_session",
+        "close_state_session",
+        "renew_state_sessions",
+        "state_sessions",
+    }
+)

@@ -34,7 +34,7 @@ from pegel_controller.rpc.hello import (
     HelloResponse,
 )
 from pegel_controller.rpc.links import log_id_in
-from pegel_controller.rpc.messages import METHODS
+from pegel_controller.rpc.messages import METHODS, Methods
 from pegel_controller.rpc.node_messages import UNREACHABLE_MAX
 from pegel_controller.rpc.proof import PROVE, NodeSecrets, ProveRequest, Question
 
@@ -114,6 +114,7 @@ class RpcServer:
         strangers_max: connections that may be open without having said hello. Peers say it at once;
             when the limit is reached, the connection that has been silent for longest is closed.
         secrets: peers must prove that they know one of these.
+        methods: the types of requests and responses, by name.
     """
 
     def __init__(
@@ -122,7 +123,9 @@ class RpcServer:
         service: RpcService,
         strangers_max: int = MAX_CONNECTIONS,
         secrets: NodeSecrets | None = None,
+        methods: Methods = METHODS,
     ) -> None:
+        self._methods = methods
         self._secrets = secrets
         self._log_limit = LogLimit(world.clock.monotonic)
         # Peers that were asked for a proof, with their hello and the challenge.
@@ -198,7 +201,7 @@ class RpcServer:
                 if connection.peer_role == ROLE_CONTROLLER:
                     self._service.on_ping(connection.peer_id, unreachable_of(frame.body))
                 return
-            if frame.method not in METHODS:
+            if frame.method not in self._methods:
                 raise RpcRefusedError(
                     ErrorCode.UNSUPPORTED_VERSION, f"there is no method {frame.method!r:.60}"
                 )
@@ -207,7 +210,7 @@ class RpcServer:
                     ErrorCode.THROTTLING_QUOTA_EXCEEDED, f"{MAX_IN_FLIGHT} requests are waiting"
                 )
             try:
-                request = METHODS[frame.method][0].from_wire(frame.body)
+                request = self._methods[frame.method][0].from_wire(frame.body)
             except ValueError as error:
                 raise RpcRefusedError(ErrorCode.INVALID_REQUEST, str(error)) from None
         except RpcRefusedError as error:

@@ -35,6 +35,7 @@ from pegel.protocol.shared_state import (
     queue_key,
     queue_prefix,
 )
+from pegel_controller.addons.locks.shared_state import state_of
 
 # Seeds with this remainder by eight have such programs.
 REMAINDER = 3
@@ -258,7 +259,7 @@ class Locks:
             self.cluster.fail(f"shared state is not linearizable: {verdict.stuck[0]}")
         made = [
             (revision, event.key, None if event.entry is None else event.entry.value)
-            for revision, events in self.cluster.image().state.events(0)
+            for revision, events in state_of(self.cluster.image()).events(0)
             if revision <= self.watched_to
             for event in events
         ]

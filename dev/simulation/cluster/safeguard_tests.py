@@ -398,7 +398,7 @@ BY_TESTS = {
         "test_a_new_owner_of_a_lock_is_known_to_all_brokers"
     ),
     "a topic with fencing.lock rejects records of the lock's former owners": (
-        "tests/broker/handlers/test_fenced_topics.py::"
+        "tests/broker/addons/locks/test_fenced_topics.py::"
         "test_a_late_write_of_a_former_owner_is_refused_while_its_successor_writes"
     ),
     "changes of shared state beyond the rate limit have to wait": (

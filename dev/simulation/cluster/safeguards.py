@@ -412,8 +412,8 @@ _TABLE: list[tuple[str, str, str, str]] = [
     (
         "a lease starts when the heartbeat is sent, not when the response arrives",
         "pegel_broker.membership.broker_lifecycle:BrokerSession._heartbeat",
-        "self._on_lease(sent_at +",
-        "self._on_lease(self._world.clock.monotonic() +",
+        "self._listener.on_lease(sent_at +",
+        "self._listener.on_lease(self._world.clock.monotonic() +",
     ),
     (
         "a broker that is about to be fenced gets no new lease",
@@ -435,7 +435,7 @@ _TABLE: list[tuple[str, str, str, str]] = [
     ),
     (
         "a restarted broker does not resume the leadership it had before",
-        "pegel_broker.membership.broker_lifecycle:BrokerSession._knows_this_life",
+        "pegel_broker.membership.broker_lifecycle:BrokerSession._has_this_incarnation",
         "return broker is not None",
         "return True or broker is not None",
     ),
@@ -784,7 +784,7 @@ _TABLE: list[tuple[str, str, str, str]] = [
     ),
     (
         "a new owner of a lock writes only when no broker accepts an older token",
-        "pegel_controller.addons.locks.requests:StateRequests._is_everywhere",
+        "pegel_controller.addons.locks.requests:StateRequests._wait_for_all_brokers",
         "if self._controller.brokers_behind(index):",
         "if False:",
     ),
@@ -796,7 +796,7 @@ _TABLE: list[tuple[str, str, str, str]] = [
     ),
     (
         "a topic with fencing.lock rejects records of the lock's former owners",
-        "pegel_broker.log.fencing:check_tokens",
+        "pegel_broker.addons.locks.fenced_topics:check_tokens",
         "if reasons:",
         "if False:",
     ),

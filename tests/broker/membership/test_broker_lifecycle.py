@@ -154,8 +154,7 @@ def test_a_broker_learns_of_the_silence_while_a_heartbeat_waits(
     async def main(s: Session) -> None:
         s.controller.heartbeats = [m.HeartbeatResponse(fenced=False)]
         answer = s.controller.answer_to_heartbeats = asyncio.Event()
-        silences: list[int] = []
-        s.session.on_silence = lambda: silences.append(len(s.controller.named("heartbeat")))
+        silences = s.silences
         s.session.start()
         await s.until(lambda: len(silences) >= 3)
         assert set(silences) == {1}
@@ -478,7 +477,3 @@ def test_only_the_entries_that_its_controller_lacks_are_decoded() -> None:
         assert s.session.image.brokers is image.brokers
 
     run(main)
-
-
-def _change(index: int) -> m.MetadataEntry:
-    return _entry(index, r.StateChangedRecord(index, (("a", b"v", 0),)))

@@ -18,6 +18,7 @@ from pegel_controller.metadata.image import (
     PartitionState,
 )
 from pegel_controller.metadata.records import Record, decode_records, encode_records
+from pegel_controller.node.extension import ControllerExtension
 from pegel_controller.rpc import messages as m
 from pegel_controller.rpc.reassignment_messages import (
     AlterReassignmentsRequest,
@@ -27,10 +28,17 @@ from pegel_controller.rpc.recovery_messages import LogEnd, ReportLogEndsRequest
 
 
 class Harness:
-    def __init__(self, seed: int = 1, static: Mapping[str, str] | None = None) -> None:
+    def __init__(
+        self,
+        seed: int = 1,
+        static: Mapping[str, str] | None = None,
+        extension: ControllerExtension | None = None,
+    ) -> None:
         """``static``: the controller's properties file."""
         self.random = Random(seed)
-        self.controller = Controller(self.random, ControllerOptions(static_configs=static or {}))
+        options = ControllerOptions(static_configs=static or {})
+        self.controller = Controller(self.random, options, extension and extension.control)
+        self._extension_types = extension and extension.metadata.record_types
         self.controller.on_leadership(0.0, MetadataImage())
         self.now = 0.0
         self.index = 0
@@ -54,14 +62,15 @@ class Harness:
         if result.records and not self._lost:
             old = self.image
             self.index += 1
-            self.controller.replay(decode_records(encode_records(result.records)), self.index)
+            records = decode_records(encode_records(result.records), self._extension_types)
+            self.controller.replay(records, self.index)
             assert replace(self.controller.proposed.image, index=self.index) == self.image
             delta, deferred_changes = MetadataDelta.between(old, self.image), self.deferred_changes
             for change in delta.topics_changed.values():
                 for partition in change.partitions.values():
                     check(partition.old, partition.new, self.image, deferred_changes)
             if self.controller.unfinished:  # like the shell does, after other work had its turn
-                self.commit(self.controller.go_on())
+                self.commit(self.controller.next_deferred_batch())
         return result
 
     def register(

@@ -92,7 +92,7 @@ def test_fencing_elects_new_leaders_at_once_and_shrinks_the_other_isrs_in_batche
     assert not h.controller.is_awaited
     sizes = []
     while h.controller.unfinished:
-        sizes.append(len(h.controller.go_on().records))
+        sizes.append(len(h.controller.next_deferred_batch().records))
     assert max(sizes) <= PIECE
     assert sum(sizes) == MANY - len(led)
     partitions = h.controller.proposed.image.topics_by_name["t"].partitions
@@ -113,14 +113,14 @@ def test_a_new_controller_completes_the_batches_of_its_predecessor() -> None:
     h = cluster()
     fence_and_no_more(h, 3)
     assert counting_broker(h, 3) != []
-    h.commit(h.controller.go_on())
+    h.commit(h.controller.next_deferred_batch())
     assert counting_broker(h, 3) == []
     fence_and_no_more(h, 2)
     h.kill(1)
     assert {state.leader for state in h.image.topics_by_name["t"].partitions} == {-1}
     h.start(2)
     h.fail_over()
-    h.commit(h.controller.go_on())
+    h.commit(h.controller.next_deferred_batch())
     assert {state.leader for state in h.image.topics_by_name["t"].partitions} <= {-1, 2}
 
 

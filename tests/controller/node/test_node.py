@@ -13,12 +13,15 @@ from dev.support.node import free_port
 from dev.support.world import real_world
 from pegel.protocol.errors import ErrorCode
 from pegel.runtime.version import current_version
+from pegel_controller.addons.locks.extension import LOCKS_EXTENSION
+from pegel_controller.addons.locks.records import RECORD_TYPES
 from pegel_controller.control import deferred_changes
 from pegel_controller.metadata import MetadataImage, decode_records, encode_snapshot
 from pegel_controller.metadata.history import BROKER_FENCED
 from pegel_controller.metadata.records import Record, TopicRecord
 from pegel_controller.metadata.wire import Wire
 from pegel_controller.node import leadership
+from pegel_controller.node import node as node_module
 from pegel_controller.node.node import ControllerNode
 from pegel_controller.raft.options import RaftOptions
 from pegel_controller.rpc import messages as m
@@ -82,7 +85,7 @@ class FakeBroker:
             assert isinstance(response, m.MetadataFetchResponse)
             assert response.snapshot is None
             for entry in response.entries:
-                self.image = self.image.apply(decode_records(entry.data), entry.index)
+                self.image = self.image.apply(decode_records(entry.data, RECORD_TYPES), entry.index)
 
     async def _beat(self) -> None:
         while True:
@@ -120,6 +123,7 @@ class Cluster:
             str(self.path / str(node_id)),
             self.voters,
             raft_options=self.options,
+            extension=LOCKS_EXTENSION,
         )
         self.nodes[node_id] = node
         await node.start()
@@ -189,11 +193,11 @@ def test_the_proposer_of_an_entry_does_not_decode_it(
 ) -> None:
     decoded: list[bytes] = []
 
-    def decode(data: bytes) -> list[Record]:
+    def decode(data: bytes, *_: object) -> list[Record]:
         decoded.append(data)
         return decode_records(data)
 
-    monkeypatch.setattr(leadership, "decode_records", decode)
+    monkeypatch.setattr(node_module, "decode_records", decode)
 
     async def test(cluster: Cluster) -> None:
         broker = await cluster.broker(1)
@@ -397,7 +401,7 @@ def test_the_active_controller_knows_the_version_of_each_node(tmp_path: Path) ->
         await cluster.broker(7)
 
         def known() -> dict[int, str]:
-            return {node.node_id: node.version for node in active.surroundings.describe().nodes}
+            return {node.node_id: node.version for node in active.node_links.describe().nodes}
 
         same = dict.fromkeys((*cluster.voters, 7), current_version())
         await until(lambda: known() == same, "each has said hello")

@@ -14,7 +14,7 @@ from dev.support.node import RawClient
 from dev.support.processes import WAIT
 from pegel.runtime.parsing.addresses import parse_address
 from pegel.testing import LocalCluster
-from tests.broker.handlers.test_fenced_topics import enter, leave
+from tests.broker.addons.locks.test_fenced_topics import enter, leave
 from tests.system.interop.test_java_tools import pytestmark as java_marks
 from tests.system.interop.test_java_tools import tool
 

@@ -14,7 +14,8 @@ from pegel.runtime.timeouts import BroadcastEvent
 from pegel_broker.addons.locks.combined import Combined
 from pegel_broker.addons.locks.pacing import Slices, Spaced
 from pegel_broker.addons.locks.watches import StateWatches
-from pegel_controller.addons.locks.fencing_locks import DemandedLocks
+from pegel_broker.handlers.services import BrokerService
+from pegel_controller.addons.locks.fencing_locks import FencingLocks
 from pegel_controller.addons.locks.messages import (
     ChangeStateRequest,
     ChangeStateResponse,
@@ -25,6 +26,7 @@ from pegel_controller.addons.locks.messages import (
     StateSessionsRequest,
     StateSessionsResponse,
 )
+from pegel_controller.addons.locks.shared_state import state_of
 from pegel_controller.metadata import MetadataImage
 from pegel_controller.metadata.wire import Wire
 from pegel_controller.rpc.change import Change
@@ -48,7 +50,7 @@ W = TypeVar("W", bound=Wire)
 
 class Controllers(Protocol):
     async def call(
-        self, method: str, request: Wire, timeout: float, *, retry_sent: bool = True
+        self, method: str, request: Wire, timeout: float, *, response_type: type[Wire]
     ) -> Wire: ...
 
 
@@ -60,8 +62,8 @@ class StateAccessError(Exception):
         self.code, self.message = code, message
 
 
-class StateAccess:
-    """Serves the requests of one broker. ``on_metadata`` must get each of its new images."""
+class StateAccess(BrokerService):
+    """The add-on's state on a broker: what its request handlers read from, and send through."""
 
     def __init__(self, controllers: Controllers, clock: Clock) -> None:
         self.watches = StateWatches()
@@ -71,7 +73,7 @@ class StateAccess:
         self._image = MetadataImage()
         self._applied = BroadcastEvent()
         self._confirmed_revision = 0  # of the newest change that went through this broker
-        self._demanded = DemandedLocks()
+        self._fencing_locks = FencingLocks()
         self._changes = asyncio.Semaphore(CHANGES_MAX)
         self._changing = 0  # under way, or waiting for that
         self._confirmations = Combined[None, int](self._confirm)
@@ -83,12 +85,15 @@ class StateAccess:
             self._confirmed_revision = 0
         self._image = image
         self._applied.notify_all()
-        self.watches.on_state(image.state)
+        self.watches.on_state(state_of(image))
+
+    def on_node_suspected(self) -> None:
+        self.small_reads.pause()
 
     @property
     def revision(self) -> int:
         """The newest one that this broker has heard of; its copy may not have it yet."""
-        return max(self._image.state.revision, self._confirmed_revision)
+        return max(state_of(self._image).revision, self._confirmed_revision)
 
     async def revision_now(self) -> int:
         """One that includes all changes that were confirmed before this call, by any broker."""
@@ -105,7 +110,9 @@ class StateAccess:
     async def call(self, method: str, request: Wire, expected: type[W]) -> W:
         """The active controller's response. Raises StateAccessError if there is none."""
         try:
-            response = await self._controllers.call(method, request, TIMEOUT)
+            response = await self._controllers.call(
+                method, request, TIMEOUT, response_type=expected
+            )
         except RpcRefusedError as error:
             raise StateAccessError(ErrorCode(error.code), error.message) from None
         except RpcError as error:
@@ -172,7 +179,7 @@ class StateAccess:
             StateAccessError: that is not certain in time.
         """
         deadline = self._clock.monotonic() + TIMEOUT
-        await self._applied_by(deadline, lambda image: image.state.revision >= revision)
+        await self._applied_by(deadline, lambda image: state_of(image).revision >= revision)
         if self.demands(locks):
             await self.current(locks)
 
@@ -181,7 +188,7 @@ class StateAccess:
 
         Otherwise, it is enough that this broker knows that the last owner has left.
         """
-        return not self._demanded.among(self._image.configs).isdisjoint(locks)
+        return not self._fencing_locks.among(self._image.configs).isdisjoint(locks)
 
     async def renew(self, session_id: int, principal: str) -> int | None:
         """Renew a session; returns its time to live in ms, or None if it has ended.

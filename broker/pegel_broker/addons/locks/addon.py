@@ -1,13 +1,17 @@
-"""Locks and shared state, as a node sees them: request handlers, and etcd's interface over HTTP."""
+"""Locks and shared state, as a node sees them."""
 
 from __future__ import annotations
 
 from functools import lru_cache, partial
 
+from pegel_broker.addons.locks import metrics
+from pegel_broker.addons.locks.access import StateAccess
 from pegel_broker.addons.locks.etcd.access import state_refusal
 from pegel_broker.addons.locks.etcd.gateway import EtcdGateway
+from pegel_broker.addons.locks.fenced_topics import FencedTopics
 from pegel_broker.addons.locks.handlers import shared_state, state_sessions, state_watch
 from pegel_broker.extension.addon import AddOn, SiteContext
+from pegel_controller.addons.locks.extension import LOCKS_EXTENSION
 
 
 def _new_gateway(node: SiteContext) -> EtcdGateway:
@@ -15,4 +19,11 @@ def _new_gateway(node: SiteContext) -> EtcdGateway:
     return EtcdGateway(lambda: node.components().listener, refusal)
 
 
-LOCKS = AddOn(handlers=[shared_state, state_sessions, state_watch], api=_new_gateway)
+LOCKS = AddOn(
+    handlers=[shared_state, state_sessions, state_watch],
+    service=lambda broker: StateAccess(broker.controllers, broker.world.clock),
+    append_check=FencedTopics,
+    controller=LOCKS_EXTENSION,
+    api=_new_gateway,
+    readings=metrics.readings,
+)

@@ -15,7 +15,6 @@ from itertools import chain
 
 from pegel.metrics import Histogram, Metric, Point, Reading, read
 from pegel.protocol.errors import ErrorCode
-from pegel.protocol.shared_state import LAST_BACKUP
 from pegel.runtime.version import current_version
 from pegel.security.acl.rules import Resource
 from pegel_broker.log.directory.log_directory import LogDirectory
@@ -99,18 +98,6 @@ class NodeCollector:
             yield from _raft(node.controller)
             yield from self._controller(node.controller)
         yield one(d.metadata_applied, _metadata_index(node))
-        if node.listener is not None:
-            yield one(d.state_watches, node.listener.broker.state.watches.waiting)
-        if node.controller is not None:
-            state = node.controller.image.state
-            yield one(d.state_sessions, len(state.sessions))
-            yield one(d.state_keys, len(state.entries))
-            yield one(d.state_bytes, state.size)
-            yield one(d.state_changes, state.revision)
-            backup = state.entries.get(LAST_BACKUP)
-            # Any program can write to that key.
-            if backup is not None and backup.value.strip().isdigit():
-                yield one(d.last_backup, float(backup.value) / 1000)
 
     # -- disks
 
@@ -153,7 +140,7 @@ class NodeCollector:
             [(kind, controller.stats.elections[kind]) for kind in d.ELECTION_TYPES],
         )
         yield one(d.controller_failover, controller.stats.failover)
-        yield one(d.controller_cut_links, len(cut_links(controller.surroundings.describe().nodes)))
+        yield one(d.controller_cut_links, len(cut_links(controller.node_links.describe().nodes)))
 
 
 def _process(node: NodeComponents) -> Iterator[Reading]:
@@ -344,5 +331,5 @@ def _raft(controller: ControllerNode) -> Iterator[Reading]:
     yield one(d.raft_commit_duration, stats.commit)
     lag = raft.follower_lag()
     yield by_label(d.raft_follower_lag, [(str(peer), entries) for peer, entries in lag.items()])
-    behind = controller.surroundings.behind()
+    behind = controller.node_links.behind()
     yield by_label(d.raft_follower_behind, [(str(peer), late) for peer, late in behind.items()])

@@ -351,25 +351,3 @@ controller_cut_links = BROKER.gauge(
 metadata_applied = BROKER.gauge(
     "metadata_last_applied_offset", "Offset up to which this node has applied the metadata log."
 )
-
-BROKER.begin("locks and shared state")
-state_sessions = BROKER.gauge(
-    "shared_state_sessions", "Sessions, as seen by each controller; at most 10,000."
-)
-state_keys = BROKER.gauge(
-    "shared_state_keys",
-    "Keys, as seen by each controller: values, and places in the queues of locks and elections.",
-)
-state_bytes = BROKER.gauge("shared_state_bytes", "Size of all keys and values.")
-state_changes = BROKER.counter(
-    "shared_state_changes_total",
-    "Changes so far (the revision), as seen by each controller.",
-)
-last_backup = BROKER.gauge(
-    "last_backup_timestamp_seconds",
-    "When the last complete backup began (Unix time), as seen by each controller; absent before "
-    "the first.",
-)
-state_watches = BROKER.gauge(
-    "shared_state_watches", "Watches at this broker: requests that wait for a change."
-)

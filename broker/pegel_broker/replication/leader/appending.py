@@ -4,16 +4,18 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from functools import partial
+from typing import Any
 
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.record_batch.batch import read_header
 from pegel.protocol.record_batch.control import EndMarker
 from pegel.runtime import Clock
-from pegel_broker.log.errors import FencedRecordsError, LogError, MissingKeyError
+from pegel_broker.log.append_check import AppendCheck
+from pegel_broker.log.config import LogConfig
+from pegel_broker.log.errors import LogError, MissingKeyError
 from pegel_broker.log.results import AppendResult
 from pegel_broker.log.stats import ReplicationStats
 from pegel_broker.log.validation import CheckedBatch
-from pegel_broker.replication.leader.lock_owners import LockOwners
 from pegel_broker.replication.leader.retried_batches import (
     ELSEWHERE,
     RetriedBatches,
@@ -30,19 +32,25 @@ class Appender:
 
     def __init__(
         self,
+        *,
         clock: Clock,
         lease: Lease,
         isr: AlterPartitionManager,
         retried_batches: RetriedBatches,
-        lock_owners: LockOwners,
+        check: AppendCheck[Any] | None,
         stats: ReplicationStats,
     ) -> None:
         self._clock = clock
         self._lease = lease
         self._isr = isr
         self._retried_batches = retried_batches
-        self._lock_owners = lock_owners
+        self._check = check
         self._stats = stats
+
+    def check_for(self, config: LogConfig) -> AppendCheck[Any] | None:
+        """The add-on's rule for batches of clients, if it covers a topic with this config."""
+        check = self._check
+        return check if check is not None and check.covers(config) else None
 
     def append(
         self, replica: LocalReplica, records: memoryview | CheckedBatch, acks: int, now: float
@@ -58,11 +66,9 @@ class Appender:
         if refusal is not None:
             return self._retried_batches.note(replica.key, records, refusal)
         log = replica.log
-        lock = log.config.fencing_lock
-        token = self._lock_owners.token(lock) if lock else None
         try:
             appended = log.append_as_leader(
-                records, replica.core.state.epoch, self._clock.wall_ms(), token
+                records, replica.core.state.epoch, self._clock.wall_ms(), self.check_for(log.config)
             )
         except LogError as error:
             return self.refuse(replica, records, error)
@@ -82,7 +88,6 @@ class Appender:
 
         ``records`` may be invalid: their header can state anything.
         """
-        self._stats.fenced += isinstance(error, FencedRecordsError)
         replica.stats.too_large += error.code == ErrorCode.MESSAGE_TOO_LARGE
         if isinstance(error, MissingKeyError):
             replica.stats.missing_key_records += len(error.records)

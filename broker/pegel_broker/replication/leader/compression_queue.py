@@ -105,8 +105,9 @@ class CompressionQueue:
                 if self._queue is None:
                     self._queue = self._world.new_disk_queue("log-codec")
                 log, now_ms = replica.log, self._world.clock.wall_ms()
+                check = self._appender.check_for(log.config)
                 self._queue.run(
-                    partial(check_client_batch, waiting.records, log.config, now_ms),
+                    partial(check_client_batch, waiting.records, log.config, now_ms, check=check),
                     partial(self._on_checked, replica),
                 )
                 return

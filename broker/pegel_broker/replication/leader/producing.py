@@ -60,7 +60,9 @@ class ProduceRequests:
             )
         replica.stats.produced[acks] += 1
         preparations, log = self._compression_queue, replica.log
-        costly = len(records) >= COSTLY_BYTES and is_costly(records, log.config, log.sampling)
+        costly = len(records) >= COSTLY_BYTES and is_costly(
+            records, log.config, log.sampling, self._appender.check_for(log.config)
+        )
         if costly or replica in preparations.lines:
             return preparations.add(replica, records, acks, timeout_ms, costly=costly)
         now = self._clock.monotonic()

@@ -16,10 +16,15 @@ from pegel.protocol.shared_state import (
 )
 from pegel_controller.addons.locks.limits import StateLimits
 from pegel_controller.addons.locks.shared_state import SharedState
-from pegel_controller.addons.locks.transaction import Outcome, StateCompare, StateOperation
+from pegel_controller.addons.locks.transaction import (
+    StateCompare,
+    StateOperation,
+    TransactionResult,
+)
 from pegel_controller.control.mutations import TokenBucket
+from pegel_controller.metadata.extension import SHARED_STATE
 from pegel_controller.metadata.features import level_of
-from pegel_controller.metadata.image import SHARED_STATE, MetadataImage
+from pegel_controller.metadata.image import MetadataImage
 
 _TARGETS, _OPERATORS = frozenset(CompareTarget), frozenset(CompareOperator)
 _KINDS, _ORDERS = frozenset(OperationKind), frozenset(Order)
@@ -105,7 +110,7 @@ def _too_large(what: str, limit: int) -> StateError:
     return StateError(ErrorCode.MESSAGE_TOO_LARGE, f"{what} can have at most {limit:,} bytes.")
 
 
-def check_read(limits: StateLimits, outcome: Outcome) -> None:
+def check_read(limits: StateLimits, outcome: TransactionResult) -> None:
     """Whether the results fit into a response.
 
     Raises:
@@ -116,7 +121,7 @@ def check_read(limits: StateLimits, outcome: Outcome) -> None:
         raise StateError(ErrorCode.MESSAGE_TOO_LARGE, text)
 
 
-def check_room(limits: StateLimits, state: SharedState, outcome: Outcome) -> None:
+def check_room(limits: StateLimits, state: SharedState, outcome: TransactionResult) -> None:
     """Whether there is room for the changes; what only deletes is always possible.
 
     Raises:

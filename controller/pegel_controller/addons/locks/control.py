@@ -29,22 +29,24 @@ from pegel_controller.addons.locks.messages import (
     OpenStateSessionRequest,
     OpenStateSessionResponse,
 )
-from pegel_controller.addons.locks.shared_state import KEY_COST, SharedState, StateSession
-from pegel_controller.addons.locks.transaction import (
-    Outcome,
-    TooManyEntriesError,
-    TransactionError,
-    evaluate,
-)
-from pegel_controller.control.brokers import BrokerControl
-from pegel_controller.control.proposed_state import ProposedState
-from pegel_controller.metadata.image import SHARED_STATE
-from pegel_controller.metadata.records import (
-    Record,
+from pegel_controller.addons.locks.records import (
     StateChangedRecord,
     StateSessionOpenedRecord,
     StateSessionsEndedRecord,
 )
+from pegel_controller.addons.locks.shared_state import KEY_COST, SharedState, StateSession, state_of
+from pegel_controller.addons.locks.transaction import (
+    TooManyEntriesError,
+    TransactionError,
+    TransactionResult,
+    evaluate,
+)
+from pegel_controller.control.brokers import BrokerControl
+from pegel_controller.control.proposed_state import ProposedState
+from pegel_controller.metadata.extension import SHARED_STATE
+from pegel_controller.metadata.image import MetadataImage
+from pegel_controller.metadata.records import Record
+from pegel_controller.metadata.wire import Wire
 
 # Sessions that end with one Raft entry, and keys after which no further session joins it.
 EXPIRED_MAX = 500
@@ -55,19 +57,20 @@ SESSION_ID_BITS = 62
 
 
 class StateControl:
-    """``_deadlines``: when sessions end. ``_queue`` has each of them, perhaps too early, and some
-    that have been closed.
-    """
+    """The active controller's decisions about shared state: a ``ControlExtension``."""
 
     def __init__(self, limits: StateLimits, random: Random, brokers: BrokerControl) -> None:
         self.limits = limits
         self._brokers = brokers
         self._random = random
         self._rates = StateRates(0.0, limits)
-        self._deadlines: dict[int, float] = {}
+        self._deadlines: dict[int, float] = {}  # when each open session ends
+        # A heap of deadlines and session ids. Renewals and closing do not update it, so it may have
+        # an earlier deadline than a session's, and sessions that are closed.
         self._queue: list[tuple[float, int]] = []
 
-    def take_over(self, now: float, state: SharedState) -> None:
+    def take_over(self, now: float, image: MetadataImage) -> None:
+        state = state_of(image)
         self._rates = StateRates(now, self.limits)
         self._deadlines = {i: now + session.ttl_ms / 1000 for i, session in state.sessions.items()}
         self._sort()
@@ -76,9 +79,9 @@ class StateControl:
         self._queue = [(deadline, i) for i, deadline in self._deadlines.items()]
         heapq.heapify(self._queue)
 
-    def on_failure(self, state: SharedState) -> None:
-        """A handler failed, and ``state`` is proposed again: every session needs a deadline."""
-        for session_id in state.sessions.keys():  # noqa: SIM118
+    def on_failure(self, image: MetadataImage) -> None:
+        """Sessions that the failed decision has ended exist again, and need a deadline."""
+        for session_id in state_of(image).sessions.keys():  # noqa: SIM118
             if session_id not in self._deadlines:
                 self._set_deadline(session_id, 0.0)
 
@@ -106,11 +109,22 @@ class StateControl:
 
     # -- requests
 
-    def change(
+    def decide(
+        self, now: float, now_ms: int, proposed: ProposedState, index: int, request: Wire
+    ) -> tuple[list[Record], Wire]:
+        match request:
+            case ChangeStateRequest():
+                return self._change(now, proposed, index, request)
+            case OpenStateSessionRequest():
+                return self._open_session(now, now_ms, proposed, request)
+            case CloseStateSessionRequest():
+                return self._close_session(proposed, index, request)
+        raise TypeError(f"{type(request).__name__} does not change shared state")
+
+    def _change(
         self, now: float, proposed: ProposedState, index: int, request: ChangeStateRequest
     ) -> tuple[list[Record], ChangeStateResponse]:
-        """``index``: that of the newest committed entry."""
-        state = proposed.image.state
+        state = state_of(proposed.image)
         revision = _next_revision(state, index)
         try:
             self._check(now, proposed)
@@ -134,18 +148,18 @@ class StateControl:
             self._rates.take(now, 0)
             revision = revision if outcome.changes else state.revision
             changed = StateChangedRecord(revision, outcome.changes)
-            proposed.apply_to_state(changed)
+            proposed.apply([changed])
             records.append(changed)
         return records, ChangeStateResponse(
             succeeded=outcome.succeeded,
-            revision=proposed.image.state.revision,
+            revision=state_of(proposed.image).revision,
             results=outcome.results,
         )
 
-    def open_session(
+    def _open_session(
         self, now: float, now_ms: int, proposed: ProposedState, request: OpenStateSessionRequest
     ) -> tuple[list[Record], OpenStateSessionResponse]:
-        state, limits = proposed.image.state, self.limits
+        state, limits = state_of(proposed.image), self.limits
         session_id = request.session_id or self._random.getrandbits(SESSION_ID_BITS) + 1
         try:
             self._check(now, proposed)
@@ -171,15 +185,15 @@ class StateControl:
         opened = StateSessionOpenedRecord(
             session_id, request.ttl_ms, request.name, request.principal, now_ms
         )
-        proposed.apply_to_state(opened)
+        proposed.apply([opened])
         self._set_deadline(session_id, now + request.ttl_ms / 1000)
         return [opened], OpenStateSessionResponse(session_id=session_id)
 
-    def close_session(
+    def _close_session(
         self, proposed: ProposedState, index: int, request: CloseStateSessionRequest
     ) -> tuple[list[Record], CloseStateSessionResponse]:
         """Always possible, whatever the rate: it makes room."""
-        state = proposed.image.state
+        state = state_of(proposed.image)
         session = state.sessions.get(request.session_id)
         if session is None or not _may_use(session, request.principal):
             error = no_session()
@@ -193,7 +207,7 @@ class StateControl:
         self, now: float, proposed: ProposedState, sessions: Iterable[tuple[int, str]]
     ) -> tuple[tuple[int, int], ...]:
         """Renew sessions (id, principal); returns id and time to live of those that exist."""
-        known, renewed = proposed.image.state.sessions, []
+        known, renewed = state_of(proposed.image).sessions, []
         for session_id, principal in sessions:
             session = known.get(session_id)
             if session is not None and _may_use(session, principal):
@@ -212,7 +226,7 @@ class StateControl:
 
     def expire(self, now: float, proposed: ProposedState, index: int) -> list[Record]:
         """End sessions whose time is over; if there are many, the rest follows next time."""
-        state, expired, keys = proposed.image.state, list[int](), 0
+        state, expired, keys = state_of(proposed.image), list[int](), 0
         while len(expired) < EXPIRED_MAX and keys < EXPIRED_KEYS_MAX:
             deadline = self.next_deadline()
             if deadline is None or now < deadline:
@@ -227,9 +241,9 @@ class StateControl:
     def _end(
         self, proposed: ProposedState, index: int, session_ids: tuple[int, ...], reason: str
     ) -> list[Record]:
-        revision = _next_revision(proposed.image.state, index)
+        revision = _next_revision(state_of(proposed.image), index)
         ended = StateSessionsEndedRecord(revision, session_ids, reason)
-        proposed.apply_to_state(ended)
+        proposed.apply([ended])
         for session_id in session_ids:
             self._deadlines.pop(session_id, None)
         if len(self._queue) > 2 * len(self._deadlines) + CLOSED_MAX:
@@ -246,10 +260,10 @@ class StateControl:
 
 
 def _next_revision(state: SharedState, index: int) -> int:
-    """One more than the last.
+    """The revision of the next change.
 
-    The first one follows the index of the metadata log, and no entry of that raises the revision by
-    more than one. So revisions also grow if the state was lost with a release that has none.
+    The first revision starts at the index of the metadata log, and each entry raises it by at most
+    one. So fencing tokens still grow after a downgrade to a release that drops shared state.
     """
     return (state.revision or index) + 1
 
@@ -259,7 +273,7 @@ def _may_use(session: StateSession, principal: str) -> bool:
 
 
 def _check_sessions(
-    limits: StateLimits, state: SharedState, outcome: Outcome, principal: str
+    limits: StateLimits, state: SharedState, outcome: TransactionResult, principal: str
 ) -> None:
     keys: dict[int, set[str]] = {}
     for key, _, session_id in outcome.changes:
@@ -274,8 +288,8 @@ def _check_sessions(
             raise StateError(ErrorCode.POLICY_VIOLATION, text)
 
 
-def _check_writable(outcome: Outcome, writable: tuple[str, ...] | None) -> None:
-    """Whether a range has a key that was not there when the broker checked the client's rights."""
+def _check_writable(outcome: TransactionResult, writable: tuple[str, ...] | None) -> None:
+    """Refuse to delete a key that joined a range after the broker checked the client's rights."""
     if writable is None:
         return
     allowed = frozenset(writable)

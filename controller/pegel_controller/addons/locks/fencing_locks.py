@@ -1,18 +1,18 @@
-"""Which locks have a topic that demands the token of their owner."""
+"""The locks that topics name in ``fencing.lock``."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping
 
-from pegel_controller.addons.locks.owners import FENCING_LOCK
 from pegel_controller.config.kinds import trim
+from pegel_controller.config.topic_keys import FENCING_LOCK
 from pegel_controller.metadata.image import RESOURCE_TOPIC, ConfigKeyPair
 
 Configs = Mapping[ConfigKeyPair, Mapping[str, str]]
 
 
-class DemandedLocks:
-    """Searches all configs again only if they have changed: each hand-over of a lock asks."""
+class FencingLocks:
+    """A cache of their names. Each hand-over of a lock needs them, and configs seldom change."""
 
     def __init__(self) -> None:
         self._configs: Configs = {}

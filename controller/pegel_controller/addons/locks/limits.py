@@ -6,12 +6,16 @@ keeps everything in memory.
 
 from dataclasses import dataclass
 
+# Seconds in which clients repeat a change. The limits of the rate must be low enough for the
+# controllers to remember all responses for that long (`EXTENSION_ANSWERS_MAX`).
+REPEATED_WITHIN = 15
+
 
 @dataclass(frozen=True, slots=True)
 class StateLimits:
-    """Sizes in bytes, times in milliseconds. Keys count as UTF-8.
+    """The limits of a cluster. Sizes are in bytes (keys in UTF-8), times in milliseconds.
 
-    `changes_saved` and `bytes_saved`: what can be used at once after a while without changes.
+    `changes_saved` and `bytes_saved`: the burst that is allowed after a while without changes.
     """
 
     key_max: int = 1_024

@@ -10,6 +10,7 @@ from pegel.protocol.immutable import immutable
 from pegel_controller.addons.locks.transaction import StateCompare, StateOperation, StateResult
 from pegel_controller.metadata.wire import Wire
 from pegel_controller.rpc.change import Change
+from pegel_controller.rpc.messages import Methods
 
 
 @immutable
@@ -122,3 +123,13 @@ class StateSessionsResponse(Wire):
     error: int = 0
     message: str = ""
     sessions: tuple[tuple[int, int], ...] = ()
+
+
+METHODS: Methods = {
+    "change_state": (ChangeStateRequest, ChangeStateResponse),
+    "confirm_state": (ConfirmStateRequest, ConfirmStateResponse),
+    "open_state_session": (OpenStateSessionRequest, OpenStateSessionResponse),
+    "close_state_session": (CloseStateSessionRequest, CloseStateSessionResponse),
+    "renew_state_sessions": (RenewStateSessionsRequest, RenewStateSessionsResponse),
+    "state_sessions": (StateSessionsRequest, StateSessionsResponse),
+}

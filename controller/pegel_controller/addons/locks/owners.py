@@ -7,9 +7,6 @@ from operator import attrgetter
 from pegel.protocol.shared_state import prefix_end, queue_prefix
 from pegel_controller.addons.locks.shared_state import SharedState, StateEntry
 
-# The topic config that names the lock whose token producers need.
-FENCING_LOCK = "fencing.lock"
-
 
 def owner(state: SharedState, kind: str, name: str) -> StateEntry | None:
     """The first in the queue; ``kind`` is ``LOCKS`` or ``ELECTIONS``.

@@ -18,9 +18,12 @@ WAIT_MAX = 0.250
 
 
 class StatePacing:
-    """A program that waits for its response costs nothing; one that is refused soon asks again.
+    """Delays changes of shared state while a broker may have died, so that elections go first.
 
-    ``allowed(now)``: how many changes the limit allows at that time.
+    Changes above the rate limit are delayed too, instead of being refused: a client that waits for
+    its response costs nothing, whereas one that is refused soon asks again.
+
+    ``allowed(now)`` returns how many changes the rate limit allows at that time.
     """
 
     def __init__(self, allowed: Callable[[float], int], clock: Clock) -> None:

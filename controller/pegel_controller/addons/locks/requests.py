@@ -6,14 +6,17 @@ from collections.abc import Sequence
 
 from pegel.protocol.errors import ErrorCode
 from pegel.runtime.clock import Clock
-from pegel_controller.addons.locks.fencing_locks import DemandedLocks
+from pegel_controller.addons.locks.control import StateControl
+from pegel_controller.addons.locks.fencing_locks import FencingLocks
 from pegel_controller.addons.locks.messages import (
+    METHODS,
     ChangeStateRequest,
-    CloseStateSessionRequest,
+    ChangeStateResponse,
     ConfirmStateRequest,
     ConfirmStateResponse,
-    OpenStateSessionRequest,
+    OpenStateSessionResponse,
     RenewStateSessionsRequest,
+    RenewStateSessionsResponse,
     StateSessionsRequest,
     StateSessionsResponse,
 )
@@ -26,37 +29,54 @@ from pegel_controller.node.leadership import Leadership
 from pegel_controller.node.propagation import MetadataPropagation
 from pegel_controller.rpc.framing import RpcRefusedError
 
-# Changes that wait for their commit; elections need the rest of what Raft lets wait.
+# Changes that may wait for their commit. Raft limits uncommitted entries, and elections of
+# partition leaders must never reach that limit because of shared state.
 CHANGES_WAITING_MAX = 1_000
 # How long to wait until every live broker has applied a change. One that hangs is fenced before.
 EVERYWHERE_TIMEOUT = 5.0
 
-StateChangeRequest = ChangeStateRequest | OpenStateSessionRequest | CloseStateSessionRequest
-StateRequest = (
-    StateChangeRequest | ConfirmStateRequest | RenewStateSessionsRequest | StateSessionsRequest
-)
+_REQUEST_TYPES = frozenset(request for request, _ in METHODS.values())
+_RETRIABLE = {
+    ErrorCode.NONE,
+    ErrorCode.THROTTLING_QUOTA_EXCEEDED,
+    ErrorCode.UNSUPPORTED_VERSION,
+    ErrorCode.CONCURRENT_TRANSACTIONS,
+}
 
 
 class StateRequests:
-    """Serves brokers while this controller is active."""
+    """Serves brokers while this controller is active: a ``RequestExtension``."""
 
     def __init__(
         self,
         controller: Controller,
         leadership: Leadership,
-        spreading: MetadataPropagation,
-        pacing: StatePacing,
+        propagation: MetadataPropagation,
         clock: Clock,
     ) -> None:
+        assert isinstance(controller.extension, StateControl)
         self._controller = controller
+        self._control = controller.extension
         self._leadership = leadership
-        self._spreading = spreading
-        self._pacing = pacing
+        self._propagation = propagation
+        self._pacing = StatePacing(self._control.changes_allowed, clock)
         self._clock = clock
         self._changing = 0
-        self._demanded = DemandedLocks()
+        self._fencing_locks = FencingLocks()
 
-    async def serve(self, request: StateRequest, request_id: bytes) -> Wire:
+    def handles(self, request: Wire) -> bool:
+        return type(request) in _REQUEST_TYPES
+
+    def is_retriable(self, response: Wire) -> bool:
+        """Clients repeat these changes with the same id. One that succeeded is in the log."""
+        if isinstance(response, ChangeStateResponse | OpenStateSessionResponse):
+            return response.error in _RETRIABLE
+        return False
+
+    def on_broker_suspected(self) -> None:
+        self._pacing.pause()
+
+    async def serve(self, request: Wire, request_id: bytes) -> Wire:
         now, controller = self._clock.monotonic(), self._controller
         match request:
             case ChangeStateRequest():
@@ -66,13 +86,14 @@ class StateRequests:
             case ConfirmStateRequest():
                 return await self._confirm(request)
             case RenewStateSessionsRequest():
-                return await self._confirmed(controller.renew_state_sessions(now, request))
+                renewed = self._control.renew(now, controller.proposed, request.sessions)
+                return await self._confirmed(RenewStateSessionsResponse(sessions=renewed))
             case StateSessionsRequest():
-                remaining = controller.state.remaining(now)
+                remaining = self._control.remaining(now)
                 return await self._confirmed(StateSessionsResponse(sessions=remaining))
-        answer = controller.history.state_answers.get(request_id)
+        answer = controller.history.extension_answers.get(request_id)
         if answer is not None:
-            return response_to(request, answer)
+            return response_to(request, answer, METHODS)
         if self._changing >= CHANGES_WAITING_MAX:
             raise RpcRefusedError(
                 ErrorCode.REQUEST_TIMED_OUT,
@@ -80,47 +101,39 @@ class StateRequests:
             )
         self._changing += 1
         try:
-            result = self._decide(now, request)
+            result = controller.decide_in_extension(now, self._clock.wall_ms(), request)
             return await self._leadership.respond(result, request_id=request_id)
         finally:
             self._changing -= 1
-
-    def _decide(self, now: float, request: StateChangeRequest) -> ControllerResult:
-        match request:
-            case ChangeStateRequest():
-                return self._controller.change_state(now, request)
-            case OpenStateSessionRequest():
-                now_ms = self._clock.wall_ms()
-                return self._controller.open_state_session(now, now_ms, request)
-            case CloseStateSessionRequest():
-                return self._controller.close_state_session(now, request)
 
     async def _confirmed(self, response: Wire) -> Wire:
         """The response, once it is certain that no other controller was active before.
 
         It contains nothing that is not committed: clients know only of committed sessions.
         """
-        return await self._leadership.respond(ControllerResult((), response), rests_on_tip=False)
+        return await self._leadership.respond(
+            ControllerResult((), response), depends_on_uncommitted=False
+        )
 
     async def _confirm(self, request: ConfirmStateRequest) -> Wire:
         """Everything committed before the request is at most at the index in the response."""
         await self._confirmed(ConfirmStateResponse())
         index = self._controller.committed.index
-        if await self._is_everywhere(request.everywhere, index):
+        if await self._wait_for_all_brokers(request.everywhere, index):
             return ConfirmStateResponse(index=index)
         error = ErrorCode.REQUEST_TIMED_OUT
         return ConfirmStateResponse(error, error.message)
 
-    async def _is_everywhere(self, locks: Sequence[str], index: int) -> bool:
+    async def _wait_for_all_brokers(self, locks: Sequence[str], index: int) -> bool:
         """Wait until no broker can accept an older token of these locks; False: not yet.
 
         That is when every live broker has applied ``index``: one that is fenced has no lease any
         more. The fence must be committed, otherwise the next active controller would not know of it
         and renew the lease.
         """
-        if self._demanded.among(self._controller.committed.configs).isdisjoint(locks):
+        if self._fencing_locks.among(self._controller.committed.configs).isdisjoint(locks):
             return True
-        await self._spreading.wait(index, EVERYWHERE_TIMEOUT)
+        await self._propagation.wait(index, EVERYWHERE_TIMEOUT)
         if self._controller.brokers_behind(index):
             return False
         await self._leadership.respond(ControllerResult((), ConfirmStateResponse()))

@@ -11,9 +11,16 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from typing import NamedTuple
 
+import msgpack
+
 from pegel.protocol.immutable import immutable
+from pegel.protocol.shared_state import ELECTIONS, LOCKS, resource_of
+from pegel.runtime.plurals import counted
 from pegel_controller.addons.locks.sorted_map import SortedMap
 from pegel_controller.addons.locks.window import Window
+from pegel_controller.metadata.extension import ExtensionState
+from pegel_controller.metadata.image import MetadataImage
+from pegel_controller.metadata.pieces import array_parts
 
 # What watchers can still get: this many revisions, and this many bytes of events.
 HISTORY_MAX = 10_000
@@ -23,7 +30,10 @@ KEY_COST = 128
 
 
 class StateEntry(NamedTuple):
-    """``version`` counts the changes since it was created; ``session_id`` 0: it belongs to none."""
+    """A key and its value.
+
+    ``version`` counts its changes since it was created. ``session_id`` is 0 if it has no session.
+    """
 
     key: str
     value: bytes
@@ -34,7 +44,7 @@ class StateEntry(NamedTuple):
 
 
 class StateSession(NamedTuple):
-    """It ends ``ttl_ms`` after its last renewal. ``name`` and the time are for people."""
+    """A client's session, which ends ``ttl_ms`` after its last renewal (a lease in etcd)."""
 
     session_id: int
     ttl_ms: int
@@ -59,10 +69,13 @@ _Owned = SortedMap[tuple[int, str], None]
 
 @immutable
 class SharedState:
-    """``owned``: keys of sessions, as (session id, key). ``size``: bytes of all keys and values.
+    """All entries and sessions at one revision, and the recent changes for watches.
 
-    ``history`` has the events by revision, all of them from ``history_from`` on. ``complete``: it
-    also has the very first one, so that a watch may start at any earlier revision.
+    Attributes:
+        owned: the keys that belong to sessions, as (session id, key).
+        size: bytes of all keys and values.
+        history: the events by revision. It has all of them from ``history_from`` on.
+        complete: no event was ever dropped, so a watch may also start before ``history_from``.
     """
 
     revision: int = 0
@@ -94,16 +107,43 @@ class SharedState:
                 draft.set(key, None)
         return replace(draft.build(), sessions=sessions)
 
-    def cleared(self) -> SharedState:
+    def cleared(self) -> SharedState | None:
         """Without any entry or session.
 
         Revisions go on, so tokens of locks stay unique. This one has no events: whoever watches has
         to read again.
         """
         if not self.revision:
-            return SharedState()
+            return None
         revision = self.revision + 1
         return SharedState(revision, history_from=revision + 1, complete=False)
+
+    def contents(self) -> str:
+        """How many entries there are, such as "2 locks, 1 election and 12 values"."""
+        if not self.entries:
+            return ""
+        queues: dict[str, set[str]] = {LOCKS: set(), ELECTIONS: set()}
+        values = 0
+        for key in self.entries.keys():  # noqa: SIM118 (not a dict)
+            kind = next((kind for kind in queues if key.startswith(kind)), None)
+            if kind is None:
+                values += 1
+            else:
+                queues[kind].add(resource_of(key))
+        counts = {"lock": len(queues[LOCKS]), "election": len(queues[ELECTIONS]), "value": values}
+        *most, last = [counted(count, what) for what, count in counts.items() if count]
+        return f"{', '.join(most)} and {last}" if most else last
+
+    def snapshot_parts(self) -> Iterator[bytes]:
+        """A msgpack array, an entry at a time. ``snapshot.decode_state`` reads it."""
+        packer = msgpack.Packer()
+        yield packer.pack_array_header(6)
+        yield packer.pack(self.revision)
+        yield from array_parts(packer, self.entries.values(), len(self.entries))
+        yield from array_parts(packer, self.sessions.values(), len(self.sessions))
+        yield from array_parts(packer, self.history.items(), len(self.history))
+        yield packer.pack(self.history_from)
+        yield packer.pack(self.complete)
 
     def keys_of(self, session_id: int) -> list[str]:
         return [key for (_, key), _ in self.owned.items((session_id, ""), (session_id + 1, ""))]
@@ -122,6 +162,18 @@ class SharedState:
 
 
 NO_STATE = SharedState()
+
+
+def state_of(image: MetadataImage) -> SharedState:
+    """The shared state in this metadata."""
+    return as_state(image.extension)
+
+
+def as_state(extension: ExtensionState | None) -> SharedState:
+    if extension is None:
+        return NO_STATE
+    assert isinstance(extension, SharedState)
+    return extension
 
 
 class Draft:
@@ -173,15 +225,15 @@ class Draft:
             history_size -= size_of_events(events)
             history_from, complete = dropped + 1, False
         return SharedState(
-            self.revision,
-            self.entries,
-            base.sessions,
-            self._owned,
-            self.size,
-            history,
-            history_size,
-            history_from,
-            complete,
+            revision=self.revision,
+            entries=self.entries,
+            sessions=base.sessions,
+            owned=self._owned,
+            size=self.size,
+            history=history,
+            history_size=history_size,
+            history_from=history_from,
+            complete=complete,
         )
 
 

@@ -1,14 +1,13 @@
-"""Shared state in metadata snapshots: tuples that msgpack writes as they are."""
+"""Reads shared state from a metadata snapshot, and checks the type of every value."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from typing import Any
 
 import msgpack
 
 from pegel_controller.addons.locks.shared_state import (
-    NO_STATE,
     SharedState,
     StateEntry,
     StateEvent,
@@ -18,30 +17,13 @@ from pegel_controller.addons.locks.shared_state import (
 )
 from pegel_controller.addons.locks.sorted_map import SortedMap
 from pegel_controller.addons.locks.window import Window
-from pegel_controller.metadata.pieces import array_parts
 
 _ENTRY = (str, bytes, int, int, int, int)
 _SESSION = (int, int, str, str, int)
 
 
-def state_parts(state: SharedState) -> Iterator[bytes]:
-    """The encoded state, an entry at a time; nothing if there never was any."""
-    if state == NO_STATE:
-        return
-    packer = msgpack.Packer()
-    yield packer.pack_array_header(6)
-    yield packer.pack(state.revision)
-    yield from array_parts(packer, state.entries.values(), len(state.entries))
-    yield from array_parts(packer, state.sessions.values(), len(state.sessions))
-    yield from array_parts(packer, state.history.items(), len(state.history))
-    yield packer.pack(state.history_from)
-    yield packer.pack(state.complete)
-
-
 def decode_state(data: bytes) -> SharedState:
-    """Inverse of `state_parts`. Raises `ValueError`."""
-    if not data:
-        return NO_STATE
+    """Inverse of `SharedState.snapshot_parts`. Raises `ValueError`."""
     try:
         revision, entries, sessions, history, history_from, complete, *_ = msgpack.unpackb(data)
         _check((revision, history_from, complete), (int, int, bool))
@@ -51,15 +33,17 @@ def decode_state(data: bytes) -> SharedState:
     except (TypeError, ValueError, msgpack.UnpackException) as error:
         raise ValueError(f"invalid shared state in a metadata snapshot: {error}") from None
     return SharedState(
-        revision,
-        SortedMap((entry.key, entry) for entry in found),
-        SortedMap((session.session_id, session) for session in opened),
-        SortedMap(((entry.session_id, entry.key), None) for entry in found if entry.session_id),
-        size_of(found),
-        Window(events),
-        sum(size_of_events(made) for _, made in events),
-        history_from,
-        complete,
+        revision=revision,
+        entries=SortedMap((entry.key, entry) for entry in found),
+        sessions=SortedMap((session.session_id, session) for session in opened),
+        owned=SortedMap(
+            ((entry.session_id, entry.key), None) for entry in found if entry.session_id
+        ),
+        size=size_of(found),
+        history=Window(events),
+        history_size=sum(size_of_events(made) for _, made in events),
+        history_from=history_from,
+        complete=complete,
     )
 
 

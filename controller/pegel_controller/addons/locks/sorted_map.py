@@ -25,7 +25,7 @@ _Block = tuple[tuple[Any, ...], tuple[Any, ...]]  # keys in ascending order, and
 
 
 class SortedMap(Generic[K, V]):
-    """Equal if all items are."""
+    """An immutable sorted map. Two maps are equal if their items are."""
 
     __slots__ = ("_blocks", "_firsts", "_size")
 

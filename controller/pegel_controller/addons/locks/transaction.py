@@ -50,7 +50,10 @@ _OPERATORS: Mapping[int, Callable[[Any, Any], bool]] = {
 
 @immutable
 class StateCompare(Wire):
-    """``number`` is compared unless the target is the value. A missing entry has 0 everywhere."""
+    """A condition on one key. It compares ``value`` if that is the target, otherwise ``number``.
+
+    The version, revisions and session of a missing entry are 0.
+    """
 
     key: str
     target: int
@@ -68,7 +71,9 @@ class StateCompare(Wire):
 
 @immutable
 class StateOperation(Wire):
-    """``range_end``: None for one key, ``EVERYTHING`` for all from ``key`` on, else exclusive.
+    """A get, put or delete.
+
+    ``range_end`` is None for one key, ``EVERYTHING`` for all from ``key`` on, else exclusive.
 
     ``created_before`` (if not 0) leaves out entries of this create revision and later ones. With
     1, a put does not return the entry that it replaces.
@@ -87,17 +92,20 @@ class StateOperation(Wire):
 
 @immutable
 class StateResult(Wire):
-    """``count``: entries that matched, of which ``entries`` may be only some."""
+    """What one operation found: ``count`` entries, of which a limit may leave some out."""
 
     count: int = 0
     entries: tuple[tuple[str, bytes, int, int, int, int], ...] = field(default=(), repr=False)
 
 
-class Outcome(NamedTuple):
-    """``changes`` have an effect, each on another key. ``looked_at``: entries in all ranges.
+class TransactionResult(NamedTuple):
+    """What a transaction finds, and what it would change.
 
-    ``size``: bytes of the keys and values in the results and the changes. ``cost``: with what the
-    transaction and each of its keys cost besides.
+    Attributes:
+        changes: only those that have an effect; at most one for each key.
+        looked_at: the number of entries in all its ranges.
+        size: bytes of the keys and values in the results and the changes.
+        cost: what counts against the rate limit: ``size``, and an overhead for each key.
     """
 
     succeeded: bool
@@ -114,7 +122,7 @@ def _cost(keys: int, looked_at: int) -> int:
 
 
 class TransactionError(ValueError):
-    """A transaction is not allowed; ``cost``, as of an outcome, is what it took to notice that."""
+    """A transaction is not allowed. ``cost`` is the work that was done until that was noticed."""
 
     def __init__(self, message: str, cost: int) -> None:
         super().__init__(message)
@@ -132,7 +140,7 @@ def evaluate(
     failure: Sequence[StateOperation],
     revision: int = 0,
     is_seen: Sees | None = None,
-) -> Outcome:
+) -> TransactionResult:
     """What the transaction finds and changes.
 
     ``revision`` is that of its changes, if it has any. ``is_seen``: leaves out other entries.
@@ -177,7 +185,9 @@ def evaluate(
             if number < len(operations):  # the draft is only for those that follow
                 draft.set(*change)
     cost = size + _cost(returned + len(changes), looked_at)
-    return Outcome(succeeded, tuple(results), tuple(changes.values()), looked_at, size, cost)
+    return TransactionResult(
+        succeeded, tuple(results), tuple(changes.values()), looked_at, size, cost
+    )
 
 
 def keys_in(key: str, range_end: str | None) -> tuple[str, str | None]:

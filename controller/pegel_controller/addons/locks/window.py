@@ -18,7 +18,7 @@ _Block = tuple[tuple[int, Any], ...]
 
 
 class Window(Generic[V]):
-    """Numbers ascend. Equal if all items are."""
+    """An immutable queue of items with ascending numbers. Two are equal if their items are."""
 
     __slots__ = ("_blocks", "_head", "_tail")
 

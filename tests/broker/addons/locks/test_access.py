@@ -29,9 +29,11 @@ from pegel_controller.addons.locks.messages import (
     StateSessionsRequest,
     StateSessionsResponse,
 )
+from pegel_controller.addons.locks.records import StateChangedRecord
+from pegel_controller.addons.locks.shared_state import state_of
 from pegel_controller.metadata import MetadataImage
 from pegel_controller.metadata.image import RESOURCE_TOPIC
-from pegel_controller.metadata.records import ConfigRecord, StateChangedRecord
+from pegel_controller.metadata.records import ConfigRecord
 from pegel_controller.metadata.wire import Wire
 from pegel_controller.rpc.framing import RpcRefusedError
 
@@ -46,7 +48,7 @@ class Controllers:
         self.error: Exception | None = None
 
     async def call(
-        self, method: str, request: Wire, timeout: float, *, retry_sent: bool = True
+        self, method: str, request: Wire, timeout: float, *, response_type: type[Wire]
     ) -> Wire:
         self.asked.append(request)
         await self.may_answer.wait()
@@ -91,7 +93,7 @@ def test_a_read_waits_until_this_broker_has_what_was_committed_before() -> None:
         await settle()
         assert not reading.done()
         access.on_metadata(image("a", "b"))
-        assert (await reading).state.revision == 2
+        assert state_of(await reading).revision == 2
         await access.close()
 
     run(test())
@@ -109,7 +111,7 @@ def test_a_new_owner_of_a_lock_is_known_to_all_brokers() -> None:
         await settle()
         access.on_metadata(image("a", "b"))
         controllers.may_answer.set()
-        assert (await looking).state.revision == 2
+        assert state_of(await looking).revision == 2
         assert controllers.asked == [ConfirmStateRequest(("lock",))] * 2
         await access.close()
 
@@ -233,7 +235,7 @@ def test_ranges_that_overlap_are_together_as_wide_as_each() -> None:
 def test_a_change_wakes_only_those_whose_keys_it_concerns() -> None:
     async def test() -> None:
         watches = StateAccess(Controllers(), RealClock()).watches
-        watches.on_state(image("a").state)
+        watches.on_state(state_of(image("a")))
         ranges = {
             "b": [("b", None)],
             "a": [("a", None)],
@@ -245,10 +247,10 @@ def test_a_change_wakes_only_those_whose_keys_it_concerns() -> None:
             for name, where in ranges.items()
         }
         await settle()
-        watches.on_state(image("a", "b").state)
+        watches.on_state(state_of(image("a", "b")))
         await settle()
         assert [name for name, task in waiting.items() if task.done()] == ["b", "from b"]
-        watches.on_state(image("a", "b").state.cleared())  # nobody knows what has changed
+        watches.on_state(state_of(image("a", "b")).cleared())  # nobody knows what has changed
         await asyncio.gather(*waiting.values())
         assert not watches._by_key
         assert not watches._by_range
@@ -262,7 +264,7 @@ def test_a_watch_learns_up_to_where_nothing_concerned_it() -> None:
 
     async def test() -> None:
         watches = StateAccess(Controllers(), RealClock()).watches
-        states = [image(*"abc"[:count]).state for count in (1, 2, 3)]
+        states = [state_of(image(*"abc"[:count])) for count in (1, 2, 3)]
         watches.on_state(states[0])
         waiting = asyncio.create_task(watches.changed(Ranges([("c", "d")]), 60))
         await settle()

@@ -23,7 +23,7 @@ from pegel.runtime.network import RealNetwork
 from pegel_broker.config.node_config import ListenerConfig
 from pegel_controller.config.broker_keys import STANDARD_AUTHORIZER
 from pegel_tools.addons.page.serve import new_page_server
-from tests.broker.handlers.test_fenced_topics import enter
+from tests.broker.addons.locks.test_fenced_topics import enter
 from tests.broker.monitoring.http.test_page import OWN, ask
 from tests.client.addons.schemas.written import ADDRESS, avro
 

@@ -22,6 +22,7 @@ from pegel.addons.locks import session_clock
 from pegel.addons.locks.election import Leader
 from pegel.protocol.messages.state_session import StateSessionRequest, StateSessionResponse
 from pegel.protocol.shared_state import SessionRequestKind
+from pegel_controller.addons.locks.shared_state import state_of
 from tests.client.sync.served import in_thread
 
 
@@ -40,7 +41,7 @@ def connect(node: NodeUnderTest, **options: object) -> AsyncClient:
 
 def keys(node: NodeUnderTest) -> list[str]:
     assert node.node.broker is not None
-    return [key for key, _ in node.node.broker.image.state.entries.items()]
+    return [key for key, _ in state_of(node.node.broker.image).entries.items()]
 
 
 async def end_sessions(node: NodeUnderTest) -> None:

@@ -16,25 +16,20 @@ from pegel.protocol.shared_state import (
     OperationKind,
     Order,
 )
-from pegel_controller.addons.locks.limits import StateLimits
+from pegel_controller.addons.locks.extension import LOCKS_EXTENSION
+from pegel_controller.addons.locks.limits import REPEATED_WITHIN, StateLimits
 from pegel_controller.addons.locks.messages import (
     ChangeStateRequest,
     ChangeStateResponse,
     CloseStateSessionRequest,
     OpenStateSessionRequest,
-    RenewStateSessionsRequest,
 )
-from pegel_controller.addons.locks.shared_state import KEY_COST
+from pegel_controller.addons.locks.shared_state import KEY_COST, state_of
 from pegel_controller.addons.locks.transaction import ENTRIES_MAX, StateCompare, StateOperation
 from pegel_controller.control.controller import Controller
-from pegel_controller.control.proposed_state import ProposedState
-from pegel_controller.metadata.answers import (
-    STATE_ANSWER_BYTES_MAX,
-    STATE_ANSWERS_MAX,
-    STATE_REPEATED_WITHIN,
-)
+from pegel_controller.metadata.answers import EXTENSION_ANSWER_BYTES_MAX, EXTENSION_ANSWERS_MAX
+from pegel_controller.metadata.extension import SHARED_STATE
 from pegel_controller.metadata.features import NOT_OFFERED, level_of
-from pegel_controller.metadata.image import SHARED_STATE
 from pegel_controller.metadata.records import EntryTimeRecord, decode_records, encode_records
 from pegel_controller.metadata.snapshot import decode_snapshot, encode_snapshot
 from pegel_controller.rpc.feature_messages import FeatureUpdate, UpdateFeaturesRequest
@@ -44,9 +39,9 @@ ABLE = ((SHARED_STATE, 1),)
 
 
 def started(**limits: int) -> Harness:
-    h = Harness()
+    h = Harness(extension=LOCKS_EXTENSION)
     h.start(1, features=ABLE)
-    h.controller.state.limits = replace(StateLimits(), **limits)
+    h.controller.extension.limits = replace(StateLimits(), **limits)
     h.fail_over()
     h.heartbeat(1)
     return h
@@ -68,7 +63,7 @@ def change(
     h: Harness, *success: StateOperation, compares: Any = (), failure: Any = (), **more: Any
 ) -> ChangeStateResponse:
     request = ChangeStateRequest(tuple(compares), success, tuple(failure), **more)
-    response = h.commit(h.controller.change_state(h.now, request)).response
+    response = h.commit(h.controller.decide_in_extension(h.now, 0, request)).response
     assert isinstance(response, ChangeStateResponse)
     return response
 
@@ -80,7 +75,7 @@ def found(response: ChangeStateResponse) -> list[list[str]]:
 
 def opened(h: Harness, ttl_ms: int = 10_000, **more: Any) -> int:
     request = OpenStateSessionRequest(ttl_ms, **more)
-    response = h.commit(h.controller.open_state_session(h.now, 0, request)).response
+    response = h.commit(h.controller.decide_in_extension(h.now, 0, request)).response
     assert not response.error, response.message
     return response.session_id
 
@@ -140,7 +135,7 @@ def test_a_transaction_is_one_revision_and_sees_its_own_changes() -> None:
     newest = get("", EVERYTHING, order=Order.NEWEST_FIRST, limit=1)
     assert found(change(h, newest)) == [["d"]]
     assert found(change(h, replace(newest, created_before=before + 1))) == [["c"]]
-    events = dict(h.image.state.events(before + 1))
+    events = dict(state_of(h.image).events(before + 1))
     assert [(e.key, e.entry is None, e.previous is None) for e in events[before + 1]] == [
         ("a", True, False),
         ("b", True, False),
@@ -197,7 +192,7 @@ def test_changes_beyond_the_rate_wait_while_reads_and_ends_of_sessions_do_not() 
     assert "10 changes a second" in refused.message
     assert refused.throttle_ms == 100
     request = CloseStateSessionRequest(session)
-    assert not h.commit(h.controller.close_state_session(h.now, request)).response.error
+    assert not h.commit(h.controller.decide_in_extension(h.now, 0, request)).response.error
     h.now += refused.throttle_ms / 1000
     assert not change(h, put("a")).error
 
@@ -236,7 +231,9 @@ def test_what_is_only_looked_at_costs_something_even_if_it_is_refused() -> None:
         h = started()
         for first in range(0, 1_000, 100):
             change(h, *[put(f"k{number}", b"") for number in range(first, first + 100)])
-        h.controller.state.limits = replace(StateLimits(), bytes_per_second=1, bytes_saved=5_000)
+        h.controller.extension.limits = replace(
+            StateLimits(), bytes_per_second=1, bytes_saved=5_000
+        )
         h.fail_over()
         answers = [change(h, put("a"), *[nothing] * 5, *more).error for _ in range(3)]
         assert answers == [expected, ErrorCode.THROTTLING_QUOTA_EXCEEDED, answers[1]]
@@ -251,19 +248,19 @@ def test_watchers_can_get_only_as_many_events_as_there_is_room_for(
     h = started()
     for _ in range(5):
         change(h, *[put(f"{number}", b"") for number in range(8)])
-    assert [len(events) for _, events in h.image.state.events(0)] == [8, 8]
+    assert [len(events) for _, events in state_of(h.image).events(0)] == [8, 8]
 
 
 def test_responses_are_kept_for_as_long_as_changes_are_repeated() -> None:
     limits = StateLimits()
     # The last change may overdraw each allowance, and so may the first of a new controller.
     # That one also begins with all that can be saved.
-    changes = limits.changes_per_second * STATE_REPEATED_WITHIN + 2 * (limits.changes_saved + 2)
+    changes = limits.changes_per_second * REPEATED_WITHIN + 2 * (limits.changes_saved + 2)
     # Sessions can be closed at any rate; for those that have been opened, that is paid for.
-    assert changes + limits.sessions_max <= STATE_ANSWERS_MAX
+    assert changes + limits.sessions_max <= EXTENSION_ANSWERS_MAX
     most = 2 * limits.transaction_max + KEY_COST * ENTRIES_MAX
-    size = limits.bytes_per_second * STATE_REPEATED_WITHIN + 2 * (limits.bytes_saved + most)
-    assert size <= STATE_ANSWER_BYTES_MAX
+    size = limits.bytes_per_second * REPEATED_WITHIN + 2 * (limits.bytes_saved + most)
+    assert size <= EXTENSION_ANSWER_BYTES_MAX
 
 
 def test_a_session_ends_with_its_keys_unless_it_is_renewed() -> None:
@@ -273,22 +270,20 @@ def test_a_session_ends_with_its_keys_unless_it_is_renewed() -> None:
     revision = change(h, put("d", session=lost)).revision
     change(h, put("d"))  # belongs to nobody now
     h.let_pass(3, 1)
-    renewed = h.controller.renew_state_sessions(
-        h.now, RenewStateSessionsRequest(((kept, ""), (12345, "")))
-    )
-    assert renewed.sessions == ((kept, 4_000),)
+    renewed = h.controller.extension.renew(h.now, h.controller.proposed, [(kept, ""), (12345, "")])
+    assert renewed == ((kept, 4_000),)
     h.let_pass(2, 1)
-    assert [*h.image.state.sessions.keys()] == [kept]
-    assert [*h.image.state.entries.keys()] == ["b", "c", "d"]
-    assert h.image.state.revision == revision + 2
+    assert [*state_of(h.image).sessions.keys()] == [kept]
+    assert [*state_of(h.image).entries.keys()] == ["b", "c", "d"]
+    assert state_of(h.image).revision == revision + 2
     # A new active controller does not know when sessions were renewed: none may end too early.
     h.let_pass(1.5, 1)
     h.fail_over()
     h.let_pass(3.5, 1)
-    assert h.image.state.sessions.get(kept) is not None
+    assert state_of(h.image).sessions.get(kept) is not None
     h.let_pass(1, 1)
-    assert [*h.image.state.entries.keys()] == ["c", "d"]
-    assert h.controller.state.next_deadline() is None
+    assert [*state_of(h.image).entries.keys()] == ["c", "d"]
+    assert h.controller.extension.next_deadline() is None
 
 
 def test_sessions_that_were_closed_leave_nothing_behind() -> None:
@@ -296,13 +291,13 @@ def test_sessions_that_were_closed_leave_nothing_behind() -> None:
     kept = opened(h, 60_000)
     for _ in range(1_000):
         request = CloseStateSessionRequest(opened(h, 24 * 60 * 60 * 1000))
-        h.commit(h.controller.close_state_session(h.now, request))
+        h.commit(h.controller.decide_in_extension(h.now, 0, request))
     h.controller.next_deadline()
-    assert len(h.controller.state._queue) < 200
+    assert len(h.controller.extension._queue) < 200
     h.let_pass(59, 1)
-    assert h.image.state.sessions.get(kept) is not None
+    assert state_of(h.image).sessions.get(kept) is not None
     h.let_pass(2, 1)
-    assert not h.image.state.sessions
+    assert not state_of(h.image).sessions
 
 
 def test_many_sessions_end_in_several_entries() -> None:
@@ -311,10 +306,10 @@ def test_many_sessions_end_in_several_entries() -> None:
         opened(h, 1_000)
     h.now += 1
     sizes = []
-    while h.image.state.sessions:
-        before = len(h.image.state.sessions)
+    while state_of(h.image).sessions:
+        before = len(state_of(h.image).sessions)
         h.commit(h.controller.tick(h.now))
-        sizes.append(before - len(h.image.state.sessions))
+        sizes.append(before - len(state_of(h.image).sessions))
     assert sizes == [500, 500, 200]
 
 
@@ -323,18 +318,16 @@ def test_a_session_belongs_to_who_opened_it() -> None:
     session = opened(h, principal="User:alice")
     for principal, error in (("User:bob", ErrorCode.UNKNOWN_MEMBER_ID), ("User:alice", 0), ("", 0)):
         assert change(h, put("a", session=session), principal=principal).error == error
-        renewed = h.controller.renew_state_sessions(
-            h.now, RenewStateSessionsRequest(((session, principal),))
-        )
-        assert bool(renewed.sessions) == (not error)
+        renewed = h.controller.extension.renew(h.now, h.controller.proposed, [(session, principal)])
+        assert bool(renewed) == (not error)
     request = CloseStateSessionRequest(session, "User:bob")
-    assert h.commit(h.controller.close_state_session(h.now, request)).response.error
+    assert h.commit(h.controller.decide_in_extension(h.now, 0, request)).response.error
     assert change(h, delete("", EVERYTHING), writable=("b",)).error
     assert not change(h, delete("", EVERYTHING), writable=("a",)).error
 
 
 def test_offered_once_every_broker_and_controller_knows_it() -> None:
-    h = Harness()
+    h = Harness(extension=LOCKS_EXTENSION)
     controllers = h.controller.brokers.controllers
     controllers[7] = None
     h.start(1, 2, features=ABLE)
@@ -349,7 +342,7 @@ def test_offered_once_every_broker_and_controller_knows_it() -> None:
     # One that has gone back to an older release would stop at the first record.
     controllers[7] = {}
     assert "Controller 7" in change(h, put("a")).message
-    opening = h.commit(h.controller.open_state_session(h.now, 0, OpenStateSessionRequest(10_000)))
+    opening = h.commit(h.controller.decide_in_extension(h.now, 0, OpenStateSessionRequest(10_000)))
     assert opening.response.error == ErrorCode.UNSUPPORTED_VERSION
     controllers[7] = dict(ABLE)
     assert not change(h, put("a")).error
@@ -367,7 +360,7 @@ def test_the_way_back_deletes_everything_but_tokens_still_grow() -> None:
     assert level_of(h.image, SHARED_STATE) == 1
     lower = UpdateFeaturesRequest((FeatureUpdate(SHARED_STATE, 0, 3),))
     assert not h.commit(h.controller.update_features(h.now, lower)).response.error
-    state = h.image.state
+    state = state_of(h.image)
     assert not any(map(len, (state.entries, state.sessions, state.history, state.owned)))
     assert not state.covers(revision + 1)
     raise_again = UpdateFeaturesRequest((FeatureUpdate(SHARED_STATE, 1, 1),))
@@ -376,7 +369,7 @@ def test_the_way_back_deletes_everything_but_tokens_still_grow() -> None:
     h.now += 60
     h.commit(h.controller.tick(h.now))  # the old session had a deadline
     # A release without shared state has written the snapshot meanwhile, without a revision.
-    forgotten = replace(h.image, state=type(state)())
+    forgotten = replace(h.image, extension=None)
     h.controller.on_leadership_lost()
     h.controller.restore(forgotten, h.controller.history)
     h.controller.on_leadership(h.now, forgotten)
@@ -391,9 +384,9 @@ def test_a_session_with_the_id_of_one_that_ended_with_the_feature_has_its_own_ti
         assert not h.commit(h.controller.update_features(h.now, asked)).response.error
     opened(h, 4_000, session_id=7)
     h.let_pass(3, 1)
-    assert h.image.state.sessions.get(7) is not None
+    assert state_of(h.image).sessions.get(7) is not None
     h.let_pass(2, 1)
-    assert h.image.state.sessions.get(7) is None
+    assert state_of(h.image).sessions.get(7) is None
 
 
 @pytest.mark.parametrize("kept", [3, 10_000])
@@ -406,16 +399,16 @@ def test_snapshots_have_everything_also_what_watchers_may_still_ask_for(
     for number in range(10):
         revision = change(h, put(f"k{number % 4}", b"v", opened(h))).revision
     change(h, delete("k1"))
-    image = decode_snapshot(encode_snapshot(h.image))
+    image = decode_snapshot(encode_snapshot(h.image), LOCKS_EXTENSION.metadata)
     assert image == h.image
-    assert image.state.covers(0) == (kept > 10)
-    assert image.state.covers(revision - 1)
-    assert not (image.state.covers(revision - 2) and kept == 3)
-    assert len([*image.state.events(revision - 1)]) == 3
+    assert state_of(image).covers(0) == (kept > 10)
+    assert state_of(image).covers(revision - 1)
+    assert not (state_of(image).covers(revision - 2) and kept == 3)
+    assert len([*state_of(image).events(revision - 1)]) == 3
 
 
 def test_only_a_cluster_with_locks_has_topics_that_demand_one() -> None:
-    h = Harness()
+    h = Harness(extension=LOCKS_EXTENSION)
     h.start(1)
     refused = h.create("t", factor=1, fencing_lock="nightly")
     assert (refused.error, refused.message) == (
@@ -430,57 +423,50 @@ def test_only_a_cluster_with_locks_has_topics_that_demand_one() -> None:
     assert level_of(h.image, SHARED_STATE) == 1
 
 
-def test_the_active_controller_works_out_each_change_once() -> None:
-    """Also those in an entry with other records; all others come to the same state."""
+def test_all_controllers_come_to_the_same_state() -> None:
+    """Also if an entry has other records too."""
     h = started()
     controller, follower = h.controller, Controller(Random(0))
     follower.committed = h.image
     session = OpenStateSessionRequest(1_000, session_id=7)
     results = [
-        controller.open_state_session(h.now, 0, session),
-        controller.change_state(h.now, ChangeStateRequest((), (put("a", session=7),), ())),
+        controller.decide_in_extension(h.now, 0, session),
+        controller.decide_in_extension(
+            h.now, 0, ChangeStateRequest((), (put("a", session=7),), ())
+        ),
         controller.tick(h.now + 60),
-        controller.change_state(h.now + 60, ChangeStateRequest((), (put("b"), get("b")), ())),
+        controller.decide_in_extension(
+            h.now + 60, 0, ChangeStateRequest((), (put("b"), get("b")), ())
+        ),
     ]
     assert len(results[2].records) > 1  # the broker's session has expired as well
     for index, result in enumerate(results, h.index + 1):
         records = (EntryTimeRecord(0), *result.records)
         before = controller.committed
         controller.replay(records, index)
-        follower.replay(decode_records(encode_records(records)), index)
+        follower.replay(
+            decode_records(encode_records(records), LOCKS_EXTENSION.metadata.record_types), index
+        )
         assert controller.committed == follower.committed == before.apply(records, index)
-        assert controller.committed.is_same_but_state(before) == (result is not results[2])
-    assert [*h.image.state.entries.keys()] == ["b"]
-    assert h.image.state is controller.proposed.image.state
+        assert controller.committed.differs_only_in_extension(before) == (result is not results[2])
+    assert [*state_of(h.image).entries.keys()] == ["b"]
+    assert state_of(h.image) == state_of(controller.proposed.image)
 
 
 def test_a_change_that_was_never_proposed_does_not_get_into_the_committed_state() -> None:
     h = started()
-    h.controller.change_state(h.now, ChangeStateRequest((), (put("lost"),), ()))
+    h.controller.decide_in_extension(h.now, 0, ChangeStateRequest((), (put("lost"),), ()))
     for index, key in enumerate("ab", h.index + 1):
-        result = h.controller.change_state(h.now, ChangeStateRequest((), (put(key),), ()))
+        result = h.controller.decide_in_extension(h.now, 0, ChangeStateRequest((), (put(key),), ()))
         h.controller.replay((EntryTimeRecord(0), *result.records), index)
-    assert [*h.image.state.entries.keys()] == ["a", "b"]
-
-
-def test_work_is_reused_again_after_the_proposed_state_was_made_anew() -> None:
-    """As after a handler has failed, while an earlier change waits for its commit."""
-    h = started()
-    controller = h.controller
-    results = [controller.change_state(h.now, ChangeStateRequest((), (put("a"),), ()))]
-    controller._proposed = ProposedState(controller.proposed.image, {})
-    results.append(controller.change_state(h.now, ChangeStateRequest((), (put("b"),), ())))
-    for index, result in enumerate(results, h.index + 1):
-        controller.replay((EntryTimeRecord(0), *result.records), index)
-    assert [*h.image.state.entries.keys()] == ["a", "b"]
-    assert h.image.state is controller.proposed.image.state
+    assert [*state_of(h.image).entries.keys()] == ["a", "b"]
 
 
 def test_as_many_changes_pass_as_are_said_to_be_allowed() -> None:
     h = started(changes_saved=5)
-    for _ in range(h.controller.state.changes_allowed(h.now)):
+    for _ in range(h.controller.extension.changes_allowed(h.now)):
         assert not change(h, put("a")).error
-    assert h.controller.state.changes_allowed(h.now) == 0
+    assert h.controller.extension.changes_allowed(h.now) == 0
     assert change(h, put("a")).error == ErrorCode.THROTTLING_QUOTA_EXCEEDED
 
 
@@ -488,5 +474,5 @@ def test_a_put_can_leave_the_replaced_entry_out_of_its_response() -> None:
     h = started()
     change(h, put("a"))
     assert found(change(h, replace(put("a", b"new"), created_before=1))) == [[]]
-    entry = h.image.state.entries.get("a")
+    entry = state_of(h.image).entries.get("a")
     assert (entry.value, entry.version) == (b"new", 2)

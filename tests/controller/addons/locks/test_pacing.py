@@ -12,6 +12,7 @@ from dev.support.broker_session import NEVER, HandClock
 from pegel_controller.addons.locks import pacing as state_pacing
 from pegel_controller.addons.locks.messages import ConfirmStateRequest, RenewStateSessionsRequest
 from pegel_controller.addons.locks.pacing import ELECTION_PAUSE, WAIT_MAX, StatePacing
+from pegel_controller.addons.locks.shared_state import state_of
 from pegel_controller.node import broker_probes
 from tests.controller.addons.locks.test_requests import PUT, offered
 from tests.controller.node.test_node import Cluster, run, until
@@ -93,19 +94,19 @@ def test_no_change_goes_on_in_a_pause_unless_pauses_do_not_end(is_crowded: bool)
 def test_only_changes_wait_when_a_broker_may_be_dead(tmp_path: Path, sign: str) -> None:
     async def test(cluster: Cluster) -> None:
         node, broker = await offered(cluster)
-        node._pacing._paused_until = float("-inf")
+        node._request_extension._pacing._paused_until = float("-inf")
         for task in broker.tasks:
             task.cancel()
         if sign == "its connection closes":
             await broker.channel.close()
-        await until(lambda: node._pacing._paused_until > 0, "it has noticed")
+        await until(lambda: node._request_extension._pacing._paused_until > 0, "it has noticed")
         assert node.image.brokers[7].fenced == (sign == "its session expires")
         changing = asyncio.create_task(node.requests.dispatch(PUT))
         await asyncio.sleep(0)
         for request in (ConfirmStateRequest(), RenewStateSessionsRequest(())):
             assert not (await node.requests.dispatch(request)).error
-        assert not node.controller.proposed.image.state.entries
-        node._pacing._paused_until = float("-inf")
+        assert not state_of(node.controller.proposed.image).entries
+        node._request_extension._pacing._paused_until = float("-inf")
         assert not (await changing).error
 
     with patch.multiple(state_pacing, ELECTION_PAUSE=NEVER, WAIT_MAX=NEVER):

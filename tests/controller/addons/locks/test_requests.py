@@ -18,14 +18,16 @@ from pegel_controller.addons.locks.messages import (
     ConfirmStateResponse,
     OpenStateSessionRequest,
 )
+from pegel_controller.addons.locks.records import RECORD_TYPES, StateRecord
+from pegel_controller.addons.locks.shared_state import state_of
 from pegel_controller.addons.locks.transaction import StateOperation
 from pegel_controller.control.options import ControllerResult
+from pegel_controller.metadata.extension import SHARED_STATE
 from pegel_controller.metadata.features import level_of
-from pegel_controller.metadata.image import RESOURCE_TOPIC, SHARED_STATE
+from pegel_controller.metadata.image import RESOURCE_TOPIC
 from pegel_controller.metadata.records import (
     ConfigRecord,
     ControllerRegisteredRecord,
-    StateRecord,
     decode_records,
 )
 from pegel_controller.node.node import ControllerNode
@@ -74,8 +76,8 @@ def test_a_change_is_made_once_whichever_controller_is_asked_again(tmp_path: Pat
         await until(lambda: not old.active, "it has handed over")
         new = await cluster.active()
         assert [await new.requests.dispatch(change) for change in changes] == answers
-        assert new.image.state.entries.get(KEY).version == 1
-        assert len(new.image.state.sessions) == 1
+        assert state_of(new.image).entries.get(KEY).version == 1
+        assert len(state_of(new.image).sessions) == 1
 
     run(tmp_path, test)
 
@@ -94,7 +96,7 @@ def test_a_change_that_had_nothing_to_do_does_nothing_later_either(tmp_path: Pat
         await until(lambda: not old.active, "it has handed over")
         new = await cluster.active()
         assert await new.requests.dispatch(delete.under(b"delete")) == answer
-        assert new.image.state.entries.get(KEY).create_revision == put.revision
+        assert state_of(new.image).entries.get(KEY).create_revision == put.revision
 
     run(tmp_path, test)
 
@@ -104,14 +106,14 @@ def test_a_refused_change_is_made_later_only_if_the_client_was_told_to_wait(
 ) -> None:
     async def test(cluster: Cluster) -> None:
         node, _ = await offered(cluster)
-        state, limits = node.controller.state, node.controller.state.limits
+        state, limits = node.controller.extension, node.controller.extension.limits
         for more, expected, again in (
             ({"keys_max": 0}, ErrorCode.POLICY_VIOLATION, ErrorCode.POLICY_VIOLATION),
             ({"changes_saved": -1}, ErrorCode.THROTTLING_QUOTA_EXCEEDED, ErrorCode.NONE),
         ):
             for now, error in (replace(limits, **more), expected), (limits, again):
                 state.limits = now
-                state.take_over(asyncio.get_running_loop().time(), node.image.state)
+                state.take_over(asyncio.get_running_loop().time(), node.image)
                 answer = await node.requests.dispatch(PUT.under(expected.name.encode()))
                 assert answer.error == error
 
@@ -173,15 +175,15 @@ def test_brokers_have_their_time_after_a_standstill_whichever_sessions_of_progra
         node, _ = await offered(cluster)
         opened = await node.requests.dispatch(OpenStateSessionRequest(1_000))
         now = node.world.clock.monotonic()
-        state, broker = node.controller.state, node.controller.brokers.sessions[7]
-        state.take_over(now - 6.0, node.image.state)
+        state, broker = node.controller.extension, node.controller.brokers.sessions[7]
+        state.take_over(now - 6.0, node.image)
         broker.deadline = now - 0.01
         node.raft._awake_since = now
         node._leadership.on_timer()
         assert not node.controller.proposed.image.brokers[7].fenced
         broker.deadline = now + 60.0
         node._leadership.on_timer()
-        assert node.controller.proposed.image.state.sessions.get(opened.session_id) is None
+        assert state_of(node.controller.proposed.image).sessions.get(opened.session_id) is None
 
     run(tmp_path, test)
 
@@ -213,5 +215,5 @@ def _finds_state(node: ControllerNode) -> bool:
         isinstance(record, StateRecord)
         for entry in entries
         if entry.data and entry.kind == 0
-        for record in decode_records(entry.data)
+        for record in decode_records(entry.data, RECORD_TYPES)
     )

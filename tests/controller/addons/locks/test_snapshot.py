@@ -7,6 +7,7 @@ from random import Random
 import msgpack
 import pytest
 
+from pegel_controller.addons.locks.extension import LOCKS_EXTENSION
 from pegel_controller.addons.locks.shared_state import SharedState, StateSession
 from pegel_controller.metadata import MetadataImage
 from pegel_controller.metadata.answers import Answer
@@ -25,19 +26,19 @@ def filled(seed: int, changes: int) -> tuple[MetadataImage, History]:
         value = random.randbytes(random.choice((0, 100, VALUE_MAX)))
         state = state.change(revision, [(f"key/{random.randrange(1_000)}", value, 0)])
     answers = [Answer(random.randbytes(32), index, b"body") for index in range(changes)]
-    return MetadataImage().with_state(state, changes), History(state_answers=answers)
+    return MetadataImage(index=changes, extension=state), History(extension_answers=answers)
 
 
 @pytest.mark.parametrize("changes", [0, 1, 30, 3_000])
 def test_the_pieces_are_the_snapshot_of_the_moment_of_the_call(changes: int) -> None:
     image, history = filled(changes, changes)
-    pieces, answers = snapshot_pieces(image, history), history.state_answers.all()
-    history.state_answers.add(Answer(b"later", changes + 1, b""))
+    pieces, answers = snapshot_pieces(image, history), history.extension_answers.all()
+    history.extension_answers.add(Answer(b"later", changes + 1, b""))
     data = b"".join(pieces)
     assert data == msgpack.packb(msgpack.unpackb(data))
-    decoded, decoded_history = decode_snapshot_and_history(data)
+    decoded, decoded_history = decode_snapshot_and_history(data, LOCKS_EXTENSION.metadata)
     assert decoded == image
-    assert decoded_history.state_answers.all() == answers
+    assert decoded_history.extension_answers.all() == answers
 
 
 def test_a_large_snapshot_has_many_small_pieces_and_a_small_one_has_one() -> None:

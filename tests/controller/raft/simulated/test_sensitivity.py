@@ -44,11 +44,11 @@ LOSES_DISKS = {
 # The first seed to try, if none of the lowest ones detects the mutant: shortly before one that
 # does.
 FIRST = {
-    "a change from or to two voters needs one quorum": 3120,
+    "a change from or to two voters needs one quorum": 1115,
     "a hand-over given up while its target may still obey": 240,
     "acknowledges what it has only in memory": 980,
     "commits beyond the entries that matched": 115,
-    "a membership change before an entry of the own term": 85,
+    "a membership change before an entry of the own term": 80,
     "membership changes side by side": 40,
     "acknowledges a match beyond what was compared": 40,
     "reads confirmed by a round begun before them": 20,

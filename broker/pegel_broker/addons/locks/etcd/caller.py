@@ -16,6 +16,7 @@ from pegel.protocol.messages.state_transaction import (
 )
 from pegel.protocol.messages.watch_state import WatchStateRequest, WatchStateResponse
 from pegel.protocol.schema import Message
+from pegel_broker.addons.locks.access import StateAccess
 from pegel_broker.addons.locks.etcd.errors import Code, EtcdError
 from pegel_broker.handlers.authorization.gate import answer as answer_within
 from pegel_broker.handlers.context import Broker, Request
@@ -56,7 +57,7 @@ class Caller:
         return {
             "cluster_id": str(crc32(image.cluster_id.encode())),
             "member_id": str(self.broker.node_id),
-            "revision": str(revision or self.broker.state.revision),
+            "revision": str(revision or self.broker.service(StateAccess).revision),
         }
 
     def later(self, work: Coroutine[None, None, None]) -> None:

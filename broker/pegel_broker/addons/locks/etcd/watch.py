@@ -5,12 +5,14 @@ from __future__ import annotations
 from collections.abc import AsyncGenerator
 
 from pegel.protocol.messages.watch_state import StateEventData, StateRange, WatchStateRequest
+from pegel_broker.addons.locks.access import StateAccess
 from pegel_broker.addons.locks.etcd.caller import Caller
 from pegel_broker.addons.locks.etcd.errors import Code, EtcdError
 from pegel_broker.addons.locks.etcd.fields import Fields, Json
 from pegel_broker.addons.locks.etcd.keys import range_of
 from pegel_broker.addons.locks.etcd.kv import encoded, entry_json
 from pegel_broker.addons.locks.etcd.streams import JsonStream
+from pegel_controller.addons.locks.shared_state import state_of
 
 # Of one request to the broker; it also bounds how often a client that asks for progress hears.
 WAIT_MS = 30_000
@@ -40,7 +42,7 @@ class Watch:
         """Raises EtcdError if the client may not watch this."""
         now = 0
         if not self._from_revision:
-            now = await self._caller.broker.state.revision_now()
+            now = await self._caller.broker.service(StateAccess).revision_now()
             self._from_revision = now + 1
         await self._caller.changed(self._request(0))
         return JsonStream({**self._head(now), "created": True}, self._results())
@@ -60,7 +62,7 @@ class Watch:
             except EtcdError as error:
                 if error.code != Code.OUT_OF_RANGE:
                     raise
-                oldest = self._caller.broker.image.state.history_from
+                oldest = state_of(self._caller.broker.image).history_from
                 yield {**self._head(), "canceled": True, "compact_revision": str(oldest)}
                 return
             self._from_revision = found.revision + 1

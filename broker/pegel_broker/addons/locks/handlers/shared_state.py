@@ -18,7 +18,7 @@ from pegel.protocol.messages.state_transaction import (
 from pegel.protocol.shared_state import OperationKind, resource_of
 from pegel.security.acl.rules import Operation as Right
 from pegel.security.acl.rules import words
-from pegel_broker.addons.locks.access import StateAccessError
+from pegel_broker.addons.locks.access import StateAccess, StateAccessError
 from pegel_broker.addons.locks.handlers.state_messages import (
     LIMITS,
     locks_of,
@@ -38,6 +38,7 @@ from pegel_controller.addons.locks.checks import (
 from pegel_controller.addons.locks.messages import (
     ChangeStateRequest,
 )
+from pegel_controller.addons.locks.shared_state import state_of
 from pegel_controller.addons.locks.transaction import (
     StateCompare,
     keys_in,
@@ -49,7 +50,11 @@ _NOTICED_WITHIN = 0.05
 
 @handles(ApiKey.STATE_TRANSACTION)
 async def transact(request: Request) -> StateTransactionResponse:
-    message, access, rights = request.message, request.broker.state, StateRights(request)
+    message, access, rights = (
+        request.message,
+        request.broker.service(StateAccess),
+        StateRights(request),
+    )
     assert isinstance(message, StateTransactionRequest)
     try:
         asked = _checked(request, rights)
@@ -102,7 +107,7 @@ async def _within_rights(
     changes = [o for o in (*asked.success, *asked.failure) if o.kind != OperationKind.GET]
     keys = [o.key for o in changes if o.range_end is None]
     if len(keys) < len(changes):
-        entries = (await request.broker.state.current()).state.entries
+        entries = state_of(await request.broker.service(StateAccess).current()).entries
         for one in changes:
             if one.range_end is not None:
                 keys += [key for key, _ in entries.items(*keys_in(one.key, one.range_end))]

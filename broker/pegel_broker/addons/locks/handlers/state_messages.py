@@ -51,15 +51,15 @@ def request_id_of(request: Request, given: bytes, kind: int = 0) -> bytes:
 def operations_of(operations: Iterable[Operation]) -> tuple[StateOperation, ...]:
     return tuple(
         StateOperation(
-            o.kind,
-            o.key,
-            o.range_end,
-            o.value,
-            o.session_id,
-            o.limit,
-            o.keys_only,
-            o.order,
-            o.created_before,
+            kind=o.kind,
+            key=o.key,
+            range_end=o.range_end,
+            value=o.value,
+            session_id=o.session_id,
+            limit=o.limit,
+            keys_only=o.keys_only,
+            order=o.order,
+            created_before=o.created_before,
         )
         for o in operations
     )

@@ -40,11 +40,12 @@ from pegel_controller.addons.locks.messages import (
 from pegel_controller.addons.locks.shared_state import (
     SharedState,
     StateEntry,
+    state_of,
 )
 from pegel_controller.addons.locks.transaction import (
     ENTRIES_MAX,
-    Outcome,
     TooManyEntriesError,
+    TransactionResult,
     evaluate,
     keys_in,
 )
@@ -61,8 +62,8 @@ async def read_current(
     Raises:
         StateAccessError, StateError: it has no result.
     """
-    access = request.broker.state
-    state = (await access.current(everywhere)).state
+    access = request.broker.service(StateAccess)
+    state = state_of(await access.current(everywhere))
     if is_large(state, asked):
         found = _evaluated(state, rights, asked, await large_turn(access))
         return await _in_slices(found, state, request.version)
@@ -105,7 +106,9 @@ def read(
     )
 
 
-async def _in_slices(found: Outcome, state: SharedState, version: int) -> StateTransactionResponse:
+async def _in_slices(
+    found: TransactionResult, state: SharedState, version: int
+) -> StateTransactionResponse:
     """The response to a large read; other work gets a turn after each slice."""
     is_flexible = version >= StateTransactionResponse.flexible_from
     encode, results = struct_codec(StateEntryData, version, is_flexible).encode, []
@@ -122,7 +125,7 @@ async def _in_slices(found: Outcome, state: SharedState, version: int) -> StateT
 
 def _evaluated(
     state: SharedState, rights: StateRights, asked: ChangeStateRequest, turns: Slices | Spaced
-) -> Outcome:
+) -> TransactionResult:
     """Charges the whole read to ``turns``. Raises StateError if it is too much."""
     try:
         found = evaluate(state, asked.compares, asked.success, asked.failure, is_seen=rights.sees)

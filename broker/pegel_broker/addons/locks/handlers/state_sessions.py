@@ -11,7 +11,7 @@ from pegel.protocol.messages.state_session import (
 )
 from pegel.protocol.shared_state import SessionRequestKind
 from pegel.security.acl.rules import Operation as Right
-from pegel_broker.addons.locks.access import StateAccessError
+from pegel_broker.addons.locks.access import StateAccess, StateAccessError
 from pegel_broker.addons.locks.handlers.state_messages import (
     request_id_of,
 )
@@ -34,11 +34,16 @@ from pegel_controller.addons.locks.messages import (
     OpenStateSessionRequest,
     OpenStateSessionResponse,
 )
+from pegel_controller.addons.locks.shared_state import state_of
 
 
 @handles(ApiKey.STATE_SESSION)
 async def session(request: Request) -> StateSessionResponse:
-    message, rights, state = request.message, StateRights(request), request.broker.state
+    message, rights, state = (
+        request.message,
+        StateRights(request),
+        request.broker.service(StateAccess),
+    )
     assert isinstance(message, StateSessionRequest)
     try:
         check_offered(request.broker.image)
@@ -94,9 +99,9 @@ async def _sessions(
     request: Request, rights: StateRights, session_id: int
 ) -> list[StateSessionData]:
     """All sessions (or only this one, unless it is 0) that the client may see: at least its own."""
-    access = request.broker.state
+    access = request.broker.service(StateAccess)
     remaining = await access.remaining()
-    state = (await access.current()).state
+    state = state_of(await access.current())
     if len(state.sessions) > SLICE and not session_id:
         (await large_turn(access)).charge(cost_of(len(state.sessions) + len(state.owned)))
     all_of_them = rights.sees_all_sessions()

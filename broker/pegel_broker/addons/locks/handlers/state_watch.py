@@ -15,6 +15,7 @@ from pegel.protocol.messages.watch_state import (
 )
 from pegel.protocol.shared_state import OperationKind
 from pegel.security.acl.rules import Operation as Right
+from pegel_broker.addons.locks.access import StateAccess
 from pegel_broker.addons.locks.handlers.state_messages import (
     LIMITS,
     entry_data,
@@ -29,7 +30,12 @@ from pegel_broker.handlers.context import Broker, Request
 from pegel_broker.handlers.registry import handles
 from pegel_controller.addons.locks.checks import StateError, check_offered, check_transaction
 from pegel_controller.addons.locks.messages import ChangeStateRequest
-from pegel_controller.addons.locks.shared_state import SharedState, StateEvent, size_of_events
+from pegel_controller.addons.locks.shared_state import (
+    SharedState,
+    StateEvent,
+    size_of_events,
+    state_of,
+)
 
 RANGES_MAX = 1_000
 WAIT_MS_MAX = 30_000
@@ -77,13 +83,14 @@ async def _next_changes(
     deadline: float,
 ) -> WatchStateResponse:
     """Raises StateError."""
-    access, turns = broker.state, broker.state.small_reads
+    access = broker.service(StateAccess)
+    turns = access.small_reads
     ranges = Ranges([(one.key, one.range_end) for one in message.ranges])
     from_revision = message.from_revision or await access.revision_now() + 1
     while True:
         await turns.turn()
         check_offered(broker.image)
-        state = broker.image.state
+        state = state_of(broker.image)
         if not state.covers(from_revision):
             return WatchStateResponse(
                 error_code=ErrorCode.OFFSET_OUT_OF_RANGE,

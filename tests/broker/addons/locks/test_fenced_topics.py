@@ -13,7 +13,7 @@ from pegel.protocol.messages.state_session import StateSessionRequest, StateSess
 from pegel.protocol.record_batch.compression import Codec
 from pegel.protocol.record_batch.encode import encode_batch
 from pegel.protocol.shared_state import LOCKS, SessionRequestKind, queue_key
-from tests.broker.handlers.test_shared_state import opened, put, transact
+from tests.broker.addons.locks.test_shared_state import opened, put, transact
 
 LOCK = "nightly"
 

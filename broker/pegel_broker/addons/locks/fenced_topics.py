@@ -11,8 +11,11 @@ from collections.abc import Sequence
 from pegel.protocol.record_batch.compression import CorruptBatchError
 from pegel.protocol.record_batch.decode import decode_batch
 from pegel.protocol.shared_state import FENCED
-from pegel_broker.log.errors import FencedRecordsError, LogError
+from pegel_broker.addons.locks.lock_owners import LockOwners
+from pegel_broker.log.config import LogConfig
+from pegel_broker.log.errors import LogError, RejectedRecordsError
 from pegel_broker.log.results import Buffer
+from pegel_broker.replication.partition.metadata_cache import MetadataCache
 
 FENCING_TOKEN = "fencing-token"
 
@@ -20,17 +23,45 @@ FENCING_TOKEN = "fencing-token"
 Tokens = Sequence[bytes | None]
 
 
-def read_tokens(records: Buffer) -> Tokens:
-    """The tokens in a batch; of several in one record, the last one counts.
+class FencedRecordsError(RejectedRecordsError):
+    """Records without the token of a lock's current owner, in a topic that demands it.
 
-    Raises:
-        LogError: the records cannot be decoded.
+    Without ``records``, the message is about all records in the batch. That is the usual case, and
+    a producer that goes on for a while gets short responses.
     """
-    try:
-        headers = decode_batch(records, check=False).headers
-    except CorruptBatchError as error:
-        raise LogError(error.code, error.message) from error
-    return [dict(each).get(FENCING_TOKEN) for each in headers]
+
+    def __init__(self, reason: str, records: list[tuple[int, str]]) -> None:
+        super().__init__(records or [(0, reason)])
+        self.records = records
+        if not records:
+            self.message = reason
+
+
+class FencedTopics:
+    """The ``AppendCheck`` of topics with ``fencing.lock``. ``rejected`` counts batches."""
+
+    def __init__(self, metadata: MetadataCache) -> None:
+        self.rejected = 0
+        self._owners = LockOwners(metadata)
+
+    def covers(self, config: LogConfig) -> bool:
+        return bool(config.fencing_lock)
+
+    def read(self, batch: Buffer) -> Tokens:
+        """The token of each record; of several in one record, the last one counts."""
+        try:
+            headers = decode_batch(batch, check=False).headers
+        except CorruptBatchError as error:
+            raise LogError(error.code, error.message) from error
+        return [dict(each).get(FENCING_TOKEN) for each in headers]
+
+    def decide(self, found: Tokens, config: LogConfig) -> None:
+        lock = config.fencing_lock
+        try:
+            check_tokens(found, lock, self._owners.token(lock))
+        except FencedRecordsError:
+            self.rejected += 1
+            raise
 
 
 def check_tokens(tokens: Tokens, lock: str, current: int | None) -> None:

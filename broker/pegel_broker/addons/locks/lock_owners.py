@@ -5,7 +5,7 @@ from __future__ import annotations
 from pegel.protocol.shared_state import LOCKS
 from pegel_broker.replication.partition.metadata_cache import MetadataCache
 from pegel_controller.addons.locks.owners import owner
-from pegel_controller.addons.locks.shared_state import StateEntry
+from pegel_controller.addons.locks.shared_state import StateEntry, state_of
 
 
 class LockOwners:
@@ -17,7 +17,7 @@ class LockOwners:
 
     def token(self, lock: str) -> int | None:
         """The owner's token in this broker's metadata; None if nobody has the lock."""
-        state, known = self._metadata.image.state, self._known.get(lock)
+        state, known = state_of(self._metadata.image), self._known.get(lock)
         if known is not None:
             entry = state.entries.get(known.key)
             # Whoever came later has a larger revision: the owner remains it while its entry exists.

@@ -1,0 +1,30 @@
+"""How an add-on can refuse a client's batch before a leader appends it."""
+
+from __future__ import annotations
+
+from typing import Protocol, TypeVar
+
+from pegel_broker.log.config import LogConfig
+from pegel_broker.log.results import Buffer
+
+Found = TypeVar("Found")
+
+
+class AppendCheck(Protocol[Found]):
+    """A rule about the records of some topics, in two steps.
+
+    Reading a large batch takes time, and is done on another thread. The decision is made on the
+    event loop, so that nothing can change between it and the append.
+    """
+
+    def covers(self, config: LogConfig) -> bool:
+        """Whether the rule applies to a topic with this configuration."""
+        ...
+
+    def read(self, batch: Buffer) -> Found:
+        """What ``decide`` needs to know about the batch. Uses no other state. Raises LogError."""
+        ...
+
+    def decide(self, found: Found, config: LogConfig) -> None:
+        """Raises LogError to refuse the batch. Not called for a retry of one that is in the log."""
+        ...

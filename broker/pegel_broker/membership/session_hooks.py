@@ -1,0 +1,59 @@
+"""What a ``BrokerSession`` tells its broker, and what it asks of it for each heartbeat."""
+
+from __future__ import annotations
+
+from collections.abc import Awaitable, Callable
+from dataclasses import dataclass
+
+from pegel_controller.metadata import MetadataDelta, MetadataImage
+from pegel_controller.rpc.messages import HandOver
+from pegel_controller.rpc.recovery_messages import LogEnd, Wanted
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class SessionListener:
+    """What the broker does when the controller says so.
+
+    Attributes:
+        on_metadata: called for every change, in order.
+        on_lease: until this time (monotonic seconds), the broker may act as a leader.
+        on_lost: revokes the lease. The broker was fenced, is about to ask for that, or is no longer
+            registered.
+        on_hand_over: stops writes to these partitions, which will get another leader. Returns all
+            that are waiting for one.
+        acknowledge: waits briefly until earlier writes to these partitions are acknowledged.
+        on_silence: called again and again while no controller responds.
+        on_failed: called with the reason if the session cannot continue.
+    """
+
+    on_metadata: Callable[[MetadataDelta, MetadataImage], None]
+    on_lease: Callable[[float], None] = lambda _until: None
+    on_lost: Callable[[], None] = lambda: None
+    on_hand_over: Callable[[tuple[HandOver, ...]], tuple[HandOver, ...]] = lambda _partitions: ()
+    acknowledge: Callable[[tuple[HandOver, ...]], Awaitable[None]] | None = None
+    on_silence: Callable[[], None] = lambda: None
+    on_failed: Callable[[str], None] = lambda _reason: None
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class BrokerStatus:
+    """What the controller has to know about the broker. The defaults describe a healthy one.
+
+    Attributes:
+        disk_stalled: for how many seconds its disk has not responded.
+        disk_full: whether its disk has no room for records.
+        has_unreported_failures: whether logs have failed that the controller does not know of. It
+            must not elect this broker until it does.
+        has_pending_replicas: whether some replicas have yet to apply the newest metadata.
+        is_loading: whether its standby coordinators are still replaying their logs.
+        unreachable: the nodes that do not respond to this one.
+        log_ends: the log ends of these leaderless partitions, as far as they no longer change.
+    """
+
+    disk_stalled: Callable[[], float] = lambda: 0.0
+    disk_full: Callable[[], bool] = lambda: False
+    has_unreported_failures: Callable[[], bool] = lambda: False
+    has_pending_replicas: Callable[[], bool] = lambda: False
+    is_loading: Callable[[], bool] = lambda: False
+    unreachable: Callable[[], tuple[int, ...]] = lambda: ()
+    log_ends: Callable[[tuple[Wanted, ...]], tuple[LogEnd, ...]] = lambda _wanted: ()

@@ -1,0 +1,46 @@
+"""How an add-on takes part in the decisions of the pure controller."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from random import Random
+from typing import Protocol
+
+from pegel_controller.control.brokers import BrokerControl
+from pegel_controller.control.proposed_state import ProposedState
+from pegel_controller.metadata.image import MetadataImage
+from pegel_controller.metadata.records import Record
+from pegel_controller.metadata.wire import Wire
+
+
+class ControlExtension(Protocol):
+    """Decides about an add-on's requests and deadlines. It is pure, like ``Controller``.
+
+    ``now`` is in monotonic seconds, ``now_ms`` is the wall clock, and ``index`` is that of the
+    newest committed entry. Records that a method returns are already applied to ``proposed``.
+    """
+
+    def take_over(self, now: float, image: MetadataImage) -> None:
+        """This controller has become the active one."""
+        ...
+
+    def decide(
+        self, now: float, now_ms: int, proposed: ProposedState, index: int, request: Wire
+    ) -> tuple[list[Record], Wire]:
+        """The records that the request leads to, and its response."""
+        ...
+
+    def next_deadline(self) -> float | None:
+        """When ``expire`` has something to do."""
+        ...
+
+    def expire(self, now: float, proposed: ProposedState, index: int) -> list[Record]:
+        """The records for deadlines that have passed."""
+        ...
+
+    def on_failure(self, image: MetadataImage) -> None:
+        """A decision has raised an exception, and the proposed state is ``image`` again."""
+        ...
+
+
+NewControlExtension = Callable[[Random, BrokerControl], ControlExtension]
