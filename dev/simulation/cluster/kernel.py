@@ -381,8 +381,12 @@ def bury(loops: Iterable[SimLoop]) -> None:
     for loop in loops:
         loop.kill()
         _run_as(loop)
-        for task in loop.tasks():
-            _close(task)
+        closed: set[asyncio.Task[Any]] = set()
+        # A task that is closed may start others, as when it leaves ``async with client``.
+        while tasks := [task for task in loop.tasks() if task not in closed]:
+            closed.update(tasks)
+            for task in tasks:
+                _close(task)
     _run_as(None)
 
 
