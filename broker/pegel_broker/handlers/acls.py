@@ -60,13 +60,13 @@ async def describe_acls(request: Request) -> DescribeAclsResponse:
             error_code=_DISABLED, error_message="No Authorizer is configured on the broker"
         )
     wanted = Filter(
-        message.resource_type_filter,
-        message.pattern_type_filter,
-        message.resource_name_filter,
-        message.principal_filter,
-        message.host_filter,
-        message.operation,
-        message.permission_type,
+        resource=message.resource_type_filter,
+        pattern=message.pattern_type_filter,
+        name=message.resource_name_filter,
+        principal=message.principal_filter,
+        host=message.host_filter,
+        operation=message.operation,
+        permission=message.permission_type,
     )
     if problem := problem_of_filter(wanted):
         return DescribeAclsResponse(error_code=ErrorCode.INVALID_REQUEST, error_message=problem)

@@ -168,14 +168,14 @@ def _items(message: FetchRequest) -> list[FetchItem]:
     """Topics have a name before version 13 and an id from then on; the other field is empty."""
     return [
         FetchItem(
-            topic.topic,
-            topic.topic_id,
-            p.partition,
-            p.fetch_offset,
-            p.partition_max_bytes,
-            p.current_leader_epoch,
-            p.last_fetched_epoch,
-            p.log_start_offset,
+            topic=topic.topic,
+            topic_id=topic.topic_id,
+            partition=p.partition,
+            fetch_offset=p.fetch_offset,
+            max_bytes=p.partition_max_bytes,
+            current_leader_epoch=p.current_leader_epoch,
+            last_fetched_epoch=p.last_fetched_epoch,
+            log_start_offset=p.log_start_offset,
         )
         for topic in message.topics
         for p in topic.partitions

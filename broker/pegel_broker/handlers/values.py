@@ -13,14 +13,14 @@ T = TypeVar("T")
 OPERATIONS_NOT_ASKED = -(2**31)
 
 
-def _bits(*operations: int) -> int:
+def _bits(operations: Iterable[int]) -> int:
     return sum(1 << operation for operation in operations)
 
 
 # Kafka's AclOperation numbers; without an authorizer, everything is allowed.
-ALL_TOPIC_OPERATIONS = _bits(3, 4, 5, 6, 7, 8, 10, 11)
-ALL_GROUP_OPERATIONS = _bits(3, 6, 8, 10, 11)
-ALL_CLUSTER_OPERATIONS = _bits(5, 7, 8, 9, 10, 11, 12)
+ALL_TOPIC_OPERATIONS = _bits([3, 4, 5, 6, 7, 8, 10, 11])
+ALL_GROUP_OPERATIONS = _bits([3, 6, 8, 10, 11])
+ALL_CLUSTER_OPERATIONS = _bits([5, 7, 8, 9, 10, 11, 12])
 
 
 def reported_controller(broker: Broker) -> int:

@@ -290,13 +290,13 @@ def load(directory: Path) -> Layout | None:
             for i, (a, b, c) in saved["ports"].items()
         }
         return Layout(
-            saved["cluster_id"],
-            nodes,
-            int(saved.get("replicas", 0)),
-            saved.get("rights", False) is True,
-            int(saved.get("page", 0)),
-            [int(i) for i in saved.get("removed", [])],
-            [int(i) for i in saved.get("joining", [])],
+            cluster_id=saved["cluster_id"],
+            nodes=nodes,
+            replicas=int(saved.get("replicas", 0)),
+            rights=saved.get("rights", False) is True,
+            page=int(saved.get("page", 0)),
+            removed=[int(i) for i in saved.get("removed", [])],
+            joining=[int(i) for i in saved.get("joining", [])],
         )
     except (ValueError, KeyError, TypeError, AttributeError):
         raise click.ClickException(f"{file} is damaged; the data itself is untouched") from None

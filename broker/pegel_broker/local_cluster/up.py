@@ -156,7 +156,15 @@ def up(
             require_login(directory)
         if tls:
             make_authority(directory)
-        layout = plan(directory, brokers, arbiters, observers, base_port, ports, page_port)
+        layout = plan(
+            directory=directory,
+            brokers=brokers,
+            arbiters=arbiters,
+            observers=observers,
+            base_port=base_port,
+            ports=ports,
+            page_port=page_port,
+        )
         if rights is not None and rights != layout.rights:
             layout.rights = rights
             layout.save(directory)

@@ -260,14 +260,14 @@ class ClientConnection(FrameProtocol):
         if session is None and header.api_key == ApiKey.SASL_HANDSHAKE:
             session = self._meet_broker(message)
         request = Request(
-            self._broker,
-            message,
-            header.api_version,
-            header.client_id,
-            self.peer,
-            session,
-            self.principal if session is None else session.principal,
-            self.listener,
+            broker=self._broker,
+            message=message,
+            version=header.api_version,
+            client_id=header.client_id,
+            peer=self.peer,
+            session=session,
+            principal=self.principal if session is None else session.principal,
+            listener=self.listener,
         )
         accounting = self._accounting
         stats, allowed_wait = accounting.of(header.api_key, message)

@@ -110,16 +110,16 @@ class ClientListener:
         self.counters = ListenerCounters()
         self.receiving = ReceivingMemory(options.max_receiving_bytes)
         self.shared = ListenerState(
-            broker,
-            self.accounting,
-            self.counters,
-            self.receiving,
-            sasl_server,
-            world.clock.monotonic,
-            Metering(broker.quotas, self.accounting, world.clock.monotonic),
-            name,
-            called,
-            self._sasl_server_of_brokers(),
+            broker=broker,
+            accounting=self.accounting,
+            counters=self.counters,
+            receiving=self.receiving,
+            sasl_server=sasl_server,
+            now=world.clock.monotonic,
+            metering=Metering(broker.quotas, self.accounting, world.clock.monotonic),
+            listener=name,
+            called=called,
+            brokers=self._sasl_server_of_brokers(),
         )
         self._connections: dict[ClientConnection, None] = {}
         self._from: Counter[str] = Counter()  # connections per client address

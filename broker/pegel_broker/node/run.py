@@ -238,15 +238,15 @@ def run_node(
         with asyncio.Runner(loop_factory=uvloop.new_event_loop) as runner:
             return runner.run(
                 _serve(
-                    config,
-                    on_ready,
-                    lifeline,
-                    prepare,
-                    is_breakable,
-                    is_severable,
-                    is_clock_breakable,
-                    service,
-                    on_progress,
+                    config=config,
+                    on_ready=on_ready,
+                    lifeline=lifeline,
+                    prepare=prepare,
+                    is_breakable=is_breakable,
+                    is_severable=is_severable,
+                    is_clock_breakable=is_clock_breakable,
+                    service=service,
+                    on_progress=on_progress,
                 )
             )
     except NodeError as error:

@@ -101,13 +101,15 @@ class ReplicaManager:
             pending_replicas = PendingReplicas()
         self.pending_replicas = pending_replicas
         isr = self._isr = AlterPartitionManager(
-            clock,
-            metadata,
-            partitions,
-            alter_partition,
-            options.lag_time_max,
-            FollowerLinks(min(options.silence_max, options.lag_time_max), options.lag_time_max),
-            lambda: self.follower_fetches.heard_at(),  # noqa: PLW0108 (it is made below)
+            clock=clock,
+            metadata=metadata,
+            partitions=partitions,
+            alter=alter_partition,
+            lag_time_max=options.lag_time_max,
+            links=FollowerLinks(
+                min(options.silence_max, options.lag_time_max), options.lag_time_max
+            ),
+            heard_at=lambda: self.follower_fetches.heard_at(),  # noqa: PLW0108 (it is made below)
         )
         # As a leader.
         retried_batches = self.retried_batches = RetriedBatches()
@@ -136,27 +138,27 @@ class ReplicaManager:
         self.follower_fetches = FollowerFetches(self._source, purgatory, self.stats)
         # As a follower, and for metadata updates.
         fetchers = self._fetchers = ReplicaFetchers(
-            world,
-            options,
-            metadata,
-            pending_replicas,
-            self.stats,
-            self.clients,
-            lambda: logs.can_replicate,
+            world=world,
+            options=options,
+            metadata=metadata,
+            pending_replicas=pending_replicas,
+            stats=self.stats,
+            clients=self.clients,
+            has_room=lambda: logs.can_replicate,
         )
         for directory in logs.directories:
             directory.on_exhausted = fetchers.on_no_room
         self._configs = TopicConfigs(metadata, partitions, fetchers, self.leader_limit)
         self._metadata_applier = MetadataApplier(
-            logs,
-            metadata,
-            partitions,
-            purgatory,
-            ReplicaRoles(clock, fetchers, isr),
-            pending_replicas,
-            self.stats,
-            clock,
-            on_offline or (lambda: None),
+            logs=logs,
+            metadata=metadata,
+            partitions=partitions,
+            purgatory=purgatory,
+            roles=ReplicaRoles(clock, fetchers, isr),
+            pending_replicas=pending_replicas,
+            stats=self.stats,
+            clock=clock,
+            on_offline=on_offline or (lambda: None),
         )
         self.offline = partitions.offline  # replicas whose log failed, and why
         self.topic_stats = partitions.topic_stats

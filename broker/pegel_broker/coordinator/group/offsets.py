@@ -34,13 +34,13 @@ class CommittedOffset(NamedTuple):
     @classmethod
     def from_value(cls, value: OffsetCommitValue) -> CommittedOffset:
         return cls(
-            value.offset,
-            value.leader_epoch,
-            value.metadata,
-            value.commit_timestamp,
-            value.expire_timestamp,
-            value.topic_id,
-            value.commit_timestamp,
+            offset=value.offset,
+            leader_epoch=value.leader_epoch,
+            metadata=value.metadata,
+            commit_timestamp=value.commit_timestamp,
+            expire_timestamp=value.expire_timestamp,
+            topic_id=value.topic_id,
+            reached_timestamp=value.commit_timestamp,
         )
 
 
@@ -78,7 +78,13 @@ class _TopicOffsets:
         )
         metadata = self._metadata.get(partition, "")
         return CommittedOffset(
-            offset, epoch, metadata, committed, expires, _topic_id(topic_id), reached
+            offset=offset,
+            leader_epoch=epoch,
+            metadata=metadata,
+            commit_timestamp=committed,
+            expire_timestamp=expires,
+            topic_id=_topic_id(topic_id),
+            reached_timestamp=reached,
         )
 
     def get(self, partition: int) -> CommittedOffset | None:

@@ -126,14 +126,14 @@ class GroupShard:
         shared = ShardState(self.groups, self._order, topics, self._timers, counters)
         self._addons = {kind.group_class: kind for kind in (new(shared) for new in addon_kinds)}
         self.consumers = ConsumerGroups(
-            self.groups,
-            self._order,
-            topics,
-            consumer_options,
-            self._timers,
-            random,
-            counters,
-            self._new_classic,
+            groups=self.groups,
+            order=self._order,
+            topics=topics,
+            options=consumer_options,
+            timers=self._timers,
+            random=random,
+            counters=counters,
+            make_classic=self._new_classic,
         )
         self._cleanup = Cleanup(
             self.groups, self._order, self._timers, options, counters, self._forget_if_vacant

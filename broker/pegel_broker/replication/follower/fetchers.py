@@ -74,14 +74,14 @@ class ReplicaFetchers:
         fetcher = self._fetchers.get(key)
         if fetcher is None:
             fetcher = self._fetchers[key] = ReplicaFetcher(
-                key[0],
-                self._world,
-                self._options,
-                self._metadata,
-                self._pending_replicas,
-                self._stats,
-                self._throttled if replica.throttled else None,
-                self._has_room,
+                leader_id=key[0],
+                world=self._world,
+                options=self._options,
+                metadata=self._metadata,
+                pending_replicas=self._pending_replicas,
+                stats=self._stats,
+                throttled=self._throttled if replica.throttled else None,
+                has_room=self._has_room,
             )
         fetcher.add(replica)
 

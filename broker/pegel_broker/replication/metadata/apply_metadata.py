@@ -193,7 +193,15 @@ class MetadataApplier:
         metadata, node_id = self._metadata, self._metadata.node_id
         values, config = metadata.topic_config(topic)
         image = metadata.image
-        log = open_log(self._logs, image, node_id, (topic, number), topic_id, state, config)
+        log = open_log(
+            logs=self._logs,
+            image=image,
+            node_id=node_id,
+            key=(topic, number),
+            topic_id=topic_id,
+            state=state,
+            config=config,
+        )
         core = Partition(
             topic,
             number,

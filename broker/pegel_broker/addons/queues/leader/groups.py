@@ -227,14 +227,14 @@ class ShareGroups:
         if isinstance(replica, ErrorCode):
             return replica
         leader = self._leaders[key] = ShareLeader(
-            key,
-            replica,
-            self._replicas,
-            self.persister,
-            self._dead_letters,
-            partial(self.options, key.group_id),
-            self.counters,
-            lambda: self._forget(key),
+            key=key,
+            replica=replica,
+            replicas=self._replicas,
+            persister=self.persister,
+            dead_letters=self._dead_letters,
+            options=partial(self.options, key.group_id),
+            counters=self.counters,
+            on_gone=lambda: self._forget(key),
         )
         return leader
 

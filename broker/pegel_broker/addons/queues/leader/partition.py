@@ -323,7 +323,17 @@ class SharePartition:
     ) -> None:
         last, deliveries = run.first + count - 1, run.deliveries + 1
         self.acquired_at = now = deadline - self.limits.lock_seconds
-        self._put(Run(run.first, last, State.ACQUIRED, deliveries, member, deadline, now))
+        self._put(
+            Run(
+                first=run.first,
+                last=last,
+                state=State.ACQUIRED,
+                deliveries=deliveries,
+                member=member,
+                deadline=deadline,
+                since=now,
+            )
+        )
         self.counters.acquired += count
         if deliveries > 1:
             self.counters.redelivered += count

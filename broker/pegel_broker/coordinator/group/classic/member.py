@@ -71,15 +71,15 @@ class Member:
     @classmethod
     def from_record(cls, record: MemberMetadata, protocol: str | None) -> Member:
         return cls(
-            record.member_id,
-            record.group_instance_id,
-            record.client_id,
-            record.client_host,
-            record.session_timeout,
+            member_id=record.member_id,
+            instance_id=record.group_instance_id,
+            client_id=record.client_id,
+            client_host=record.client_host,
+            session_timeout_ms=record.session_timeout,
             # missing in version 0 of the record
-            record.rebalance_timeout or record.session_timeout,
-            ((protocol or "", bytes(record.subscription)),),
-            bytes(record.assignment),
+            rebalance_timeout_ms=record.rebalance_timeout or record.session_timeout,
+            protocols=((protocol or "", bytes(record.subscription)),),
+            assignment=bytes(record.assignment),
         )
 
 

@@ -119,13 +119,15 @@ def _has_room(group: ClassicGroup, request: JoinGroupRequest) -> bool:
 def _member(request: JoinGroupRequest, caller: Caller, member_id: str) -> Member:
     rebalance_timeout = request.rebalance_timeout_ms
     return Member(
-        member_id,
-        request.group_instance_id,
-        caller.client_id,
-        caller.host,
-        request.session_timeout_ms,
-        rebalance_timeout if rebalance_timeout >= 0 else request.session_timeout_ms,
-        _protocols(request),
+        member_id=member_id,
+        instance_id=request.group_instance_id,
+        client_id=caller.client_id,
+        client_host=caller.host,
+        session_timeout_ms=request.session_timeout_ms,
+        rebalance_timeout_ms=(
+            rebalance_timeout if rebalance_timeout >= 0 else request.session_timeout_ms
+        ),
+        protocols=_protocols(request),
     )
 
 

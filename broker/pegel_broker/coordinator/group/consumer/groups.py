@@ -162,15 +162,15 @@ class ConsumerGroups:
         may_describe: Callable[[str], bool] = lambda _topic: True,
     ) -> Work:
         return Work(
-            now,
-            changes,
-            self._options(group_id),
-            self._topics,
-            self._timers,
-            self._random,
-            self._counters,
-            caller,
-            may_describe,
+            now=now,
+            changes=changes,
+            options=self._options(group_id),
+            topics=self._topics,
+            timers=self._timers,
+            random=self._random,
+            counters=self._counters,
+            caller=caller,
+            may_describe=may_describe,
         )
 
     def _joined(

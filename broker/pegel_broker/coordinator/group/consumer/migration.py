@@ -166,11 +166,11 @@ def to_classic(
 def _member(member: ConsumerMember) -> Member:
     assert member.classic is not None
     return Member(
-        member.member_id,
-        member.instance_id,
-        member.client_id,
-        member.client_host,
-        member.classic.session_timeout_ms,
-        member.rebalance_timeout_ms,
-        tuple((each.name, each.metadata) for each in member.classic.supported_protocols),
+        member_id=member.member_id,
+        instance_id=member.instance_id,
+        client_id=member.client_id,
+        client_host=member.client_host,
+        session_timeout_ms=member.classic.session_timeout_ms,
+        rebalance_timeout_ms=member.rebalance_timeout_ms,
+        protocols=tuple((each.name, each.metadata) for each in member.classic.supported_protocols),
     )
