@@ -11,7 +11,7 @@ from urllib.parse import unquote
 
 from pegel.metrics.histogram import SECONDS, Histogram
 from pegel.metrics.http_types import HttpRequest, Page
-from pegel.metrics.site import Asked
+from pegel.metrics.site import SiteRequest
 from pegel_tools.addons.registry.core.errors import Code, RegistryError
 from pegel_tools.addons.registry.core.rights import Rights
 from pegel_tools.addons.registry.rest import schemas, settings, subjects
@@ -73,7 +73,7 @@ class RestApi:
     def serves(self, request: HttpRequest) -> bool:
         return request.path not in self._others
 
-    async def answer(self, asked: Asked) -> Page:
+    async def answer(self, asked: SiteRequest) -> Page:
         loop = asyncio.get_running_loop()
         began, route = loop.time(), ""
         try:
@@ -99,7 +99,7 @@ def _response(result: object) -> Page:
     return Page(200, MEDIA_TYPE, text.encode(errors="replace"))
 
 
-def _check_origin(asked: Asked) -> None:
+def _check_origin(asked: SiteRequest) -> None:
     """A page of any site can make a browser post a form or text here, but not JSON."""
     is_json = "json" in asked.headers.get("content-type", "").partition(";")[0].lower()
     if asked.method == "POST" and "origin" in asked.headers and not is_json:
