@@ -20,7 +20,7 @@ from pegel.addons.locks.lock import Lock
 from pegel.addons.locks.places import Kind
 from pegel.addons.locks.session import TTL_MAX, TTL_MIN, own_name
 from pegel.addons.locks.state import State
-from pegel.addons.locks.turns import Contest, Turns
+from pegel.addons.locks.turns import Contender, Contest
 from pegel.addons.queues.configs import attempts_within_limit, last_delivery_of_work
 from pegel.addons.queues.dead_letters import DeadLetters
 from pegel.addons.queues.handler import Handler
@@ -127,8 +127,8 @@ class AsyncClient:
         addresses = ",".join(write_address(host, port) for host, port in self._bootstrap)
         self._cluster.metadata.outage = Outage(addresses, self._cluster.options.on_outage)
         self.admin = Admin(self._cluster)
-        self._turns = Turns(self._cluster, self._member_hearts)
-        self.state = State(self._turns.requests, self._turns.watches)
+        self._contender = Contender(self._cluster, self._member_hearts)
+        self.state = State(self._contender.requests, self._contender.watches)
         self._producer: Producer | None = None
         # Those that may still be open.
         self._producers: WeakSet[Producer[Any, Any]] = WeakSet()
@@ -177,7 +177,7 @@ class AsyncClient:
             last_first.push_async_callback(self._cluster.close)
             if self._heartbeat_runner is not None:
                 last_first.push_async_callback(self._heartbeat_runner.close)
-            last_first.push_async_callback(self._turns.close)
+            last_first.push_async_callback(self._contender.close)
             closing = [reader.close() for reader in list(self._readers)]
             closing += [queue.close_with_client() for queue in list(self._queues)]
             closing += [producer.close_with_client() for producer in list(self._producers)]
@@ -553,7 +553,7 @@ class AsyncClient:
             timeout: seconds to wait for it while others have it (``LockTimeoutError``); 0: not at
                 all. By default, as long as it takes.
         """
-        return Lock(self._turns, self._contest(Kind.LOCK, name, ttl, timeout))
+        return Lock(self._contender, self._contest(Kind.LOCK, name, ttl, timeout))
 
     def election(
         self,
@@ -573,7 +573,7 @@ class AsyncClient:
         if me is not None:
             check_text("me", me)
         contest.value = (own_name() if me is None else me).encode()
-        return Election(self._turns, contest)
+        return Election(self._contender, contest)
 
     def _contest(self, kind: Kind, name: str, ttl: float, timeout: float | None) -> Contest:
         self._check_open()

@@ -88,7 +88,8 @@ def test_locks_and_watches_last_through_an_upgrade_and_back(tmp_path: Path) -> N
             await asyncio.to_thread(nodes.ready, n)
         await share_a_value(nodes)
         async with AsyncExitStack() as stack:
-            client = pegel.AsyncClient(nodes.bootstrap, request_timeout=PATIENCE)
+            options = pegel.ClientOptions(request_timeout=PATIENCE)
+            client = pegel.AsyncClient(nodes.bootstrap, options=options)
             scene = Scene(nodes, await stack.enter_async_context(client), [])
             for sources in (old, ROOT):
                 scene.users.append(await LockUser.start(sources, nodes.bootstrap))

@@ -11,8 +11,8 @@ from typing import Protocol, TypeVar
 from pegel.protocol.errors import ErrorCode
 from pegel.runtime.clock import Clock
 from pegel.runtime.timeouts import BroadcastEvent
-from pegel_broker.addons.locks.combined import Combined
-from pegel_broker.addons.locks.pacing import Slices, Spaced
+from pegel_broker.addons.locks.batcher import RequestBatcher
+from pegel_broker.addons.locks.pacing import LargeReadPacing, SmallReadPacing
 from pegel_broker.addons.locks.watches import StateWatches
 from pegel_broker.handlers.services import BrokerService
 from pegel_controller.addons.locks.fencing_locks import FencingLocks
@@ -67,7 +67,7 @@ class StateAccess(BrokerService):
 
     def __init__(self, controllers: Controllers, clock: Clock) -> None:
         self.watches = StateWatches()
-        self.small_reads, self.large_reads = Slices(clock), Spaced(clock)
+        self.small_reads, self.large_reads = SmallReadPacing(clock), LargeReadPacing(clock)
         self._controllers = controllers
         self._clock = clock
         self._image = MetadataImage()
@@ -76,9 +76,9 @@ class StateAccess(BrokerService):
         self._fencing_locks = FencingLocks()
         self._changes = asyncio.Semaphore(CHANGES_MAX)
         self._changing = 0  # under way, or waiting for that
-        self._confirmations = Combined[None, int](self._confirm)
-        self._renewals = Combined[tuple[int, str], dict[int, int]](self._renew)
-        self._lists = Combined[None, dict[int, int]](self._list)
+        self._confirmations = RequestBatcher[None, int](self._confirm)
+        self._renewals = RequestBatcher[tuple[int, str], dict[int, int]](self._renew)
+        self._lists = RequestBatcher[None, dict[int, int]](self._list)
 
     def on_metadata(self, image: MetadataImage) -> None:
         if image.index < self._image.index:  # the metadata log has lost its end
@@ -92,11 +92,11 @@ class StateAccess(BrokerService):
 
     @property
     def revision(self) -> int:
-        """The newest one that this broker has heard of; its copy may not have it yet."""
+        """The newest revision that this broker has heard of; its copy may not have it yet."""
         return max(state_of(self._image).revision, self._confirmed_revision)
 
     async def revision_now(self) -> int:
-        """One that includes all changes that were confirmed before this call, by any broker."""
+        """A revision that includes all changes that any broker confirmed before this call."""
         with suppress(StateAccessError, TimeoutError):
             async with asyncio.timeout(NOW_TIMEOUT):
                 await self.current()
@@ -172,7 +172,7 @@ class StateAccess(BrokerService):
                 raise StateAccessError(ErrorCode.REQUEST_TIMED_OUT, text) from None
         return self._image
 
-    async def joined(self, revision: int, locks: Sequence[str]) -> None:
+    async def wait_for_fencing(self, revision: int, locks: Sequence[str]) -> None:
         """Return when no broker accepts an older token of these locks than ``revision``.
 
         Raises:
@@ -180,13 +180,14 @@ class StateAccess(BrokerService):
         """
         deadline = self._clock.monotonic() + TIMEOUT
         await self._applied_by(deadline, lambda image: state_of(image).revision >= revision)
-        if self.demands(locks):
+        if self.has_fenced_topic(locks):
             await self.current(locks)
 
-    def demands(self, locks: Iterable[str]) -> bool:
-        """Whether the next owner of one of these locks has to ask ``current`` before it begins.
+    def has_fenced_topic(self, locks: Iterable[str]) -> bool:
+        """Whether a topic names one of these locks in ``fencing.lock``.
 
-        Otherwise, it is enough that this broker knows that the last owner has left.
+        Then the next owner must wait until all brokers know that the last one has left
+        (``current``). Otherwise, it is enough that this broker knows.
         """
         return not self._fencing_locks.among(self._image.configs).isdisjoint(locks)
 

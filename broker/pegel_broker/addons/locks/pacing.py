@@ -27,12 +27,14 @@ BETWEEN_PAUSES = 0.250
 
 
 def cost_of(entries: int = 0, size: int = 0, looked_at: int = 0) -> int:
-    """Of a response with so many entries and bytes."""
+    """The cost of a response with so many entries and bytes."""
     return RESPONSE_COST + entries + size // BYTES_PER_ENTRY + looked_at // LOOKED_AT_PER_ENTRY
 
 
-class Slices:
-    """Await ``turn``, do the work without waiting, and ``charge`` it.
+class SmallReadPacing:
+    """Limits the work for small reads and watches to one slice per iteration of the event loop.
+
+    Await ``turn``, do the work without waiting, and then ``charge`` it.
 
     Those that wait keep their order; a newcomer can only overtake those of the current slice.
     """
@@ -82,8 +84,8 @@ class Slices:
             asyncio.get_running_loop().call_soon(self._next_slice)
 
 
-class Spaced:
-    """Like ``Slices``, for large reads: one at a time, with a pause in proportion after each."""
+class LargeReadPacing:
+    """Lets large reads run one at a time, each followed by a pause in proportion to its cost."""
 
     def __init__(self, clock: Clock) -> None:
         self._clock = clock

@@ -16,7 +16,7 @@ Range = tuple[str, str | None]
 
 
 class Ranges:
-    """``key in ranges``: whether one of them has it."""
+    """A set of key ranges, which supports ``key in ranges``."""
 
     def __init__(self, ranges: Sequence[Range]) -> None:
         self.keys = frozenset(key for key, end in ranges if end is None)
@@ -55,13 +55,13 @@ class Ranges:
 
 
 class StateWatches:
-    """``on_state`` gets each new state of the broker. ``waiting``: how many wait now."""
+    """The watches that wait on this broker. ``on_state`` must get each new state."""
 
     def __init__(self) -> None:
         self._state: SharedState = NO_STATE
         self._by_key: dict[str, dict[Waiter, None]] = {}
         self._by_range: dict[Waiter, Ranges] = {}
-        self.waiting = 0
+        self.waiting = 0  # how many there are
 
     async def changed(self, wanted: Ranges, timeout: float) -> int:
         """Return when an entry in ``wanted`` changes, or after ``timeout`` seconds.

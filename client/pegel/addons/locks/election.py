@@ -42,7 +42,7 @@ class Election(Exclusive):
             LockTimeoutError: another candidate is still in charge after ``timeout`` seconds.
             PegelError: the cluster refuses, or does not respond.
         """
-        return await self._turns.take(self._contest, timeout)
+        return await self._contender.take(self._contest, timeout)
 
     async def leader(self) -> Leader | None:
         """Who is in charge now; ``None``: nobody."""
@@ -63,14 +63,14 @@ class Election(Exclusive):
                 yield leader
             is_first, known = False, leader
             whole = StateRange(key=prefix, range_end=prefix_end(prefix))
-            with Watch(self._turns.watches, StateRange(key=key) if key else whole) as watch:
+            with Watch(self._contender.watches, StateRange(key=key) if key else whole) as watch:
                 await _until_changed(watch, revision + 1)
 
     async def _first(self) -> tuple[str, Leader | None, int]:
         """The key of the one in charge, who that is, and the revision of the state."""
         contest = self._contest
         request = places.members(contest.kind, contest.name, limit=1)
-        response = await self._turns.requests.transact(request, str(contest))
+        response = await self._contender.requests.transact(request, str(contest))
         for entry in response.results[0].entries:
             leader = Leader(entry.value.decode(errors="replace"), entry.create_revision)
             return entry.key, leader, response.revision

@@ -5,17 +5,17 @@ from __future__ import annotations
 from types import TracebackType
 
 from pegel.addons.locks.ownership import Ownership
-from pegel.addons.locks.turns import Contest, Turns
+from pegel.addons.locks.turns import Contender, Contest
 
 
 class Exclusive:
     """Something that one owner has at a time, for the length of an ``async with`` block."""
 
-    def __init__(self, turns: Turns, contest: Contest) -> None:
-        self._turns, self._contest = turns, contest
+    def __init__(self, contender: Contender, contest: Contest) -> None:
+        self._contender, self._contest = contender, contest
 
     async def __aenter__(self) -> Ownership:
-        return await self._turns.enter(self._contest)
+        return await self._contender.enter(self._contest)
 
     async def __aexit__(
         self,
@@ -23,8 +23,8 @@ class Exclusive:
         error: BaseException | None,
         traceback: TracebackType | None,
     ) -> None:
-        await self._turns.exit(self._contest, error)
+        await self._contender.exit(self._contest, error)
 
     async def abandon(self, ownership: Ownership) -> None:
         """Give back what ``__aenter__`` has returned, as there will be no block."""
-        await self._turns.abandon(ownership)
+        await self._contender.abandon(ownership)

@@ -31,4 +31,4 @@ class Lock(Exclusive):
             LockTimeoutError: others still have it.
             PegelError: the cluster refuses, or does not respond.
         """
-        return await self._turns.take(self._contest, timeout)
+        return await self._contender.take(self._contest, timeout)

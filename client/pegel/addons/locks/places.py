@@ -27,7 +27,7 @@ from pegel.protocol.shared_state import (
 
 
 class Kind(Enum):
-    """What a queue is for; the values are its place in shared state."""
+    """Lock or election. The values are the prefixes of their keys in shared state."""
 
     LOCK = LOCKS
     ELECTION = ELECTIONS
@@ -54,7 +54,7 @@ def place_key(kind: Kind, name: str, session_id: int, joined_ms: int) -> str:
 
 
 def since_ms(key: str, value: bytes) -> int | None:
-    """Since when somebody has a lock (``tell_since``), or is in the queue.
+    """Since when somebody has a lock (``record_owner_since``), or is in the queue.
 
     ``None``: another client has made the entry.
     """
@@ -82,7 +82,7 @@ def after_joining(key: str, response: StateTransactionResponse) -> Place | None:
     return _place(key, response.revision, response) if response.succeeded else None
 
 
-def tell_since(place: Place, session_id: int, since_ms: int) -> StateTransactionRequest:
+def record_owner_since(place: Place, session_id: int, since_ms: int) -> StateTransactionRequest:
     """Write into the lock since when it has its owner, if it still has."""
     put = StateOperation(
         kind=OperationKind.PUT,

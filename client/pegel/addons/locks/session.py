@@ -58,11 +58,11 @@ class Session:
         self._on_end: list[Callable[[], None]] = []
         self._timer: asyncio.TimerHandle | None = None
         self._is_known = False  # that it is over
-        self._look()
+        self._check_expiry()
 
     @property
     def is_over(self) -> bool:
-        """Also in a forked child, which is not told when its parent gives up a lock."""
+        """Always true in a forked child, which cannot know when its parent gives up a lock."""
         return self.clock.is_over(self._now()) or self._process != os.getpid()
 
     @property
@@ -77,37 +77,37 @@ class Session:
         unconfirmed = span(clock.trusted_until - clock.confirmed)
         return clock.reason or f"no controller has confirmed it for {unconfirmed}"
 
-    def on_end(self, tell: Callable[[], None]) -> None:
-        """Call ``tell`` in this event loop as soon as the session is over."""
+    def on_end(self, callback: Callable[[], None]) -> None:
+        """Call ``callback`` in this event loop as soon as the session is over."""
         if self.is_over:
-            tell()
+            callback()
         else:
-            self._on_end.append(tell)
+            self._on_end.append(callback)
 
-    def forget(self, tell: Callable[[], None]) -> None:
-        """Take back ``on_end``."""
-        if tell in self._on_end:
-            self._on_end.remove(tell)
+    def forget(self, callback: Callable[[], None]) -> None:
+        """Remove a callback of ``on_end``."""
+        if callback in self._on_end:
+            self._on_end.remove(callback)
 
     def end(self, reason: str) -> None:
-        """It is over; whoever needs it is told before this returns."""
+        """End the session now. The callbacks of ``on_end`` run before this returns."""
         self.clock.end(reason)
-        self._look()
+        self._check_expiry()
 
-    def _look(self) -> None:
-        """Called when the session may be over: that is when it was to be, unless it was renewed."""
+    def _check_expiry(self) -> None:
+        """Run the callbacks if the session is over; otherwise, check again when it would expire."""
         if not self.is_over:
             left = self.clock.trusted_until - self._now()
-            self._timer = self._loop.call_later(max(0.0, left), self._look)
+            self._timer = self._loop.call_later(max(0.0, left), self._check_expiry)
             return
         if self._timer is not None:
             self._timer.cancel()
         if self.kept and not self._is_known:
             _log.warning("%s is over: %s", self, self.reason)
         self._is_known = True
-        told, self._on_end = self._on_end, []
-        for tell in told:
-            tell()
+        callbacks, self._on_end = self._on_end, []
+        for callback in callbacks:
+            callback()
 
     # -- in the heart's thread
 
@@ -152,7 +152,7 @@ class Session:
                     problem,
                 )
         with suppress(RuntimeError):  # that loop is closed, and the client with it
-            self._loop.call_soon_threadsafe(self._look)
+            self._loop.call_soon_threadsafe(self._check_expiry)
 
     def __str__(self) -> str:
         names = list(dict.fromkeys(list(self.kept.values())))

@@ -50,7 +50,7 @@ class SessionClock:
         return self._is_over
 
     def on_renewed(self, sent_at: float, now: float) -> None:
-        """A renewal was confirmed, now; too late if somebody may already have been told."""
+        """Extend the session, unless it is over: the program may have acted on that already."""
         if not self.is_over(now):
             self._confirmed = max(self._confirmed, sent_at)
 

@@ -187,10 +187,10 @@ class State:
         Changes that follow each other quickly may arrive together.
         """
         snapshot = await self.entries(prefix)
-        told = None
+        yielded = None
         while True:
             values = {key: entry.value for key, entry in snapshot.entries.items()}
-            if values != told:
+            if values != yielded:
                 yield dict(values)
             with suppress(OffsetOutOfRangeError):
                 async with aclosing(self._changes(prefix, snapshot.revision + 1)) as responses:
@@ -203,7 +203,7 @@ class State:
                             else:
                                 values[event.key] = event.entry.value
                         yield dict(values)
-            told, snapshot = values, await self._patiently(lambda: self.entries(prefix))
+            yielded, snapshot = values, await self._retrying(lambda: self.entries(prefix))
 
     async def _changes(
         self, prefix: str, from_revision: int | None
@@ -230,12 +230,12 @@ class State:
                     # A broker that is cut off from the controllers does not hear of changes.
                     if response.revision < at_least:
                         watch.move_on()
-                at_least = await self._patiently(self._revision)
+                at_least = await self._retrying(self._revision)
                 # A broker cannot tell this from being behind: it would wait for that revision.
                 if at_least < from_revision - 1:
                     raise _went_back(at_least, from_revision - 1)
 
-    async def _patiently(self, read: Callable[[], Awaitable[T]]) -> T:
+    async def _retrying(self, read: Callable[[], Awaitable[T]]) -> T:
         """A watch outlasts any outage, and so do the reads that it depends on."""
         attempts = 0
         while True:

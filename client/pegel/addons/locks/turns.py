@@ -33,12 +33,12 @@ _log = logging.getLogger("pegel.state")
 
 # How long the end of a block waits for the controllers before it leaves the rest to the background.
 _LEAVE_WAIT = 2.0
-# Seconds after which an owner tells since when it has the lock.
-_TELL_AFTER = 1.0
+# Seconds after which an owner that had to wait records when it got the lock.
+_RECORD_OWNER_AFTER = 1.0
 
 
 class Contest:
-    """One use of a lock or an election, as the program describes it; compared by identity."""
+    """The arguments of one ``client.lock`` or ``client.election``. Compared by identity."""
 
     def __init__(
         self, kind: Kind, name: str, ttl: float, timeout: float | None, value: bytes = b""
@@ -51,15 +51,15 @@ class Contest:
 
 
 class _Block(NamedTuple):
-    """``owner``: the thread or task that has entered it."""
+    """A ``with`` block that is running. ``owner`` is the thread or task that has entered it."""
 
     contest: Contest
     owner: object
     ownership: Ownership
 
 
-class Turns:
-    """Takes part in queues, with the sessions of one client."""
+class Contender:
+    """Competes for locks and elections on behalf of one client, and owns its sessions."""
 
     def __init__(self, cluster: Cluster, hearts: Callable[[], HeartbeatRunner]) -> None:
         self.requests, self.watches = StateRequests(cluster), Watches(cluster)
@@ -144,7 +144,7 @@ class Turns:
                     async with asyncio.timeout(left):
                         place = await self._wait(contest, session, place)
                     if place is not None and contest.kind is Kind.LOCK:
-                        self._start(self._tell_since(contest, session, place))
+                        self._start(self._record_owner_since(contest, session, place))
                 if place is not None and not session.is_over:
                     leave = partial(self._leave_soon, contest, session, key)
                     return Ownership(str(contest), contest.name, place, session, leave)
@@ -179,7 +179,7 @@ class Turns:
         return places.after_joining(key, response)
 
     async def _wait(self, contest: Contest, session: Session, place: Place) -> Place | None:
-        """Wait until nobody is before this client; None: its place is lost."""
+        """Wait until this client is first in the queue. Returns None if it has lost its place."""
         current: Place | None = place
         while current is not None and current.before and not session.is_over:
             place = current
@@ -194,7 +194,7 @@ class Turns:
         return None if session.is_over else current
 
     async def _look_again(self, contest: Contest, place: Place) -> Place | None:
-        """The place when the one before it has changed, or after some seconds; None: it is lost."""
+        """Wait for some seconds, or until the key ahead changes. Returns the place, unless lost."""
         look = places.look(contest.kind, contest.name, place)
         found: WatchStateResponse | StateTransactionResponse | None = None
         with (
@@ -207,20 +207,21 @@ class Turns:
             found = await self.requests.transact(request, str(contest))
         return places.after_looking(place, found)
 
-    async def _tell_since(self, contest: Contest, session: Session, place: Place) -> None:
-        """For ``pegel locks list``: the owner has waited, and is the owner since now.
+    async def _record_owner_since(self, contest: Contest, session: Session, place: Place) -> None:
+        """Record that the wait has ended now, so that ``pegel locks list`` can show it.
 
-        Only if it keeps the lock: the next owner's turn would come after this change.
+        That is a further write, and would delay the next owner of a lock that is held only briefly.
+        So it is made later, and only if this client still has the lock.
         """
         since_ms = self._cluster.clock.wall_ms()
-        await asyncio.sleep(_TELL_AFTER)
+        await asyncio.sleep(_RECORD_OWNER_AFTER)
         if place.key not in session.kept:
             return
-        request = places.tell_since(place, session.session_id, since_ms)
+        request = places.record_owner_since(place, session.session_id, since_ms)
         try:
             await self.requests.transact(request, str(contest))
         except PegelError as error:
-            _log.debug("%s: nobody was told since when it has this owner: %s", contest, error)
+            _log.debug("%s: cannot record since when it has this owner: %s", contest, error)
 
     # -- leaving
 

@@ -22,7 +22,7 @@ _GRACE, _GRACE_MAX = 0.75, 6.0
 
 
 class Watches:
-    """A request that waits blocks its connection: each watch has one of its own."""
+    """Gives each watch of a client its own connection, because a request that waits blocks one."""
 
     def __init__(self, cluster: Cluster) -> None:
         self.cluster = cluster

@@ -124,7 +124,7 @@ def test_the_controllers_are_asked_only_about_a_lock_that_a_topic_demands() -> N
         controllers.may_answer.set()
         access = StateAccess(controllers, RealClock())
         access.on_metadata(image("a"))
-        joining = asyncio.create_task(access.joined(2, ["lock"]))
+        joining = asyncio.create_task(access.wait_for_fencing(2, ["lock"]))
         await settle()
         assert not joining.done()
         access.on_metadata(image("a", "b"))
@@ -133,7 +133,7 @@ def test_the_controllers_are_asked_only_about_a_lock_that_a_topic_demands() -> N
         demanded = ConfigRecord(RESOURCE_TOPIC, "t", "fencing.lock", "lock")
         access.on_metadata(image("a", "b").apply([demanded], 3))
         controllers.index = 3
-        await access.joined(2, ["lock"])
+        await access.wait_for_fencing(2, ["lock"])
         assert controllers.asked == [ConfirmStateRequest(("lock",))]
         await access.close()
 

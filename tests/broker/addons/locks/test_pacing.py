@@ -13,15 +13,15 @@ from pegel_broker.addons.locks.pacing import (
     LARGE_PER_SECOND,
     RESPONSE_COST,
     SLICE,
-    Slices,
-    Spaced,
+    LargeReadPacing,
+    SmallReadPacing,
 )
 
 
 @pytest.mark.parametrize("cost", [RESPONSE_COST, SLICE // 3, 2 * SLICE])
 def test_an_iteration_of_the_loop_does_one_slice_in_the_order_of_arrival(cost: int) -> None:
     async def main() -> None:
-        slices, order, work, iteration = Slices(HandClock()), [], Counter(), 0
+        slices, order, work, iteration = SmallReadPacing(HandClock()), [], Counter(), 0
 
         async def read(number: int) -> None:
             await slices.turn()
@@ -46,7 +46,7 @@ def test_reads_pause_when_a_node_may_have_died_but_not_again_and_again(
 ) -> None:
     monkeypatch.setattr("pegel_broker.addons.locks.pacing.ELECTION_PAUSE", 3_600.0)
 
-    async def is_paused(slices: Slices) -> bool:
+    async def is_paused(slices: SmallReadPacing) -> bool:
         reading = asyncio.create_task(slices.turn())
         for _ in range(10):
             await asyncio.sleep(0)
@@ -55,7 +55,7 @@ def test_reads_pause_when_a_node_may_have_died_but_not_again_and_again(
     async def main() -> None:
         for later, expected in (BETWEEN_PAUSES / 2, False), (BETWEEN_PAUSES, True):
             clock = HandClock()
-            slices = Slices(clock)
+            slices = SmallReadPacing(clock)
             slices.pause()
             clock.now += 3_600.0 + later
             slices.pause()
@@ -74,7 +74,7 @@ def test_a_large_read_waits_in_proportion_to_the_one_before(
         clock.now += seconds
 
     async def main() -> None:
-        spaced, start = Spaced(clock), clock.now
+        spaced, start = LargeReadPacing(clock), clock.now
 
         async def read(seconds: int) -> None:
             await spaced.turn()

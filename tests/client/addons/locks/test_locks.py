@@ -277,7 +277,7 @@ def test_without_the_cluster_the_lock_is_lost_in_time(
 
     # The error must not wait for an attempt to release the lock.
     monkeypatch.setattr("pegel.addons.locks.turns._LEAVE_WAIT", None)
-    monkeypatch.setattr("pegel.addons.locks.turns.Turns._leave", never)
+    monkeypatch.setattr("pegel.addons.locks.turns.Contender._leave", never)
 
     async def main(node: NodeUnderTest) -> None:
         async def work(client: AsyncClient) -> None:
@@ -300,7 +300,7 @@ def test_a_name_that_is_too_long_is_refused_without_more_ado(
         async with connect(node) as client:
             with pytest.raises(BrokerError, match="40 fewer for the name of a lock"):
                 await client.lock("x" * 1020).acquire()
-            await asyncio.gather(*client._turns._background)
+            await asyncio.gather(*client._contender._background)
 
     run(main)
     assert "is not released" not in caplog.text

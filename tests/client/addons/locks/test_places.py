@@ -116,9 +116,9 @@ def test_there_is_one_owner_and_tokens_grow() -> None:
 def test_since_when_is_told_only_by_the_owner_that_is_still_there() -> None:
     controllers = Controllers()
     place = controllers.join("x", 1)
-    assert controllers.transact(places.tell_since(place, 1, 5)).succeeded
+    assert controllers.transact(places.record_owner_since(place, 1, 5)).succeeded
     controllers.transact(places.leave(place.key))
-    assert not controllers.transact(places.tell_since(place, 1, 5)).succeeded
+    assert not controllers.transact(places.record_owner_since(place, 1, 5)).succeeded
     assert not controllers.state.entries
 
 

@@ -10,7 +10,8 @@ import pegel
 
 
 async def main(bootstrap: str) -> None:
-    async with pegel.AsyncClient(bootstrap, request_timeout=120) as client:
+    options = pegel.ClientOptions(request_timeout=120)
+    async with pegel.AsyncClient(bootstrap, options=options) as client:
         changes = client.state.watch("value", from_revision=1)
         while line := await asyncio.to_thread(sys.stdin.readline):
             match line.split():

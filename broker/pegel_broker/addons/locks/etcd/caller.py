@@ -52,7 +52,7 @@ class Caller:
         self._muted = 0.0
 
     def header(self, revision: int = 0) -> Mapping[str, object]:
-        """Of a response; ``revision`` 0: the newest that this broker knows."""
+        """The header of a response; by default with the newest revision that this broker knows."""
         image = self.broker.image
         return {
             "cluster_id": str(crc32(image.cluster_id.encode())),
@@ -70,7 +70,7 @@ class Caller:
         return await self.run(StateTransactionRequest(success=[*success], **more))  # type: ignore[arg-type]
 
     async def persist(self, *success: StateOperation, **more: object) -> StateTransactionResponse:
-        """Repeat a transaction while its outcome is unknown; it must not matter if it is."""
+        """Repeat a transaction until its outcome is known. It must be safe to make it twice."""
         while True:
             try:
                 return await self.transact(*success, **more)
@@ -90,7 +90,7 @@ class Caller:
         return await self._ask(request, WatchStateResponse)
 
     async def changed(self, request: WatchStateRequest) -> WatchStateResponse | None:
-        """As ``watch``, for who then looks at the state. None: old changes are no longer known."""
+        """Like ``watch``, but returns None if the changes that it asks for are no longer known."""
         try:
             return await self.watch(request)
         except EtcdError as error:

@@ -87,12 +87,12 @@ async def observe(caller: Caller, asked: Fields) -> JsonStream:
 async def _leaders(
     caller: Caller, name: str, found: StateTransactionResponse
 ) -> AsyncGenerator[Json, None]:
-    prefix, told = queue_prefix(ELECTIONS, name), 0
+    prefix, last_sent = queue_prefix(ELECTIONS, name), 0
     candidates = StateRange(key=prefix, range_end=prefix_end(prefix))
     while True:
         for entry in found.results[0].entries:
-            if entry.mod_revision != told:
-                told = entry.mod_revision
+            if entry.mod_revision != last_sent:
+                last_sent = entry.mod_revision
                 yield {"header": caller.header(found.revision), "kv": entry_json(entry)}
         request = WatchStateRequest(
             ranges=[candidates], from_revision=found.revision + 1, max_wait_ms=WAIT_MS

@@ -56,7 +56,7 @@ NOT_LEADER = "election: not leader"
 
 
 class EtcdError(Exception):
-    """``wait_ms``: when to try again, if that is known."""
+    """An error in etcd's format. ``wait_ms`` says when to try again, if that is known."""
 
     def __init__(self, code: Code, message: str, wait_ms: int = 0) -> None:
         super().__init__(message)

@@ -20,7 +20,7 @@ ETCD_VERSION = "3.5.0"
 class EtcdGateway:
     """The ``api`` of a node's HTTP server.
 
-    ``look`` returns the broker's listener, None if there is none yet. ``refusal(user, changes)``:
+    ``listener`` returns the broker's, None if there is none yet. ``refusal(user, changes)`` says
     why somebody may not use this at all; "" leaves it to the user's rights.
     """
 
@@ -28,10 +28,10 @@ class EtcdGateway:
 
     def __init__(
         self,
-        look: Callable[[], ClientListener | None],
+        listener: Callable[[], ClientListener | None],
         refusal: Callable[[str | None, bool], str],
     ) -> None:
-        self._look = look
+        self._listener = listener
         self._refusal = refusal
         self._tasks: set[asyncio.Task[None]] = set()
 
@@ -66,7 +66,7 @@ class EtcdGateway:
             raise EtcdError(Code.INVALID_ARGUMENT, text)
         if refusal := self._refusal(user, service.changes):
             raise EtcdError(Code.PERMISSION_DENIED, refusal)
-        listener = self._look()
+        listener = self._listener()
         if listener is None or not listener.serving:
             raise EtcdError(Code.UNAVAILABLE, "this node is not a broker, or is still starting")
         try:

@@ -36,7 +36,7 @@ _WAIT_MS = 20_000
 
 
 class Queue(NamedTuple):
-    """``kind``: LOCKS or ELECTIONS."""
+    """The queue of a lock or an election; ``kind`` is LOCKS or ELECTIONS."""
 
     kind: str
     name: str

@@ -27,7 +27,7 @@ _BODY_MAX, _TRANSACTION_MAX = 128 * 1024, 2 * 1024 * 1024
 
 
 class Service(NamedTuple):
-    """``changes``: whether it can change something."""
+    """One path of etcd's interface. ``changes``: whether it can change something."""
 
     answer: Callable[[Caller, Fields], Awaitable[Json | Stream]]
     changes: bool

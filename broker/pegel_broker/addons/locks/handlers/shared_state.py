@@ -65,7 +65,7 @@ async def transact(request: Request) -> StateTransactionResponse:
         await _notice_who_is_gone(request)
         response = await access.transact(narrowed)
         if locks and not response.error:
-            await access.joined(response.revision, locks)
+            await access.wait_for_fencing(response.revision, locks)
     except (StateAccessError, StateError) as error:
         return _refusal(error)
     done = asked.success if response.succeeded else asked.failure

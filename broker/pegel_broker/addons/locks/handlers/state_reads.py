@@ -24,8 +24,8 @@ from pegel_broker.addons.locks.handlers.state_rights import StateRights
 from pegel_broker.addons.locks.pacing import (
     LOOKED_AT_PER_ENTRY,
     SLICE,
-    Slices,
-    Spaced,
+    LargeReadPacing,
+    SmallReadPacing,
     cost_of,
 )
 from pegel_broker.handlers.context import Request
@@ -83,7 +83,7 @@ def is_large(state: SharedState, asked: ChangeStateRequest) -> bool:
     return returned > SLICE or not unseen
 
 
-async def large_turn(access: StateAccess) -> Spaced:
+async def large_turn(access: StateAccess) -> LargeReadPacing:
     """Wait until a large read may be done; returns what to charge it to. Raises StateError."""
     try:
         async with asyncio.timeout(LARGE_WAIT):
@@ -95,7 +95,7 @@ async def large_turn(access: StateAccess) -> Spaced:
 
 
 def read(
-    state: SharedState, rights: StateRights, asked: ChangeStateRequest, turns: Slices
+    state: SharedState, rights: StateRights, asked: ChangeStateRequest, turns: SmallReadPacing
 ) -> StateTransactionResponse:
     """Raises StateError if that is too much."""
     found = _evaluated(state, rights, asked, turns)
@@ -124,7 +124,10 @@ async def _in_slices(
 
 
 def _evaluated(
-    state: SharedState, rights: StateRights, asked: ChangeStateRequest, turns: Slices | Spaced
+    state: SharedState,
+    rights: StateRights,
+    asked: ChangeStateRequest,
+    turns: SmallReadPacing | LargeReadPacing,
 ) -> TransactionResult:
     """Charges the whole read to ``turns``. Raises StateError if it is too much."""
     try:

@@ -24,7 +24,7 @@ from pegel_broker.addons.locks.handlers.state_messages import (
 )
 from pegel_broker.addons.locks.handlers.state_reads import is_large, read
 from pegel_broker.addons.locks.handlers.state_rights import StateRights, check_rights, refuse
-from pegel_broker.addons.locks.pacing import SLICE, Slices, cost_of
+from pegel_broker.addons.locks.pacing import SLICE, SmallReadPacing, cost_of
 from pegel_broker.addons.locks.watches import Ranges
 from pegel_broker.handlers.context import Broker, Request
 from pegel_broker.handlers.registry import handles
@@ -104,13 +104,21 @@ async def _next_changes(
             break
         from_revision = max(last, await access.watches.changed(ranges, left)) + 1
     found = WatchStateResponse(revision=last, events=events)
-    if events and reads.success and not (access.demands(locks_of(reads)) or is_large(state, reads)):
+    if (
+        events
+        and reads.success
+        and not (access.has_fenced_topic(locks_of(reads)) or is_large(state, reads))
+    ):
         found.results = read(state, rights, reads, turns).results
     return found
 
 
 def _events(
-    state: SharedState, ranges: Ranges, from_revision: int, rights: StateRights, turns: Slices
+    state: SharedState,
+    ranges: Ranges,
+    from_revision: int,
+    rights: StateRights,
+    turns: SmallReadPacing,
 ) -> tuple[int, list[StateEventData]]:
     """Events in these ranges, and the revision up to which there are no others."""
     sees, last = rights.sees, max(state.revision, from_revision - 1)

@@ -1,4 +1,4 @@
-"""Requests to the active controller that share a message."""
+"""Batches requests to the active controller."""
 
 from __future__ import annotations
 
@@ -12,8 +12,8 @@ T = TypeVar("T")
 R = TypeVar("R")
 
 
-class Combined(Generic[T, R]):
-    """Those that arrive while a message is under way go together in the next one.
+class RequestBatcher(Generic[T, R]):
+    """Sends one message at a time; requests that arrive in the meantime share the next one.
 
     So thousands of clients cost the controller no more than a few messages at a time, and a single
     one does not wait.
@@ -25,8 +25,9 @@ class Combined(Generic[T, R]):
         self._task: asyncio.Task[None] | None = None
 
     async def ask(self, item: T) -> R:
-        """The response to a message with ``item`` that is sent from now on. Raises what it does,
-        and CancelledError if this is closed meanwhile.
+        """Add ``item`` to the next message, and return the response to that.
+
+        Raises what ``send`` raises, and CancelledError if this is closed in the meantime.
         """
         waiter: asyncio.Future[R] = asyncio.get_running_loop().create_future()
         self._waiting.append((item, waiter))
