@@ -18,6 +18,7 @@ from pegel_broker.monitoring.metrics.declared import (
     MAX_TOPIC_SERIES,
 )
 from pegel_broker.monitoring.metrics.group_lag import MAX_SERIES
+from pegel_tools.addons.mirror.metrics import MIRROR
 from pegel_tools.exporter.declared import EXPORTER
 
 _HEAD = """\
@@ -183,6 +184,11 @@ def document() -> str:
         _COMPARED.format(COMPARED),
         "",
         EXPORTER.markdown(),
+        "## `pegel mirror`",
+        "",
+        "The routes of a [mirror](mirror.md), at the address of `--listen`.",
+        "",
+        MIRROR.markdown(),
     ]
     lines += [
         "## Clients",

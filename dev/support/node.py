@@ -163,7 +163,7 @@ async def running_node(**settings: object) -> AsyncIterator[NodeUnderTest]:
     ``files``: initial contents of the disk, by path. ``users`` ("alice:secret"): clients must
     authenticate. ``certificate`` (a path): everything uses TLS, or may use it if ``only_tls`` is
     False. ``further``: additional listeners, which then require no authentication. ``host``: the
-    address for clients.
+    address for clients. ``seed``: gives it other ids, also for its cluster.
     """
     disk, queues = MemoryDisk(), LoopDiskQueues()
     for path, text in dict(settings.pop("files", {})).items():  # type: ignore[call-overload]
@@ -183,7 +183,8 @@ async def running_node(**settings: object) -> AsyncIterator[NodeUnderTest]:
     only_tls = bool(settings.pop("only_tls", certificate is not None))
     host = str(settings.pop("host", "127.0.0.1"))
     further = cast(tuple[ListenerConfig, ...], settings.pop("further", ()))
-    world = World(RealClock(), RealNetwork(), disk, queues, random.Random(1))
+    rng = random.Random(str(settings.pop("seed")) if "seed" in settings else 1)
+    world = World(RealClock(), RealNetwork(), disk, queues, rng)
     config = NodeConfig(
         node_id=1,
         data_dir="/node",

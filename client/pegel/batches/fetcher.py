@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import AsyncIterator, Iterable, Mapping, Sequence
+from collections.abc import AsyncGenerator, Iterable, Mapping, Sequence
 from typing import NamedTuple
 from uuid import UUID
 
@@ -99,7 +99,7 @@ class BatchFetcher:
 
     async def read(
         self, tp: TopicPartition, start: int, end: int, *, max_bytes: int = 1 << 20
-    ) -> AsyncIterator[Batch]:
+    ) -> AsyncGenerator[Batch, None]:
         """The batches that have offsets from ``start`` up to ``end``, unless they are deleted.
 
         Raises:

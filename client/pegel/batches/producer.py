@@ -85,6 +85,11 @@ class BatchProducer:
         # The next sequence number of each partition that has taken a batch.
         self._sequences: dict[TopicPartition, int] = {}
 
+    @property
+    def in_transaction(self) -> bool:
+        """Whether there is anything to commit."""
+        return bool(self._joined)
+
     async def start(self) -> None:
         """Fence earlier producers with this id; on return, their transactions have ended."""
         request = InitProducerIdRequest(

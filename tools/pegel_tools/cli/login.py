@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
 F = TypeVar("F", bound=Callable[..., object])
 
-_MECHANISMS = ("SCRAM-SHA-512", "SCRAM-SHA-256", "PLAIN", "OAUTHBEARER")
+MECHANISM_NAMES = ("SCRAM-SHA-512", "SCRAM-SHA-256", "PLAIN", "OAUTHBEARER")
 _PASSWORD_VARIABLE = "PEGEL_PASSWORD"
 _FILE_VARIABLE, _USER = "PEGEL_PASSWORD_FILE", "PEGEL_USER"
 _LOGIN = "pegel.login"
@@ -80,8 +80,8 @@ def login_options(function: F, login: str = "--user") -> F:
         kept_option(
             _LOGIN,
             "--mechanism",
-            type=click.Choice(_MECHANISMS, case_sensitive=False),
-            text=f"SASL mechanism. [default: {_MECHANISMS[0]}]",
+            type=click.Choice(MECHANISM_NAMES, case_sensitive=False),
+            text=f"SASL mechanism. [default: {MECHANISM_NAMES[0]}]",
         ),
         kept_option(
             _LOGIN,
@@ -156,7 +156,7 @@ def credentials_of(chosen: Mapping[str, str]) -> Credentials | None:
     if not chosen:
         return None
     user, password = chosen["user"], chosen["password"]
-    name = chosen.get("mechanism", _MECHANISMS[0])
+    name = chosen.get("mechanism", MECHANISM_NAMES[0])
     if "token_endpoint" in chosen:
         from pegel.security.oauth import ClientCredentials
 

@@ -27,6 +27,7 @@ _ORDER = (
     "state",
     "cluster",
     "backup",
+    "mirror",
     "users",
     "rights",
     "quotas",

@@ -21,6 +21,7 @@ from pegel_tools.addons.backups.format import Moment
 from pegel_tools.addons.backups.plan import ExistingGroup, ExistingTopic, Plan, Survey, TopicPlan
 from pegel_tools.addons.backups.shared_state import is_offered, values_of
 from pegel_tools.addons.backups.topic_settings import difference
+from pegel_tools.copying.asking import each
 from pegel_tools.copying.settings import FENCING_LOCK
 
 _TOPIC = ConfigResourceType.TOPIC
@@ -119,7 +120,7 @@ async def _groups(
         return ExistingGroup(len(group.members), is_share, frozenset(placed))
 
     described = await client.admin.describe_groups(names, timeout=timeout)
-    return dict(zip(described, await snapshot.each(described.values(), look), strict=True))
+    return dict(zip(described, await each(described.values(), look), strict=True))
 
 
 async def refusals_of_brokers(client: AsyncClient, plan: Plan, timeout: float) -> list[str]:
@@ -150,7 +151,7 @@ async def refusals_of_brokers(client: AsyncClient, plan: Plan, timeout: float) -
             return str(error)
         return ""
 
-    return [refusal for refusal in await snapshot.each(plan.topics, ask) if refusal]
+    return [refusal for refusal in await each(plan.topics, ask) if refusal]
 
 
 def _is_refusal(error: PegelError) -> bool:

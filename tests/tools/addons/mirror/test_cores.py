@@ -1,0 +1,124 @@
+"""Names, positions, packing, the offset map, settings and lag, without a cluster."""
+
+from __future__ import annotations
+
+import random
+from dataclasses import replace
+from uuid import UUID
+
+import pytest
+
+from pegel.batches import Batch, Cursor, Fetched
+from pegel.protocol.record_batch import Codec, decode_batch, encode_batch, read_header
+from pegel.protocol.record_batch.batch import write_header
+from pegel_tools.addons.mirror import settings
+from pegel_tools.addons.mirror.lag import Lag, lag_of
+from pegel_tools.addons.mirror.offset_map import Entry, Pair, Side, entries
+from pegel_tools.addons.mirror.packing import Packed, pack
+from pegel_tools.addons.mirror.positions import Position, advance, resume
+from pegel_tools.addons.mirror.routes import Route
+from pegel_tools.copying.settings import TopicSettings
+
+HOUR_MS = 3_600_000
+AT_10 = Position(source_id="s", copy_id="c", generation=1, offset=10, epoch=2, end=Pair(9, 5))
+
+
+def batch(base_offset: int, values: list[bytes], codec: Codec = Codec.NONE) -> Batch:
+    data = encode_batch(values, timestamps=1000, base_offset=base_offset, codec=codec)
+    return Batch(read_header(data), memoryview(data))
+
+
+def test_copies_and_topics_of_services_are_not_copied() -> None:
+    names = ["t", "x.t", "b.t", "c.t", "__mirror.c.positions", "_schemas", "__consumer_offsets"]
+    assert Route("a", "b").chosen_topics(names) == ["t", "x.t"]
+    assert Route("a", "b", ("_*", "c.*")).chosen_topics(names) == ["_schemas"]
+    assert Route("a", "b", same_names=True).chosen_topics(names) == ["b.t", "c.t", "t", "x.t"]
+
+
+def test_a_truncated_source_begins_a_new_generation_after_the_old_records() -> None:
+    fetched = Fetched(UUID(int=1), AT_10.cursor, Cursor(7), is_truncated=True)
+    position = advance(AT_10, fetched, 50, None)
+    assert (position.cursor, position.end, position.generation) == (Cursor(7), Pair(7, 5), 50)
+    assert "lost its records from offset 7" in position.incident
+    assert Position.decode(position.encode()) == position
+
+
+@pytest.mark.parametrize(("now_ms", "is_reported"), [(HOUR_MS, False), (3 * HOUR_MS, True)])
+def test_compaction_is_a_loss_once_tombstones_may_be_gone(now_ms: int, is_reported: bool) -> None:
+    fetched = Fetched(UUID(int=1), AT_10.cursor, Cursor(20), is_compacted=True)
+    assert bool(advance(AT_10, fetched, now_ms, 2 * HOUR_MS).incident) == is_reported
+
+
+def test_the_way_back_is_used_only_if_it_belongs_to_the_same_topics() -> None:
+    new = Position(source_id="s", copy_id="c", generation=99)
+    back = Position(source_id="c", copy_id="s", generation=7, end=Pair(30, 40))
+    assert resume(AT_10, new, back).end == resume(None, new, back).end == Pair(40, 30)
+    assert resume(AT_10, new, replace(back, copy_id="earlier")) == AT_10
+    assert resume(AT_10, new, replace(back, end=Pair(5, 9))) == AT_10
+
+
+def test_large_batches_are_forwarded_and_small_ones_merged() -> None:
+    large = batch(2, [random.Random(1).randbytes(9000)], Codec.GZIP)
+    batches = [batch(0, [b"a"]), batch(1, [b"b"]), large, batch(5, [b"c"])]
+    first, second, third = pack(batches, 0, 10_000)
+    assert (decode_batch(first.data).values, first.offsets) == ([b"a", b"b"], [0, 1])
+    assert second.data is large.data
+    assert list(third.offsets) == [5]
+
+
+def test_a_batch_is_made_whole_again_after_compaction_and_split_if_too_large() -> None:
+    data = encode_batch([b"x" * 100] * 4, timestamps=1)
+    write_header(data, 0, read_header(data)._replace(last_offset_delta=9))
+    packed = list(pack([Batch(read_header(data), memoryview(data))], 1, 300))
+    assert [list(one.offsets) for one in packed] == [[1], [2, 3]]
+    assert [read_header(one.data).last_offset_delta for one in packed] == [0, 1]
+
+
+@pytest.mark.parametrize("seed", range(5))
+def test_entries_translate_every_offset_to_the_next_record(seed: int) -> None:
+    rng = random.Random(seed)
+    offsets = sorted(rng.sample(range(6000), 3000))
+    pairs, runs, base = [], [], 0
+    for at in range(0, len(offsets), 50):
+        base += rng.choice((0, 0, 1, 7))
+        pairs += [Pair(offset, base + n) for n, offset in enumerate(offsets[at : at + 50])]
+        runs += Packed(b"", offsets[at : at + 50]).runs(base)
+        base += 50
+    stored = [Entry.decode(entry.encode()) for entry in entries(Pair(0, 0), runs)]
+    assert len(stored) > 1
+    for side in Side:
+        for offset in rng.sample(range(pairs[-1][side] + 1), 30):
+            found = [to for entry in stored if (to := entry.translate(offset, side)) is not None]
+            assert found == [next(pair[side.other] for pair in pairs if pair[side] >= offset)]
+
+
+def test_only_changes_of_the_original_change_a_copy() -> None:
+    original = TopicSettings(
+        {"segment.ms": "5", "min.insync.replicas": "3"}, {"retention.ms": "9", "flush.ms": "1"}
+    )
+    wanted = settings.to_copy(original)
+    assert wanted == {"segment.ms": "5", "retention.ms": "9"}
+    copy = TopicSettings({"retention.ms": "-1", "segment.ms": "4", "flush.ms": "2"}, {})
+    assert settings.changes(None, wanted, copy) == {}
+    before = {"segment.ms": "4", "retention.ms": "9", "flush.ms": "2"}
+    assert settings.changes(before, wanted, copy) == {"segment.ms": "5", "flush.ms": None}
+
+
+@pytest.mark.parametrize(
+    ("config", "hours_left"),
+    [
+        ({"retention.ms": str(3 * HOUR_MS)}, 2),
+        ({"retention.ms": "-1", "retention.bytes": "40000"}, 3),
+        ({"cleanup.policy": "compact", "retention.ms": "1", "delete.retention.ms": "0"}, 0),
+        ({"retention.ms": "-1", "retention.bytes": "-1"}, float("inf")),
+    ],
+)
+def test_time_left_is_that_of_the_tightest_limit(config: dict[str, str], hours_left: float) -> None:
+    oldest = batch(0, [b""]).header._replace(batch_length=88)  # of 100 bytes
+    assert lag_of(100, oldest, config, 1000 + HOUR_MS) == Lag(100, 3600, hours_left * 3600)
+
+
+def test_time_is_short_only_if_the_mirror_is_behind() -> None:
+    assert not Lag(5, 10, 3590).is_urgent
+    assert Lag(5, 900, 2700).is_urgent
+    assert not Lag(5, 3 * 86_400, 4 * 86_400).is_urgent

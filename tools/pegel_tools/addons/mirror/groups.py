@@ -1,0 +1,151 @@
+"""Translates the offsets of groups from a route's source to its destination.
+
+A group may also read copies of the destination's own topics. Those offsets are translated back,
+with the map of the opposite route, which is in the source.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from enum import Enum
+from typing import NamedTuple
+
+from pegel.batches import BatchFetcher
+from pegel.client import AsyncClient
+from pegel.types import CommittedOffset, TopicPartition
+from pegel_tools.addons.mirror.ledger import Ledger, OffsetMap, has_records
+from pegel_tools.addons.mirror.offset_map import Side
+from pegel_tools.addons.mirror.positions import Position
+from pegel_tools.addons.mirror.routes import Route, matches
+from pegel_tools.addons.mirror.source import copy_of
+from pegel_tools.copying.asking import each
+
+Offsets = Mapping[TopicPartition, CommittedOffset]
+
+
+class Accuracy(Enum):
+    """Unless it is exact, a group would read some records again. It never skips one."""
+
+    EXACT = "exact"
+    NOT_COPIED_YET = "it has read records that are not copied yet"
+    NOT_IN_MAP = "its offset is older than the offset map"
+
+
+class Translated(NamedTuple):
+    """An offset in a partition of the destination."""
+
+    tp: TopicPartition
+    offset: int
+    accuracy: Accuracy
+
+
+class _Link(NamedTuple):
+    """Connects a partition of the source with one of the destination.
+
+    ``side`` is what the former is in the ``position``, which is stored for the partition ``copy``.
+    """
+
+    there: TopicPartition
+    copy: TopicPartition
+    position: Position
+    side: Side
+
+
+class GroupTranslator:
+    """For one route, with the clients of both its clusters."""
+
+    def __init__(self, source: AsyncClient, destination: AsyncClient, route: Route) -> None:
+        self._source, self._destination, self._route = source, destination, route
+        self._forth, self._back = Ledger(route), Ledger(route.reversed())
+        self._fetcher = BatchFetcher(source)
+        # Most groups of a large cluster have not moved since the last call.
+        self._exact: dict[tuple[TopicPartition, int, int], Translated] = {}
+
+    async def read_groups(self, patterns: tuple[str, ...]) -> dict[str, Offsets]:
+        """The offsets of the source's groups that match. Share groups have none to translate."""
+        admin = self._source.admin
+        names = [
+            listed.group
+            for listed in await admin.list_groups()
+            if listed.type.lower() != "share" and matches(listed.group, patterns)
+        ]
+        return dict(zip(names, await each(names, admin.group_offsets), strict=True))
+
+    async def translate(
+        self, groups: Mapping[str, Offsets]
+    ) -> dict[str, dict[TopicPartition, Translated]]:
+        """By group and partition of the source; leaves out partitions that no route copies."""
+        route = self._route
+        listed = {
+            topic.name: str(topic.topic_id) for topic in await self._source.admin.list_topics()
+        }
+        await self._forth.refresh(self._destination)
+        if route.reversed().positions_topic in listed:
+            await self._back.refresh(self._source)
+        maps = {
+            Side.SOURCE: OffsetMap(self._destination, route),
+            Side.COPY: OffsetMap(self._source, route.reversed()),
+        }
+        known, self._exact = self._exact, {}
+
+        async def one(wanted: tuple[TopicPartition, int]) -> Translated | None:
+            tp, offset = wanted
+            if not (links := self._links(tp, listed.get(tp.topic))):
+                return None
+            key = (tp, offset, links[0].position.generation)
+            found = known.get(key) or await self._translate(tp, offset, links, maps)
+            if found.accuracy is Accuracy.EXACT:
+                self._exact[key] = found
+            return found
+
+        wanted = sorted({(tp, at.offset) for some in groups.values() for tp, at in some.items()})
+        found = dict(zip(wanted, await each(wanted, one), strict=True))
+        return {
+            group: {tp: there for tp, at in offsets.items() if (there := found[tp, at.offset])}
+            for group, offsets in groups.items()
+        }
+
+    def _links(self, tp: TopicPartition, topic_id: str | None) -> list[_Link]:
+        """The one that reaches furthest comes first. Only a move and its return make two."""
+        links = []
+        copy = copy_of(self._route, tp)
+        forth = self._forth.positions.get(copy)
+        if forth is not None and forth.source_id == topic_id:
+            links.append(_Link(copy, copy, forth, Side.SOURCE))
+        original, back = (
+            self._route.reversed().original_name(tp.topic),
+            self._back.positions.get(tp),
+        )
+        if original is not None and back is not None and back.copy_id == topic_id:
+            links.append(_Link(TopicPartition(original, tp.partition), tp, back, Side.COPY))
+        return sorted(links, key=lambda link: -link.position.end[link.side])
+
+    async def _translate(
+        self, tp: TopicPartition, offset: int, links: list[_Link], maps: Mapping[Side, OffsetMap]
+    ) -> Translated:
+        there, _, position, side = links[0]
+        if offset >= position.end[side]:
+            is_ahead = await self._has_read_more(tp, position.end[side], offset)
+            accuracy = Accuracy.NOT_COPIED_YET if is_ahead else Accuracy.EXACT
+            return Translated(there, position.end[side.other], accuracy)
+        for _, copy, position, side in links:
+            if (found := await maps[side].translate(copy, position, offset, side)) is not None:
+                return Translated(there, found, Accuracy.EXACT)
+        start = (await BatchFetcher(self._destination).starts([there]))[there]
+        return Translated(there, start, Accuracy.NOT_IN_MAP)
+
+    async def _has_read_more(self, tp: TopicPartition, copied: int, offset: int) -> bool:
+        if offset == copied:
+            return False
+        stable = (await self._fetcher.ends([tp]))[tp]
+        return offset > stable or await has_records(self._fetcher, tp, copied, offset)
+
+
+def to_commit(
+    offsets: Offsets, translated: Mapping[TopicPartition, Translated]
+) -> dict[TopicPartition, CommittedOffset]:
+    """The translated offsets with their metadata. Leader epochs mean nothing in another cluster."""
+    return {
+        there.tp: CommittedOffset(there.offset, -1, offsets[tp].metadata)
+        for tp, there in translated.items()
+    }

@@ -1,0 +1,51 @@
+"""The metrics of `pegel mirror run`."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+
+from pegel.metrics import Catalogue, Reading
+from pegel_tools.addons.mirror.inspection import topic_statuses
+from pegel_tools.addons.mirror.mirror import Mirror
+
+MIRROR = Catalogue("pegel_mirror_")
+
+MIRROR.begin("routes")
+_ROUTE = ("source", "destination")
+connected = MIRROR.gauge("connected", "1 if both clusters answer and the route copies.", *_ROUTE)
+records = MIRROR.counter("records_total", "Records copied by this process.", *_ROUTE)
+size = MIRROR.counter("bytes_total", "Size of their batches, as they were sent.", *_ROUTE)
+
+MIRROR.begin("topics of a route")
+_TOPIC = (*_ROUTE, "topic")
+lag_records = MIRROR.gauge("lag_records", "Offsets of the source that are not copied.", *_TOPIC)
+lag_seconds = MIRROR.gauge("lag_seconds", "Age of the oldest record that is not copied.", *_TOPIC)
+seconds_left = MIRROR.gauge(
+    "retention_left_seconds",
+    "Time until the source may delete a record that is not copied; absent if there is none.",
+    *_TOPIC,
+)
+stopped = MIRROR.gauge("stopped_partitions", "Partitions that cannot be copied now.", *_TOPIC)
+incident = MIRROR.gauge(
+    "last_incident_timestamp_seconds",
+    "When records were last lost, or a topic was deleted or created again; absent if never.",
+    *_TOPIC,
+)
+
+
+def readings(mirrors: Sequence[Mirror]) -> Iterator[Reading]:
+    routes = [((m.route.source, m.route.destination), m) for m in mirrors]
+    yield connected, [(labels, int(mirror.is_connected)) for labels, mirror in routes]
+    yield records, [(labels, mirror.totals.records) for labels, mirror in routes]
+    yield size, [(labels, mirror.totals.size) for labels, mirror in routes]
+    topics = [
+        ((*labels, status.topic), status)
+        for labels, m in routes
+        if m.source is not None and m.lags is not None
+        for status in topic_statuses(m.route, m.source, m.ledger.positions, m.lags)
+    ]
+    yield lag_records, [(labels, s.lag.records) for labels, s in topics]
+    yield lag_seconds, [(labels, s.lag.seconds) for labels, s in topics]
+    yield seconds_left, [(labels, s.lag.seconds_left) for labels, s in topics if s.lag.is_limited]
+    yield stopped, [(labels, len(s.problems)) for labels, s in topics]
+    yield incident, [(labels, max(s.incidents)[0] / 1000) for labels, s in topics if s.incidents]

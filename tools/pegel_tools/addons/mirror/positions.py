@@ -1,0 +1,159 @@
+"""How far a partition is copied, and what a change of its source means. Pure.
+
+Trouble is of two kinds. After an *incident*, records are gone for good: the mirror records that
+and goes on, since stopping would lose more. With a *problem*, going on would do harm: the partition
+waits until the cause is removed.
+"""
+
+from __future__ import annotations
+
+import json
+from dataclasses import dataclass, replace
+
+from pegel.batches import Cursor, Fetched
+from pegel_tools.addons.mirror.offset_map import Pair
+
+# Records that are deleted before the first copy begins are no loss.
+WHEREVER_IT_BEGINS = -1
+# For so long, an incident is reported as a failure.
+INCIDENT_MS = 86_400_000
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Position:
+    """One partition of a copy. Times are in ms since 1970.
+
+    Attributes:
+        source_id, copy_id: the ids of the topics that the offsets belong to.
+        generation: when the source's offsets last started again; the offset map is sorted by them
+            within one generation.
+        offset, epoch: where to read on in the source.
+        end: just after the last record that was copied; markers may follow on both sides.
+        newest_ms: the timestamp of that record.
+        is_orphan: the source topic is known to be deleted.
+    """
+
+    source_id: str
+    copy_id: str
+    generation: int
+    offset: int = WHEREVER_IT_BEGINS
+    epoch: int = -1
+    end: Pair = Pair(0, 0)  # noqa: RUF009 (immutable)
+    newest_ms: int = 0
+    is_orphan: bool = False
+    problem: str = ""
+    incident: str = ""
+    incident_ms: int = 0
+
+    @property
+    def cursor(self) -> Cursor:
+        return Cursor(max(0, self.offset), self.epoch)
+
+    def has_recent_incident(self, now_ms: int) -> bool:
+        return bool(self.incident) and now_ms - self.incident_ms < INCIDENT_MS
+
+    def is_continued_by(self, opposite: Position | None) -> bool:
+        """Whether the opposite route has since copied from this copy back to its original."""
+        return (
+            opposite is not None
+            and (opposite.source_id, opposite.copy_id) == (self.copy_id, self.source_id)
+            and opposite.end.source > self.end.copy
+        )
+
+    def encode(self) -> bytes:
+        return json.dumps({name: getattr(self, name) for name in self.__slots__}).encode()
+
+    @classmethod
+    def decode(cls, value: bytes) -> Position:
+        """Ignores fields that later releases add."""
+        fields = {name: v for name, v in json.loads(value).items() if name in cls.__slots__}
+        return cls(**{**fields, "end": Pair(*fields["end"])})
+
+
+def resume(stored: Position | None, new: Position, opposite: Position | None) -> Position:
+    """Where a session continues.
+
+    Args:
+        new: the position if nothing was copied yet, with the topics' present ids and the time.
+        opposite: of the route that copies in the other direction under the same name.
+    """
+    now_ms = new.generation
+    if stored is None or not stored.copy_id:
+        position = new
+    elif stored.copy_id != new.copy_id:
+        position = _incident(new, "the copy was deleted, and is made again", now_ms)
+    elif stored.source_id != new.source_id:
+        position = _incident(
+            replace(_rewound(stored, 0, now_ms), source_id=new.source_id),
+            "the source topic was deleted and created again; the copy has its new records after "
+            f"the old ones, from offset {stored.end.copy} on",
+            now_ms,
+        )
+    else:
+        position = replace(stored, is_orphan=False)
+    if opposite is not None and position.is_continued_by(opposite):
+        # Up to there, the source has only what came from the destination: it must not return.
+        end = Pair(source=opposite.end.copy, copy=opposite.end.source)
+        return replace(position, offset=end.source, epoch=-1, end=end)
+    return position
+
+
+def orphaned(position: Position, now_ms: int) -> Position:
+    """The source topic does not exist any more."""
+    if position.is_orphan:
+        return position
+    text = f"the source topic was deleted; records from offset {position.cursor.offset} on, if it "
+    position = replace(position, is_orphan=True, problem="")
+    return _incident(position, text + "had any, were not copied", now_ms)
+
+
+def advance(
+    position: Position, fetched: Fetched, now_ms: int, tombstones_kept_ms: int | None
+) -> Position:
+    """The position after reading ``fetched``; its ``end`` moves when the records are written."""
+    at, to = fetched.at.offset, fetched.next.offset
+    if fetched.is_truncated:
+        position = _incident(
+            _rewound(position, to, now_ms),
+            f"the source has lost its records from offset {to} on; the copy keeps those that it "
+            f"had, and has the new ones from offset {position.end.copy} on",
+            now_ms,
+        )
+    elif fetched.is_deleted and position.offset != WHEREVER_IT_BEGINS:
+        text = f"offsets {at} to {to - 1} were deleted in the source before they were copied"
+        position = _incident(position, text, now_ms)
+    elif fetched.is_compacted and _may_miss_tombstones(position, now_ms, tombstones_kept_ms):
+        position = _incident(
+            position,
+            "the mirror was behind for longer than delete.retention.ms, so the copy may keep keys "
+            "that were deleted in the source",
+            now_ms,
+        )
+    newest_ms = fetched.batches[-1].header.newest_ms if fetched.batches else position.newest_ms
+    return replace(position, offset=to, epoch=fetched.next.epoch, newest_ms=newest_ms, problem="")
+
+
+def _may_miss_tombstones(position: Position, now_ms: int, kept_ms: int | None) -> bool:
+    # A tombstone matters only if it was written after the copy began, and after its last record.
+    # One report is enough for a whole backlog.
+    since_ms = max(position.generation, position.newest_ms)
+    return (
+        kept_ms is not None
+        and now_ms - since_ms > kept_ms
+        and not position.has_recent_incident(now_ms)
+    )
+
+
+def _rewound(position: Position, offset: int, now_ms: int) -> Position:
+    return replace(
+        position,
+        generation=max(now_ms, position.generation + 1),
+        offset=offset,
+        epoch=-1,
+        end=Pair(offset, position.end.copy),
+        is_orphan=False,
+    )
+
+
+def _incident(position: Position, text: str, now_ms: int) -> Position:
+    return replace(position, incident=text, incident_ms=now_ms)

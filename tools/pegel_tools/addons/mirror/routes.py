@@ -1,0 +1,87 @@
+"""What a route copies, and under which names. Pure.
+
+A copy is named after its origin, and is never copied again. So no record can return.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Collection, Iterable
+from dataclasses import dataclass
+from fnmatch import fnmatchcase
+
+from pegel.errors import PegelError
+
+SITE_NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9_-]{0,39}")
+_POSITIONS_TOPIC = re.compile(rf"__mirror\.({SITE_NAME.pattern})\.positions")
+
+
+class MirrorError(PegelError):
+    """Something that only an operator can put right."""
+
+
+@dataclass(frozen=True, slots=True)
+class Route:
+    """One direction between two sites.
+
+    Attributes:
+        topics, groups: patterns with ``*`` and ``?``.
+        same_names: copies have the names of their originals, as a move to another cluster needs.
+        rate: bytes per second.
+    """
+
+    source: str
+    destination: str
+    topics: tuple[str, ...] = ("*",)
+    groups: tuple[str, ...] = ()
+    same_names: bool = False
+    rate: float | None = None
+
+    def __str__(self) -> str:
+        return f"{self.source} -> {self.destination}"
+
+    @property
+    def transactional_id(self) -> str:
+        return f"__mirror.{self.source}"
+
+    @property
+    def positions_topic(self) -> str:
+        return f"__mirror.{self.source}.positions"
+
+    @property
+    def offsets_topic(self) -> str:
+        return f"__mirror.{self.source}.offsets"
+
+    def reversed(self) -> Route:
+        return Route(
+            self.destination, self.source, self.topics, self.groups, self.same_names, self.rate
+        )
+
+    def copy_name(self, topic: str) -> str:
+        return topic if self.same_names else f"{self.source}.{topic}"
+
+    def original_name(self, copy: str) -> str | None:
+        """The inverse of ``copy_name``; ``None`` if this route makes no such copy."""
+        if self.same_names:
+            return copy
+        origin, dot, topic = copy.partition(".")
+        return topic if dot and origin == self.source else None
+
+    def chosen_topics(self, names: Collection[str]) -> list[str]:
+        """Those to copy, out of all topics of the source.
+
+        Topics that begin with ``_`` belong to a cluster's own services; no wildcard matches that.
+        """
+        # A mirror creates its positions before any copy, so no copy is ever taken for an original.
+        origins = {found[1] for name in names if (found := _POSITIONS_TOPIC.fullmatch(name))}
+        copies = () if self.same_names else tuple(f"{o}." for o in {*origins, self.destination})
+        return sorted(
+            name
+            for name in names
+            if not name.startswith(("__", *copies))
+            and matches(name, (p for p in self.topics if name[0] != "_" or p.startswith("_")))
+        )
+
+
+def matches(name: str, patterns: Iterable[str]) -> bool:
+    return any(fnmatchcase(name, pattern) for pattern in patterns)
