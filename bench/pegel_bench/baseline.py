@@ -40,7 +40,9 @@ _PAUSE_MS = "10"
 
 @dataclass(frozen=True, slots=True)
 class Section:
-    """``measure`` adds rows to the bench.
+    """One measurement of the baseline, and its goals.
+
+    ``measure`` adds rows to the bench.
 
     ``clients`` lists required client libraries besides our own; ``own_only``: it inspects or kills
     broker processes, or needs ``settings`` of theirs, so every target must have been started here.

@@ -12,7 +12,9 @@ ABANDON_TIMEOUT = 30.0
 
 
 class Background(ABC):
-    """Runs in a separate thread between ``start`` and ``stop``.
+    """Base class of the clients of a round.
+
+    Runs in a separate thread between ``start`` and ``stop``.
 
     Attributes:
         failed: what did not progress, or why it ended; "" if all is well.

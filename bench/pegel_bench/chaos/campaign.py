@@ -113,6 +113,8 @@ class Options:
 
 @dataclass(slots=True)
 class Election:
+    """A change of a partition's leader."""
+
     at: float
     partition: int
     old_leader: int
@@ -135,7 +137,10 @@ class Gap:
 
 @dataclass(slots=True)
 class Round:
-    """``findings`` are violated guarantees; any of them fails the campaign."""
+    """The faults and results of one round.
+
+    ``findings`` are violated guarantees; any of them fails the campaign.
+    """
 
     number: int
     began: float
@@ -164,6 +169,8 @@ class Round:
 
 @dataclass(slots=True)
 class CampaignResult:
+    """The rounds of a campaign, and what they found."""
+
     options: Options
     rounds: list[Round] = field(default_factory=list)
     skipped: dict[str, str] = field(default_factory=dict)
@@ -176,7 +183,10 @@ class CampaignResult:
 
 
 class Campaign:
-    """``say(text)`` is called with each event, ``status(text)`` with the current activity."""
+    """Runs the rounds on one cluster.
+
+    ``say(text)`` is called with each event, ``status(text)`` with the current activity.
+    """
 
     def __init__(
         self, options: Options, say: Callable[[str], None], status: Callable[[str], None]

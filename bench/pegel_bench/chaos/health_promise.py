@@ -1,4 +1,4 @@
-"""Tests `pegel cluster health`: when a host fails that may fail, writes must go on."""
+"""Checks that writes go on when a host fails that `pegel cluster health` says may fail."""
 
 from __future__ import annotations
 

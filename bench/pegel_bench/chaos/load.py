@@ -35,7 +35,9 @@ READ_WAIT = 30.0
 
 
 class Load:
-    """Runs in separate threads between ``start`` and ``stop``; times are of ``time.time``.
+    """The producers, consumers and probers of one round.
+
+    Runs in separate threads between ``start`` and ``stop``; times are of ``time.time``.
 
     ``calm``: factor for all pauses. ``starts``: by partition, the end of older records, which are
     neither read nor judged.

@@ -102,6 +102,8 @@ class Scene:
 
 @dataclass(frozen=True, slots=True)
 class Fault:
+    """A kind of fault in the registry."""
+
     name: str
     what: str
     act: Callable[[Scene], None]

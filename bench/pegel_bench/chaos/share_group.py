@@ -20,7 +20,10 @@ DONE_WITHIN = 90.0
 
 
 class ShareGroupLoad(Background):
-    """``accepted``: how many jobs the brokers have confirmed as done."""
+    """The workers of a round's share group.
+
+    ``accepted``: how many jobs the brokers have confirmed as done.
+    """
 
     settles_within = DONE_WITHIN
 

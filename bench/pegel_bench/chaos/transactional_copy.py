@@ -42,7 +42,10 @@ class _ChangedMindError(Exception):
 
 
 class TransactionalCopy(Background):
-    """``rest``: seconds to pause after each transaction."""
+    """The members that copy a round's topic in transactions.
+
+    ``rest``: seconds to pause after each transaction.
+    """
 
     settles_within = COPIED_WITHIN
 

@@ -13,7 +13,9 @@ PROGRESS_EVERY = 0.25
 
 
 class Control:
-    """``stopped`` becomes true when the parent asks for it, or has exited.
+    """A worker's connection to its parent.
+
+    ``stopped`` becomes true when the parent asks for it, or has exited.
 
     The parent writes ``go`` and ``stop``; the worker writes one JSON object per line, each with an
     ``event``.

@@ -27,7 +27,7 @@ _FORGET_AFTER = 1.0
 
 
 class RejectedRequests:
-    """By partition: requests that were rejected, and those that became due afterwards.
+    """The rejected requests of each partition, and those that became due after them.
 
     After every lookup of the leaders, one request per partition is tried. Once a leader
     acknowledges it, the others may follow: sending a whole backlog that is rejected over and over

@@ -19,7 +19,7 @@ _TIMEOUT = 30.0
 
 
 class TopicChurn:
-    """Works in a separate thread within ``with``; the results are available afterwards.
+    """Creates and deletes topics in a thread, within ``with``; then it has the results.
 
     Attributes:
         seconds: duration of each successful change.

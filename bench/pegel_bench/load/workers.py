@@ -47,7 +47,7 @@ NEVER_DONE = 200
 
 
 class GroupPosition(NamedTuple):
-    """By partition: where it ends, where the group is, and the leader epoch; ``at`` a moment.
+    """The end, the group's start offset and the leader epoch of each partition, ``at`` a time.
 
     Everything before the group's start offset is done.
     """

@@ -13,7 +13,10 @@ _LEFT, _RIGHT, _TOP, _BOTTOM = 64, 16, 26, 44
 
 @dataclass(frozen=True, slots=True)
 class Bar:
-    """``low`` and ``high``: the range over the rounds, drawn as a whisker."""
+    """One bar of a plot.
+
+    ``low`` and ``high``: the range over the rounds, drawn as a whisker.
+    """
 
     value: float
     low: float
@@ -22,6 +25,8 @@ class Bar:
 
 @dataclass(frozen=True, slots=True)
 class Curve:
+    """One line of a plot."""
+
     name: str
     points: Sequence[tuple[float, float]]
     color: int

@@ -36,7 +36,10 @@ SETTINGS = {
 
 @dataclass(frozen=True, slots=True)
 class Options:
-    """``warm_up``: seconds after each start in which caches and logs fill up; not evaluated."""
+    """The settings of a soak test.
+
+    ``warm_up``: seconds after each start in which caches and logs fill up; not evaluated.
+    """
 
     seconds: float = 600.0
     brokers: int = 3
@@ -72,6 +75,8 @@ class NodeRun:
 
 @dataclass(slots=True)
 class SoakResult:
+    """What a soak test has counted and found."""
+
     options: Options
     counts: Counts = field(default_factory=Counts)
     lives: list[NodeRun] = field(default_factory=list)
@@ -107,7 +112,10 @@ class SoakResult:
 
 
 class Soak:
-    """``say(text)`` is called with each event, ``status(text)`` with the current activity."""
+    """Runs one soak test.
+
+    ``say(text)`` is called with each event, ``status(text)`` with the current activity.
+    """
 
     def __init__(
         self, options: Options, say: Callable[[str], None], status: Callable[[str], None]

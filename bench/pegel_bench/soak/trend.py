@@ -12,7 +12,7 @@ PART_MIN = 3
 
 
 class Sample(NamedTuple):
-    """``at``: seconds since the process started."""
+    """One measured value; ``at``: seconds since the process started."""
 
     at: float
     value: float

@@ -411,8 +411,8 @@ class ClientConnection(FrameProtocol):
         slot.message = message
         slot.ready = self._now()
         if self._slots and self._slots[0] is slot:
-            if self.is_patient and self._turn.is_over(had_some=False):  # thousands at once
-                self._turn.rest(self._write_ready, had_some=False)
+            if self.is_patient and self._time_slice.is_over(had_some=False):  # thousands at once
+                self._time_slice.rest(self._write_ready, had_some=False)
             else:
                 self._write_ready()
 

@@ -74,7 +74,7 @@ def _lines(cls: StructType, variable: str, depth: int, statement: str) -> list[s
             assert field.element is not None
             inner = _lines(field.element, f"m{depth}", depth + 1, statement)
             if inner:
-                if field.kept:
+                if field.pre_encoded:
                     where = f"({where}.failed if isinstance({where}, CachedStructs) else {where})"
                 lines.append(f"{pad}for m{depth} in {where} or ():")
                 lines += inner

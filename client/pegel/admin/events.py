@@ -54,7 +54,10 @@ class ClusterEvent:
 
 @dataclass(frozen=True, slots=True)
 class EventPage:
-    """``last`` is where to continue; events before ``first`` are no longer kept."""
+    """One page of a cluster's events.
+
+    ``last`` is where to continue; events before ``first`` are no longer kept.
+    """
 
     events: tuple[ClusterEvent, ...]
     last: int

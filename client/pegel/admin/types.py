@@ -62,6 +62,8 @@ class ConfigEntry:
 
 @dataclass(frozen=True, slots=True)
 class BrokerDescription:
+    """One broker of a cluster."""
+
     node_id: int
     host: str
     port: int
@@ -71,7 +73,10 @@ class BrokerDescription:
 
 @dataclass(frozen=True, slots=True)
 class ClusterDescription:
-    """``controller_id`` is the broker that accepts admin requests, -1 if unknown."""
+    """A cluster and its brokers.
+
+    ``controller_id`` is the broker that accepts admin requests, -1 if unknown.
+    """
 
     cluster_id: str
     controller_id: int
@@ -99,6 +104,8 @@ class PartitionDescription:
 
 @dataclass(frozen=True, slots=True)
 class TopicDescription:
+    """A topic and its partitions."""
+
     name: str
     topic_id: uuid.UUID
     is_internal: bool
@@ -112,6 +119,8 @@ class TopicDescription:
 
 @dataclass(frozen=True, slots=True)
 class LogDirReplica:
+    """One replica in a broker's log directory."""
+
     topic: str
     partition: int
     size_bytes: int
@@ -132,7 +141,10 @@ class LogDir:
 
 @dataclass(frozen=True, slots=True)
 class ElectionResult:
-    """``error`` is ``None`` if a new leader was elected or none was needed."""
+    """The result of a leader election for one partition.
+
+    ``error`` is ``None`` if a new leader was elected or none was needed.
+    """
 
     topic: str
     partition: int
@@ -172,7 +184,9 @@ class GroupMember:
 
 @dataclass(frozen=True, slots=True)
 class GroupDescription:
-    """``assignor`` is "" if the group has none; ``coordinator`` is a broker id.
+    """A group and its members.
+
+    ``assignor`` is "" if the group has none; ``coordinator`` is a broker id.
 
     Attributes:
         type: "classic" or "consumer", the group protocol, or "share".
@@ -229,7 +243,10 @@ class MemberActivity:
 
 @dataclass(frozen=True, slots=True)
 class GroupActivity:
-    """By member id, when it was last heard; and for how many seconds offsets have not changed."""
+    """When each member of a group was last heard, and how long its offsets have not changed.
+
+    ``members`` is by member id; ``unchanged`` is in seconds.
+    """
 
     members: Mapping[str, MemberActivity]
     unchanged: Mapping[TopicPartition, float]
@@ -329,7 +346,10 @@ class Reassignment:
 
 @dataclass(frozen=True, slots=True)
 class ReassignmentResult:
-    """``error`` is the broker's reason if it rejected the reassignment, else ``None``."""
+    """Whether the reassignment of one partition was accepted.
+
+    ``error`` is the broker's reason if it rejected the reassignment, else ``None``.
+    """
 
     partition: TopicPartition
     error: str | None

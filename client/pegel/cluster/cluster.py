@@ -177,7 +177,7 @@ class Cluster:
         return await unless(answer, doubt, self.options.stall)
 
     def doubt(self, silent: float) -> None:
-        """A broker has not responded for this many seconds: refresh to see who leads now.
+        """Refresh the metadata if a broker has been silent for long: it may no longer lead.
 
         Refreshes are frequent while a failover is likely, then become less so.
         """

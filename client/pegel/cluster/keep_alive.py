@@ -1,4 +1,4 @@
-"""What must go on while the user's code blocks the event loop: heartbeats, renewals of sessions.
+"""Keeps sending heartbeats and renewing sessions while the user's code blocks the event loop.
 
 A client runs on its user's event loop, which may be blocked for longer than a session lasts.
 Heartbeats sent from there would be late, and a program that is merely busy would lose its place in
@@ -21,19 +21,19 @@ from pegel.cluster.coordinator import Coordinator
 
 _STOP_TIMEOUT = 2.0
 
-# Runs in the heart's event loop, with connections of its own there.
+# Runs in the runner's event loop, with connections of its own there.
 Work = Callable[[Cluster], Coroutine[Any, Any, None]]
 
 
 class HeartbeatSender(Protocol):
-    """A member that is kept alive by heartbeats."""
+    """Sends the heartbeats of one group member."""
 
     async def keep_alive(self, coordinator: Coordinator) -> None:
-        """Send heartbeats until cancelled. Runs in the heart's event loop."""
+        """Send heartbeats until cancelled. Runs in the runner's event loop."""
 
 
 class HeartbeatRunner(Protocol):
-    """Sends heartbeats for group members, and whatever else must not wait for the user's code."""
+    """Runs heartbeat senders, and other work that must not wait for the user's code."""
 
     def add(self, group: str, sender: HeartbeatSender) -> None: ...
 
@@ -46,7 +46,7 @@ class HeartbeatRunner(Protocol):
 
 
 class HeartbeatTasks:
-    """Sends the heartbeats of any number of members from the running loop."""
+    """A ``HeartbeatRunner`` that uses tasks in the running event loop."""
 
     def __init__(self, cluster: Cluster) -> None:
         self._cluster = cluster
@@ -75,7 +75,7 @@ class HeartbeatTasks:
 
 
 class HeartbeatThread:
-    """A ``HeartbeatTasks`` with its own loop and thread, started with the first member."""
+    """A ``HeartbeatRunner`` with its own event loop and thread, started on first use."""
 
     def __init__(self, new_cluster: Callable[[random.Random], Cluster], rng: random.Random) -> None:
         self._new_cluster = new_cluster

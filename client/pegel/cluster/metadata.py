@@ -421,7 +421,7 @@ class Metadata:
         return response, version
 
     def suspect(self, broker: Endpoint) -> None:
-        """It has not responded, and its other connections may only look healthy."""
+        """Mark a broker that has not responded: its other connections may only look healthy."""
         self._suspected_until[broker.host, broker.port] = self._clock.monotonic() + _SUSPECTED
 
     def is_suspected(self, broker: Endpoint) -> bool:

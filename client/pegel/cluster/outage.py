@@ -1,4 +1,4 @@
-"""Says once that no broker responds any more, and once that one does again."""
+"""Logs when no broker responds any more, and when one does again."""
 
 from __future__ import annotations
 
@@ -14,10 +14,10 @@ _REPORT_AFTER = 1.0
 
 
 class Outage:
-    """Hears of each attempt to reach a broker.
+    """Detects outages from the result of each attempt to reach a broker.
 
     Args:
-        addresses: how the cluster is called in the log.
+        addresses: what to call the cluster in the log.
         on_change: called with the error when an outage is reported, and with ``None`` at its end.
     """
 

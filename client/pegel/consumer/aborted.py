@@ -12,7 +12,7 @@ _ABORT_MARKER = 0
 
 
 class AbortedTransactions:
-    """Those of one response with ``read_committed``; pass it every batch, in order."""
+    """The aborted transactions of one fetch response; pass it every batch, in order."""
 
     __slots__ = ("_aborted", "_aborting")
 

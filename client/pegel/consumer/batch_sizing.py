@@ -1,4 +1,4 @@
-"""How many records a reader wants at once, judging by how long it took for the last ones."""
+"""Chooses how many records to return at once, from the time the reader took for the last ones."""
 
 from __future__ import annotations
 
@@ -10,10 +10,10 @@ _GROWTH = 4
 
 
 class BatchSizer:
-    """Times are in seconds, on any clock.
+    """Estimates how many records the reader processes in a second. Times are in seconds.
 
     Attributes:
-        wanted: up to so many records, small batches are joined.
+        wanted: small batches are joined up to this many records.
     """
 
     __slots__ = ("_taken", "_taken_at", "wanted")

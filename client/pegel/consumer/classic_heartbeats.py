@@ -1,4 +1,4 @@
-"""Heartbeats of members of consumer groups, which ``cluster/keep_alive.py`` runs.
+"""Heartbeats in the classic group protocol, and the poll timer of both protocols.
 
 A member can be alive without making progress. As in Kafka's client (KIP-62), a member whose reader
 does not return within ``max_poll_interval`` leaves the group, so that others get its partitions.
@@ -27,7 +27,7 @@ from pegel.runtime.plurals import span
 
 @dataclass(frozen=True, slots=True)
 class Identity:
-    """The member that a heartbeat is sent for."""
+    """The group, generation and member id that heartbeats and commits are sent with."""
 
     group: str
     generation: int
@@ -36,7 +36,10 @@ class Identity:
 
 
 class PollTimer:
-    """Whether a member's reader makes progress; written by the member, read by its heart."""
+    """Tracks whether the reader asks for records within ``max_poll_interval``.
+
+    The member resets it; the heartbeat thread checks it.
+    """
 
     def __init__(self, max_poll_interval: float, clock: Clock, progress: Progress) -> None:
         self.max_poll_interval = max_poll_interval
@@ -65,12 +68,14 @@ class PollTimer:
 
 
 class ClassicHeartbeats:
-    """One classic member, as seen from both event loops; each attribute is written by one side.
+    """Sends the heartbeats of one classic member.
 
-    The member writes ``identity`` (``None``: no heartbeats); the heart writes ``beats`` and
-    ``left``, the generation in which it made the member leave. ``report`` is called on the member's
-    loop with the generation and the coordinator's error, or with ``None`` when the member was made
-    to leave.
+    The member and the heartbeat thread share this object; each attribute is written by one of them.
+
+    The member writes ``identity`` (``None``: no heartbeats); the heartbeat thread writes ``beats``
+    and ``left``, the generation in which it made the member leave. ``report`` is called on the
+    member's loop with the generation and the coordinator's error, or with ``None`` when the member
+    was made to leave.
     """
 
     def __init__(

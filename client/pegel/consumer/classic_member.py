@@ -30,7 +30,7 @@ _LOOK_AGAIN = 1.0  # for a subscribed topic that does not exist yet
 
 
 class ClassicMember:
-    """Carries out what ``Membership`` decides, as far as only this protocol has it."""
+    """Sends the requests that ``Membership`` asks for."""
 
     def __init__(self, context: MemberContext) -> None:
         self._context, self._cluster = context, context.cluster

@@ -20,7 +20,7 @@ _OPENING_BYTES = 4096
 
 
 class CompletedFetch:
-    """Record batches of one response, not yet decoded.
+    """The record batches that one fetch response has for one partition, not yet decoded.
 
     Attributes:
         last: header of the last complete batch.

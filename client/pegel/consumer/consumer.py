@@ -179,7 +179,7 @@ class Consumer(Generic[K, V]):
         self._stopped = True
         self._progress.interrupt()
         if self._fetcher is not None:
-            self._fetcher.ring_from_anywhere()
+            self._fetcher.wake_readers_threadsafe()
 
     @property
     def stopped(self) -> bool:

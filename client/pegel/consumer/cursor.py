@@ -1,4 +1,4 @@
-"""A reader's place in a batch, and the loops over a consumer: what each record pays for."""
+"""The part of a consumer that runs for each record: the position in a batch, and the loops."""
 
 from __future__ import annotations
 

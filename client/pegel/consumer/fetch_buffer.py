@@ -1,4 +1,4 @@
-"""Hands fetched batches to the reader one at a time, and raises errors that it must know about.
+"""Returns fetched batches to the reader one at a time, and raises the fetcher's errors.
 
 While a partition is paused, what was fetched for it waits here. If that takes too much memory, it
 is dropped and fetched again later.
@@ -134,7 +134,7 @@ class FetchBuffer:
     # -- paused partitions
 
     def _keep(self, fetched: CompletedFetch) -> None:
-        """Its partition is paused."""
+        """Set aside the data of a paused partition, or drop it if that takes too much memory."""
         if self._paused_bytes + fetched.size > self._most_paused_bytes:
             fetched.state.fetch_again()
             self._fetcher.release(fetched)

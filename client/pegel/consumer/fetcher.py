@@ -96,7 +96,7 @@ _numbers = itertools.count(1)
 
 
 class Fetcher:
-    """Keeps ``ready`` filled; ``Consumer`` empties it."""
+    """Sends fetch requests, and puts what they return into ``ready`` for the ``FetchBuffer``."""
 
     def __init__(
         self, cluster: Cluster, subscription: Subscription, options: ConsumerOptions
@@ -170,7 +170,7 @@ class Fetcher:
         """Let ``wait`` return."""
         self._wakeup.notify_all()
 
-    def ring_from_anywhere(self) -> None:
+    def wake_readers_threadsafe(self) -> None:
         """As ``wake_readers``, from any thread or a signal handler."""
         with suppress(RuntimeError):  # the loop is closed, so nobody waits
             self._loop.call_soon_threadsafe(self.wake_readers)

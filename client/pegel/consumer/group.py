@@ -4,7 +4,7 @@ The member speaks the consumer protocol (``modern_member``) or the classic one (
 
 Partitions are revoked, and the user's rebalance hooks run, only while the reader waits here for
 more records ("at rest"): by then it has processed everything that it was given, so all of it can be
-committed. Heartbeats are independent of this (``heart``).
+committed. Heartbeats are independent of this (``cluster/keep_alive.py``).
 """
 
 from __future__ import annotations

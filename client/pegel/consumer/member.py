@@ -1,4 +1,4 @@
-"""What a group session needs of its member, whichever protocol that uses."""
+"""The interface between a group session and its member, for both group protocols."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from pegel.errors import CommitFailedError
 
 @dataclass(frozen=True, slots=True)
 class MemberContext:
-    """What a member works with.
+    """The collaborators of a group member.
 
     Attributes:
         reader: whether the consumer's reader makes progress.
@@ -50,7 +50,7 @@ class Member(Protocol):
 
     @property
     def identity(self) -> Identity:
-        """For commits."""
+        """The identity with which offsets are committed."""
 
     def begin(self) -> None:
         """Start heartbeats."""

@@ -1,4 +1,4 @@
-"""What the shell of a group member has to do next, in either protocol."""
+"""The steps that a member's state machine asks for, in both group protocols."""
 
 from __future__ import annotations
 
@@ -36,6 +36,8 @@ class Wait:
 
 @dataclass(frozen=True, slots=True)
 class Fail:
+    """The group has rejected the member for good; the reader gets ``error``."""
+
     error: PegelError
 
 

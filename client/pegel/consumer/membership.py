@@ -84,6 +84,8 @@ _IN_GENERATION = {Phase.BALANCE, Phase.SYNC, Phase.REVOKE, Phase.TAKE, Phase.STA
 
 @dataclass(frozen=True, slots=True)
 class Join:
+    """Send this JoinGroup request."""
+
     request: JoinGroupRequest
 
 
@@ -96,6 +98,8 @@ class Balance:
 
 @dataclass(frozen=True, slots=True)
 class Sync:
+    """Send this SyncGroup request."""
+
     request: SyncGroupRequest
 
 

@@ -1,7 +1,7 @@
 """Heartbeats of the consumer protocol: how a member joins, learns its partitions, and leaves.
 
 All are sent here, one after the other, so that none overtakes another. Like those of the classic
-protocol (``heart``), they go on while the user's code blocks the member's event loop.
+protocol (``classic_heartbeats``), they go on while the user's code blocks the member's event loop.
 """
 
 from __future__ import annotations
@@ -48,7 +48,7 @@ class MemberOptions:
 
 @dataclass(frozen=True, slots=True)
 class MemberStatus:
-    """What the member has: ``attempt`` counts how often it joined."""
+    """The partitions that the member owns; ``attempt`` counts how often it has joined."""
 
     attempt: int
     owned: Mapping[uuid.UUID, Sequence[int]]
@@ -129,7 +129,9 @@ class HeartbeatState:
 
 
 class ModernHeartbeats:
-    """One member, as seen from both event loops; each attribute is written by one side.
+    """Sends the heartbeats of one member with the consumer protocol.
+
+    The member and the heartbeat thread share this object; each attribute is written by one of them.
 
     Args:
         interval: seconds between heartbeats, unless the coordinator wants them more often.
@@ -138,8 +140,9 @@ class ModernHeartbeats:
             last heartbeat has been sent.
 
     Attributes:
-        epoch: the member's newest epoch, written by the heart; ``None`` if it is not a member.
-        left: the attempt in which the heart made the member leave.
+        epoch: the member's newest epoch, written by the heartbeat thread; ``None`` if it is not a
+            member.
+        left: the attempt in which the heartbeat thread made the member leave.
         has_left: whether the coordinator knows that the member is gone for good.
     """
 
@@ -159,7 +162,7 @@ class ModernHeartbeats:
         self._standing: MemberStatus | None = None
         self._leaving = False
         self._heart: asyncio.AbstractEventLoop | None = None
-        self._news = asyncio.Event()  # used on the heart's loop
+        self._news = asyncio.Event()  # used on the heartbeat thread's loop
         self._quick = _FIRST_PAUSE
         self._fenced_in = 0  # the attempt that ended with a fenced epoch
         self.epoch: int | None = None
@@ -185,7 +188,7 @@ class ModernHeartbeats:
             with suppress(RuntimeError):  # that loop is closed
                 self._heart.call_soon_threadsafe(self._news.set)
 
-    # -- the heart's side
+    # -- the heartbeat thread's side
 
     async def keep_alive(self, coordinator: Coordinator) -> None:
         self._heart = asyncio.get_running_loop()

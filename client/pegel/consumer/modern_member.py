@@ -36,7 +36,7 @@ _BEHIND = {ErrorCode.STALE_MEMBER_EPOCH, ErrorCode.ILLEGAL_GENERATION}
 
 
 class ModernMember:
-    """Carries out what ``ModernMembership`` decides, as far as only this protocol has it."""
+    """Sends the requests that ``ModernMembership`` asks for."""
 
     def __init__(self, context: MemberContext, *, may_use_classic: bool) -> None:
         self._context, self._cluster = context, context.cluster
@@ -54,7 +54,7 @@ class ModernMember:
             instance_id=options.instance_id,
             rack=options.rack or None,
         )
-        self._beats = ModernHeartbeats(
+        self._heartbeats = ModernHeartbeats(
             self._options,
             interval=options.heartbeat_interval,
             timeout=self._cluster.options.request_timeout,
@@ -67,11 +67,11 @@ class ModernMember:
 
     def begin(self) -> None:
         self.publish()
-        self._context.heartbeat_runner.add(self._context.group, self._beats)
+        self._context.heartbeat_runner.add(self._context.group, self._heartbeats)
 
     @property
     def identity(self) -> Identity:
-        epoch = self._beats.epoch
+        epoch = self._heartbeats.epoch
         if epoch is None or self.core.generation == NO_GENERATION:
             epoch = NO_GENERATION
         options = self._options
@@ -79,10 +79,10 @@ class ModernMember:
 
     def publish(self) -> None:
         core = self.core
-        self._beats.publish(MemberStatus(core.attempt, core.owned_ids) if core.beats else None)
+        self._heartbeats.publish(MemberStatus(core.attempt, core.owned_ids) if core.beats else None)
 
     def came_back(self) -> None:
-        if self._beats.left == self.core.attempt:  # the report may still be on its way
+        if self._heartbeats.left == self.core.attempt:  # the report may still be on its way
             self._on_answer(self.core.attempt, Left())
 
     async def on_commit_refused(
@@ -93,7 +93,7 @@ class ModernMember:
                 self.core.on_refused(self.core.attempt, error.code, None)
                 self._context.woken()
             return False
-        self._beats.hasten()
+        self._heartbeats.hasten()
         with suppress(TimeoutError):
             async with asyncio.timeout(timeout):
                 while self.identity.generation == who.generation:
@@ -138,14 +138,14 @@ class ModernMember:
         """It stays a member until it has given its partitions back."""
 
     async def leave(self, timeout: float) -> None:
-        self._beats.leave()
+        self._heartbeats.leave()
         async with asyncio.timeout(timeout):
             await self._left.wait()
-        if not self._beats.has_left:
+        if not self._heartbeats.has_left:
             raise ClosedError("no coordinator took its last heartbeat")
 
     def end(self) -> None:
-        self._context.heartbeat_runner.remove(self._beats)
+        self._context.heartbeat_runner.remove(self._heartbeats)
 
     # -- news
 

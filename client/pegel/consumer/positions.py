@@ -34,7 +34,10 @@ _FOR_READERS_FROM = 3
 
 
 class Positions:
-    """Works in the background; ``is_good`` says which partitions can be fetched."""
+    """Looks up and validates positions in the background.
+
+    ``is_good`` says which partitions can be fetched.
+    """
 
     def __init__(
         self,

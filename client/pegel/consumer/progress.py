@@ -59,7 +59,7 @@ class Progress:
         ] = {}  # where reading since the last commit began
 
     def enter(self, reader: object) -> None:
-        """``reader`` wants something.
+        """Note that ``reader`` asks for records.
 
         Raises:
             ConcurrentReadError: a loop of another thread or task goes on. It would get the same

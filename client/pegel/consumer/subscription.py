@@ -20,7 +20,7 @@ _generations = itertools.count(1)
 
 
 class PartitionState:
-    """One partition.
+    """The position and fetch state of one partition that the consumer reads.
 
     Attributes:
         fetch_offset: next offset to request from the broker; ``UNKNOWN`` until a reset is done.

@@ -1,4 +1,4 @@
-"""Authenticates the visitors of an ``HttpServer``.
+"""Authenticates the requests to an ``HttpServer``.
 
 Supports the same three ways as Prometheus: a password (``basic_auth``), a token (``authorization``)
 and a certificate (``tls_config``).
@@ -63,7 +63,7 @@ class AccessDeniedError(Exception):
 
 
 class NotKnownYetError(Exception):
-    """Visitors cannot be authenticated at the moment; the text says why."""
+    """Nobody can be authenticated at the moment; the text says why."""
 
 
 Passwords = Callable[[str, str], Awaitable[PasswordTest]]

@@ -8,6 +8,8 @@ from typing import NamedTuple
 
 
 class Page(NamedTuple):
+    """An HTTP response."""
+
     status: int
     content_type: str
     body: bytes
@@ -15,7 +17,7 @@ class Page(NamedTuple):
 
 
 class HttpRequest(NamedTuple):
-    """``user``: the authenticated visitor; None if the page is public."""
+    """A GET request. ``user`` has authenticated for it; ``None`` if the page is public."""
 
     path: str
     query: tuple[tuple[str, str], ...]

@@ -1,4 +1,4 @@
-"""Visitors listed in a file, with a password or token each; it is reloaded when it changes."""
+"""HTTP users from a file, with a password or token each; it is reloaded when it changes."""
 
 from __future__ import annotations
 

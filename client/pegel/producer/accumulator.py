@@ -143,7 +143,7 @@ class PartitionQueue:
             self.sequences.on_written(batch.sequence, len(batch))
 
     def _on_gone(self, batch: ProducerBatch) -> None:
-        """This batch is not sent again, but a broker that does not know the producer expects it."""
+        """Handle a batch that is not sent again, though a broker may expect its sequence."""
         if batch.sequence != NO_SEQUENCE and self.sequences and not self.sequences.proven:
             self.needs_epoch = True
 

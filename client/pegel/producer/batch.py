@@ -61,8 +61,8 @@ class ProducerBatch:
 
     __slots__ = (
         "_loop",
-        "_offered_at",
-        "_offered_from",
+        "_reserved_at",
+        "_reserved_from",
         "_result",
         "_trace",
         "_waiters",
@@ -114,7 +114,7 @@ class ProducerBatch:
         self.identity: ProducerIdentity = NO_IDENTITY
         self.sequence = NO_SEQUENCE
         self.encoded: bytearray | None = None
-        self._offered_from = self._offered_at = 0
+        self._reserved_from = self._reserved_at = 0
         self.alone = 0
         self.awaited = 0
         self.callbacks: Callbacks | None = None
@@ -164,19 +164,19 @@ class ProducerBatch:
         return first
 
     def reserve(self, room: int, now: int) -> None:
-        """Let records with the timestamp ``now`` be added to the columns, in ``room`` bytes.
+        """Reserve ``room`` bytes for records with the timestamp ``now``.
 
         Nothing else may be done with the batch until ``settle``.
         """
         self.size += room
-        self._offered_from, self._offered_at = len(self.values), now
+        self._reserved_from, self._reserved_at = len(self.values), now
 
     def settle(self, left: int) -> int:
         """End the reservation, of which so many bytes are ``left``; returns them."""
         self.size -= left
-        first, self._offered_from = self._offered_from, len(self.values)
-        if first < self._offered_from:
-            self._extend_timestamps(first, self._offered_from - first, self._offered_at)
+        first, self._reserved_from = self._reserved_from, len(self.values)
+        if first < self._reserved_from:
+            self._extend_timestamps(first, self._reserved_from - first, self._reserved_at)
         return left
 
     def _extend_timestamps(self, first: int, count: int, new: Sequence[int] | int) -> None:
@@ -404,7 +404,7 @@ OnDelivery = Callable[[Exception | None, RecordMetadata | None], object]
 
 @mypyc_attr(allow_interpreted_subclasses=True)
 class DeliveryWatcher:
-    """An ``on_delivery`` that need not be the user's. Not an ``ABC``, whose checks are slow.
+    """Base class of the client's own delivery callbacks. Not an ``ABC``: its checks are slow.
 
     Attributes:
         takes_errors: the user's function gets the error, so ``flush`` does not raise it.
@@ -424,7 +424,7 @@ def takes_errors(on_delivery: OnDelivery) -> bool:
 
 
 class Callbacks:
-    """Those of one batch, with the index of each one's record, and the context of its caller."""
+    """The delivery callbacks of one batch, each with its record's index and caller's context."""
 
     __slots__ = ("_batch", "_context", "_variables", "contexts", "functions", "indexes")
 

@@ -26,7 +26,7 @@ def usual_size(headers: Any) -> int:
 
 
 def frozen(headers: Any) -> Headers:
-    """A copy: a program may use the same list for its next record before this one is sent."""
+    """Copy headers: a program may reuse its list before the record is sent."""
     if not headers:
         return ()
     for header in headers:

@@ -16,7 +16,7 @@ Headers = Sequence[tuple[str, bytes | None]]
 
 
 class WrongLineError(PegelError):
-    """``line`` counts from 1."""
+    """A line cannot be converted to a record; ``line`` counts from 1."""
 
     def __init__(self, line: int, why: str) -> None:
         super().__init__(f"line {line} {why}")

@@ -101,7 +101,7 @@ class KeyPartitioner:
 
 
 class Murmur2Partitioner(KeyPartitioner):
-    """As Kafka's own producer; with a bounded cache of hashes, which are slow in Python."""
+    """Hashes keys as Kafka's Java producer does. Caches hashes, which are slow in Python."""
 
     def __init__(self) -> None:
         self._hashes: dict[bytes, int] = {}

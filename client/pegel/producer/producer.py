@@ -731,7 +731,7 @@ def _no_serializer(topic: str, waited: float) -> PegelError:
 
 
 def _no_turn(metadata: Metadata, memory: BufferMemory, topic: str, waited: float) -> PegelError:
-    """A call has waited for its topic, or behind an earlier one."""
+    """The error of a call that timed out waiting for its topic, or behind an earlier call."""
     if topic not in metadata.view.topics:
         return metadata.unknown(topic, waited, needs="write")
     if memory.is_used_up:

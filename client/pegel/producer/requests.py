@@ -53,7 +53,7 @@ _FIRST_TURN = 4
 
 
 class BatchAction(Enum):
-    """What to do with a batch."""
+    """What to do with a batch after the broker's response."""
 
     DONE = "acknowledged"
     RETRY = "send it again"

@@ -1,4 +1,4 @@
-"""A fast path for records sent one after another: reserves space for them in the open batch.
+"""Reserves space in the open batch for records that are sent one after another.
 
 Memory and time are determined once for up to 32 KB of records, instead of for each record. A
 reservation lasts for at most one iteration of the event loop.
@@ -26,7 +26,7 @@ _ROW_MS = 5
 
 
 def plain_size(value: Any, key: Any, headers: Any) -> int:
-    """As ``record_size``; -1 if the record needs a closer look."""
+    """The result of ``record_size`` for a plain record; -1 if it needs the full checks."""
     if type(value) is not bytes:
         return -1
     size = len(value) + RECORD_OVERHEAD
@@ -50,7 +50,7 @@ class Reservation:
 
 
 class _Topic:
-    """The spaces by partition; that of ``None`` takes records for which any partition will do."""
+    """A topic's reservations by partition; that of ``None`` is for records without a key."""
 
     __slots__ = ("by_partition", "partitions")
 

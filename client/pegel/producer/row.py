@@ -1,4 +1,4 @@
-"""Records for one topic, handed to a producer together, and where each of them went."""
+"""Records for one topic that the synchronous client passes to the producer together."""
 
 from __future__ import annotations
 
@@ -25,7 +25,9 @@ from pegel.types import Headers, RecordMetadata
 
 
 class Row:
-    """Columns that grow by a record at a time; all but two are only as long as necessary.
+    """Consecutive records for one topic, as columns, and the batches that they were put into.
+
+    All columns but ``values`` and ``sizes`` are sparse until ``close``; see ``sparse_columns``.
 
     Attributes:
         partition_count: ``None``: not known yet, and no record names its partition.

@@ -60,7 +60,7 @@ _LIKE_A_RECORD = 32
 
 
 class TransactionGate(Protocol):
-    """The transactions of a producer, as far as they determine what may be sent."""
+    """Tells the sender what the producer's transaction allows it to send."""
 
     @property
     def transactional_id(self) -> str: ...
@@ -457,7 +457,7 @@ class Sender:
     # -- responses
 
     def _is_awaited(self, sent: InFlight) -> bool:
-        """It is in flight no longer; returns whether its outcome is still of interest."""
+        """Take a request out of flight; returns whether its outcome is still of interest."""
         if sent.done:
             return False
         sent.done = True
@@ -468,7 +468,7 @@ class Sender:
     def _on_only_written(
         self, sent: InFlight, queue: PartitionQueue, batch: ProducerBatch, offset: int, time: int
     ) -> None:
-        """As ``_on_done``, if the only batch of a request was written."""
+        """Handle the response that the only batch of a request was written."""
         if self._is_awaited(sent):
             self._on_written(queue, batch, BatchResult(offset, time))
             if queue.idle:
@@ -581,7 +581,7 @@ class Sender:
             self.memory.release(batch.size)
 
     def _fail(self, batch: ProducerBatch, error: PegelError, *, refused: bool = False) -> None:
-        """``refused``: the broker rejected the batch, so it will not write it later."""
+        """Fail a batch. ``refused``: the broker rejected it, so it will not write it later."""
         if not batch.done:
             self.reservations.end(batch)
             if self._gate is not None:

@@ -1,4 +1,8 @@
-"""Columns that are rarely used end with the last record that has something in them."""
+"""Helpers for columns that most records leave empty, such as headers.
+
+Such a column ends with the last record that has a value in it, and is padded when a later record
+has one, or when the batch is encoded.
+"""
 
 from __future__ import annotations
 

@@ -96,6 +96,8 @@ class CommitOffsets:
 
 @dataclass(frozen=True, slots=True)
 class End:
+    """Commit or abort the transaction."""
+
     request: EndTxnRequest
     newest: int | None
 

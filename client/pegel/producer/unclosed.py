@@ -170,7 +170,7 @@ def on_lost(sender: Sender) -> None:
 
 
 def _tell(sender: Sender, count: int) -> None:
-    """Nothing will send these records any more. Logged once, even if warnings are disabled."""
+    """Log, once, the records that nothing will send any more, even if warnings are disabled."""
     if count and sender not in _told:
         _told.add(sender)
         _log.error(

@@ -131,7 +131,7 @@ class _Compiler:
             each = f"for e in {value}: {self._encode_element(field)}"
             if nullable:
                 return [*self._write_count(value), f" if {value} is not None:", f"  {each}"]
-            if field.kept:
+            if field.pre_encoded:
                 encode = self._bind(self._nested(field).encode)
                 whole = f" if isinstance({value}, ENCODED): {value}.write(w, {encode})"
                 return [*check, *self._write_count(value), whole, f" else:\n  {each}"]

@@ -84,7 +84,10 @@ def decode_produce(b: memoryview, p: int, version: int) -> ProduceRequest | None
 
 
 class ProduceTemplate:
-    """Requests that differ only in their batch, and the responses that say that it was written."""
+    """A Produce request for one partition, encoded in advance except for its batch.
+
+    It also recognises the response that says that the batch was written.
+    """
 
     __slots__ = ("_answer", "_client_id", "_head", "version")
 

@@ -69,7 +69,7 @@ class FrameProtocol(asyncio.BufferedProtocol):
         self.partial_since: float | None = None
         self.transport: asyncio.Transport | None = None
         self._loop: asyncio.AbstractEventLoop  # set by ``on_connected``
-        self._turn: TimeSlice
+        self._time_slice: TimeSlice
         self._drain_waiters: list[asyncio.Future[None]] = []
         self._reading_paused = False
         # Complete frames are left in the chunk; nothing more is read until they have been
@@ -176,7 +176,7 @@ class FrameProtocol(asyncio.BufferedProtocol):
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         self.transport = cast(asyncio.Transport, transport)
         self._loop = asyncio.get_running_loop()
-        self._turn = time_slice_of(self._loop)
+        self._time_slice = time_slice_of(self._loop)
         self.on_connected()
 
     def connection_lost(self, exc: Exception | None) -> None:
@@ -231,7 +231,7 @@ class FrameProtocol(asyncio.BufferedProtocol):
             elif (
                 self.is_patient
                 and len(frame) <= _LARGEST_CHUNK_BYTES  # not larger than a chunk
-                and self._turn.is_over(had_some=False)
+                and self._time_slice.is_over(had_some=False)
             ):
                 self._keep_for_later(frame)
                 self._rest(had_some=False)
@@ -281,7 +281,7 @@ class FrameProtocol(asyncio.BufferedProtocol):
                 if size > _OWN_MEMORY_BYTES:
                     self._receive_directly(size)
                 break
-            if (had_some or may_wait) and self._turn.is_over(had_some=had_some):
+            if (had_some or may_wait) and self._time_slice.is_over(had_some=had_some):
                 self._rest(had_some=had_some)
                 return
             had_some = True
@@ -300,7 +300,7 @@ class FrameProtocol(asyncio.BufferedProtocol):
             self.transport.pause_reading()
         self._resting = True
         self.partial_since = None  # the delay is ours
-        self._turn.rest(self._go_on, had_some=had_some)
+        self._time_slice.rest(self._go_on, had_some=had_some)
 
     def _go_on(self) -> None:
         self._resting = False

@@ -1,4 +1,4 @@
-"""What compiled modules need to behave as their sources do, without another package."""
+"""Helpers for the modules that mypyc compiles; they need no further package at run time."""
 
 from __future__ import annotations
 
@@ -18,10 +18,10 @@ else:
 
 
 class Forwarded(Generic[T]):
-    """Compiled code awaits anything that is not compiled through this.
+    """Wraps an awaitable that is not compiled, so that compiled code can await it safely.
 
-    It passes on a cancellation as ``throw(type, error, traceback)``, which is deprecated from
-    Python 3.12 on. Where warnings are errors, that warning would replace the cancellation.
+    Compiled code passes on a cancellation as ``throw(type, error, traceback)``, which is deprecated
+    from Python 3.12 on. Where warnings are errors, that warning would replace the cancellation.
     """
 
     __slots__ = ("_steps",)

@@ -1,4 +1,4 @@
-"""Structs that are encoded before their response is: for many responses, or a few at a time."""
+"""Lists of structs that are encoded ahead of their response: cached, or a few at a time."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ S = TypeVar("S")
 
 
 class CachedStructs(Generic[T]):
-    """Structs of a response that no longer change.
+    """An unchanging list of structs whose encoding is shared by many responses.
 
     ``make`` creates them when they are accessed. What is cached is their encoded form, for each
     version of the API that was requested, and those with an error code.

@@ -51,7 +51,7 @@ class Field:
     ``resource_type``), "coordinated" (a group or a transaction), "topics" and "transactions" (a
     pattern for them), "subscription" and "assignment" (bytes that contain topics).
 
-    ``kept``: an array of structs that can also be given as ``CachedStructs``.
+    ``pre_encoded``: an array of structs that can also be given as ``CachedStructs``.
 
     ``cheap``: an array of numbers that take little time each; see ``cheap_elements``.
     """
@@ -61,11 +61,11 @@ class Field:
         "default",
         "element",
         "is_array",
-        "kept",
         "kind",
         "name",
         "names",
         "nullable",
+        "pre_encoded",
         "secret",
         "tag",
         "versions",
@@ -83,12 +83,12 @@ class Field:
         is_array: bool = False,
         secret: bool = False,
         names: str = "",
-        kept: bool = False,
+        pre_encoded: bool = False,
         cheap: bool = False,
     ) -> None:
         self.name = ""
         self.cheap = cheap
-        self.kept = kept
+        self.pre_encoded = pre_encoded
         self.names = names
         self.kind = kind
         self.versions = parse_versions(versions)
@@ -179,7 +179,7 @@ def array(
     nullable: str | None = None,
     tag: int | None = None,
     names: str = "",
-    kept: bool = False,
+    pre_encoded: bool = False,
     cheap: bool = False,
 ) -> Any:
     """A list of structs, or of a primitive type, named like the functions here (``"int32"``)."""
@@ -202,7 +202,7 @@ def array(
         tag=tag,
         element=element,
         is_array=True,
-        kept=kept,
+        pre_encoded=pre_encoded,
     )
 
 

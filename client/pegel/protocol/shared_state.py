@@ -39,13 +39,15 @@ class CompareOperator(IntEnum):
 
 
 class OperationKind(IntEnum):
+    """What one operation of a transaction does."""
+
     GET = 0
     PUT = 1
     DELETE = 2
 
 
 class Order(IntEnum):
-    """Of the entries in a result; a limit leaves out the last ones."""
+    """The order of the entries in a result; a limit leaves out the last ones."""
 
     BY_KEY = 0
     OLDEST_FIRST = 1
@@ -53,6 +55,8 @@ class Order(IntEnum):
 
 
 class SessionRequestKind(IntEnum):
+    """What a request asks to be done with a session."""
+
     OPEN = 0
     RENEW = 1
     CLOSE = 2

@@ -18,7 +18,9 @@ QUIET_SECONDS = 0.05
 
 
 class TimeSlice:
-    """The current iteration of one loop. It starts when a connection first asks for time in it.
+    """The time that all connections may use in the current iteration of one event loop.
+
+    It starts when a connection first asks for time in that iteration.
 
     All connections share one start time: uvloop's clock has a resolution of a millisecond, so
     separate limits for many connections would be at least a millisecond each.

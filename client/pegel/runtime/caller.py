@@ -1,4 +1,4 @@
-"""Who is calling the client: a thread, or a task.
+"""Identifies the thread or task that is calling the client.
 
 The synchronous client's event loop runs each call in a task of its own, so there the current task
 does not say it.

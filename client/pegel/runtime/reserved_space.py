@@ -23,7 +23,7 @@ def reserve_of(total: int, setting: int = AUTOMATIC) -> int:
 
 
 class ReservedSpace:
-    """``RESERVED_SPACE_FILE`` in ``directory``; all methods block.
+    """A file that takes up disk space, to be deleted when the disk is full. Methods block.
 
     Free space alone is not a reserve: other processes may use it, and quotas do not show in it.
     """

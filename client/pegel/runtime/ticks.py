@@ -14,13 +14,13 @@ def next_tick(now: float, interval: float) -> float:
 
     If a node's timers fire at the same instants, it wakes up once for all of them. Waking up is
     what an idle node spends its time on: about 0.2 ms of cache misses each time, whatever the
-    reason. If the next beat is closer than a timer may fire early, it counts as the current one.
+    reason. If the next tick is closer than a timer may fire early, it counts as the current one.
     """
     return ((now + EARLY_MAX) // interval + 1) * interval
 
 
 def last_tick(now: float, longest: float, interval: float = TICK) -> float:
-    """The best end for a wait of at most ``longest`` seconds: its last beat, if it contains one."""
+    """When to end a wait of at most ``longest`` seconds: at its last tick, if it has one."""
     latest = now + longest
-    beat = latest // interval * interval
-    return beat if beat > now else latest
+    tick = latest // interval * interval
+    return tick if tick > now else latest

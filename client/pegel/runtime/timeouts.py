@@ -61,7 +61,7 @@ def refuse(future: asyncio.Future[T], error: Exception) -> None:
 
 
 class BroadcastEvent:
-    """Wakes all tasks that are waiting; later ones wait for the next time."""
+    """An event that wakes all tasks that are waiting, and does not stay set."""
 
     __slots__ = ("_waiters",)
 
@@ -75,7 +75,7 @@ class BroadcastEvent:
                 waiter.set_result(None)
 
     async def wait(self, timeout: float | None = None) -> None:
-        """Return when it rings. Raises TimeoutError after ``timeout`` seconds."""
+        """Return at the next ``notify_all``. Raises TimeoutError after ``timeout`` seconds."""
         waiter: asyncio.Future[None] = asyncio.get_running_loop().create_future()
         self._waiters.append(waiter)
         try:

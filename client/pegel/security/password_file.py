@@ -12,7 +12,7 @@ from pegel.security.scram import is_plain
 
 @dataclass(frozen=True, slots=True)
 class UserLine:
-    """``line`` counts from 1."""
+    """One user in a file; ``line`` counts from 1."""
 
     line: int
     name: str

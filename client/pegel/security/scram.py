@@ -50,6 +50,8 @@ class Mechanism(IntEnum):
 
 
 class Keys(NamedTuple):
+    """The stored key and the server key of a SCRAM credential (RFC 5802)."""
+
     stored: bytes
     server: bytes
 

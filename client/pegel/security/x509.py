@@ -21,7 +21,10 @@ _DNS, _ADDRESS = 0x82, 0x87
 
 @dataclass(frozen=True, slots=True)
 class Certificate:
-    """Times are in UTC; ``names`` are the host names and addresses that it is valid for."""
+    """The fields of an X.509 certificate that people are shown.
+
+    Times are in UTC; ``names`` are the host names and addresses that it is valid for.
+    """
 
     subject: str
     issuer: str

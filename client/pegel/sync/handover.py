@@ -52,7 +52,7 @@ os.register_at_fork(after_in_child=_after_fork)
 
 
 def _put_nothing(*record: Any) -> None:
-    """For producers whose records need more than being added to a row."""
+    """Replaces ``put`` if records need interceptors, serializers or a partitioner first."""
 
 
 class Handover(Caller):
@@ -121,7 +121,7 @@ class Handover(Caller):
         return self._portal
 
     def run(self, function: Callable[..., T], *args: Any, **settings: Any) -> T:
-        """As ``Portal.run``, at once: a plain function only looks, also at what is stuck."""
+        """Call a plain function at once, without waiting for rows: it only reads state."""
         return self._portal.run(function, *args, **settings)
 
     def settle(self, timeout: float | None = None) -> float | None:
@@ -162,7 +162,7 @@ class Handover(Caller):
                 self._lock.acquire()
 
     def finish(self, timeout: float) -> float:
-        """Before the producer is closed: what it has not taken by then has failed.
+        """Wait until the producer has taken all records, before it is closed; the rest fail.
 
         Other threads can send no more, or there might be no end to it.
         """

@@ -1,4 +1,4 @@
-"""The rows that still grow: the part of a hand-over that each record pays for."""
+"""The rows that ``send_soon`` still adds to: the part of a hand-over that runs for each record."""
 
 from __future__ import annotations
 

@@ -10,7 +10,10 @@ from pegel.types import RecordMetadata
 
 
 class PendingRecord:
-    """A ``Pending`` of a record that was handed over. Compiled, it cannot derive from that."""
+    """The ``Pending`` of a record that was handed over.
+
+    It is registered as a ``Pending``, because a compiled class cannot derive from that one.
+    """
 
     __slots__ = ("_index", "_portal", "_row")
 

@@ -26,7 +26,10 @@ class TransactionOutcome(Enum):
 
 @dataclass(slots=True, eq=False)
 class Transaction:
-    """``read``: by source partition, the offsets that the transaction commits as consumed."""
+    """One transaction, as its producer saw it.
+
+    ``read``: by source partition, the offsets that the transaction commits as consumed.
+    """
 
     name: str
     written: dict[bytes, Place] = field(default_factory=dict)

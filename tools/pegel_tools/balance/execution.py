@@ -39,7 +39,10 @@ class Cluster:
 
 @dataclass(frozen=True, slots=True)
 class Progress:
-    """``rate`` is in bytes per second; ``seconds_left`` is None until it can be estimated."""
+    """How far the moves of a plan have got.
+
+    ``rate`` is in bytes per second; ``seconds_left`` is None until it can be estimated.
+    """
 
     moves_done: int
     moves_total: int
@@ -51,7 +54,7 @@ class Progress:
 
 @dataclass(slots=True)
 class ExecutionResult:
-    """By partition, why it was rejected or did not end up as planned."""
+    """The moves that were rejected or did not end as planned, each with its reason."""
 
     failed: dict[TopicPartition, str] = field(default_factory=dict)
 

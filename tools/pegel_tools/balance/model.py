@@ -15,7 +15,10 @@ class PlanError(PegelError, ValueError):
 
 @dataclass(frozen=True, slots=True)
 class BrokerLoad:
-    """``live``: whether it can get replicas and lead."""
+    """One broker, as the planner sees it.
+
+    ``live``: whether it can get replicas and lead.
+    """
 
     node_id: int
     rack: str | None = None
@@ -24,7 +27,10 @@ class BrokerLoad:
 
 @dataclass(frozen=True, slots=True)
 class PartitionLoad:
-    """``replicas``: preferred leader first. ``size_bytes`` is the size of a single replica."""
+    """One partition, as the planner sees it.
+
+    ``replicas``: preferred leader first. ``size_bytes`` is the size of a single replica.
+    """
 
     partition: TopicPartition
     replicas: tuple[int, ...]

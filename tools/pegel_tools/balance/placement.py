@@ -9,7 +9,9 @@ from pegel_tools.balance.model import BrokerLoad, PartitionLoad
 
 
 class Placement:
-    """Partitions are identified by their index in ``partitions``.
+    """The replicas of all partitions, with totals for each broker.
+
+    Partitions are identified by their index in ``partitions``.
 
     Invariants: no broker has two replicas of a partition; the number of replicas of a partition
     never changes; ``count``, ``size`` and ``holds`` are consistent with ``replicas``.

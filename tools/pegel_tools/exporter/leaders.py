@@ -38,6 +38,8 @@ class Leader(NamedTuple):
 
 
 class RecordAt(NamedTuple):
+    """The partition and offset of a record."""
+
     partition: TopicPartition
     offset: int
 

@@ -294,7 +294,9 @@ async def _starts(client: AsyncClient, nodes: Iterable[int], timeout: float) -> 
 
 @dataclass(frozen=True, slots=True)
 class Examination:
-    """``losses``: what the loss of each live node would stop; None if unknown.
+    """The result of a health check.
+
+    ``losses``: what the loss of each live node would stop; None if unknown.
 
     ``rack_losses``: the same for each rack, if there are several.
     """

@@ -86,7 +86,10 @@ class Outlook:
 
 @dataclass(frozen=True, slots=True)
 class Explanation:
-    """``why`` says which broker leads and since when, ``timeline`` how that came about."""
+    """The state of one partition, in words.
+
+    ``why`` says which broker leads and since when, ``timeline`` how that came about.
+    """
 
     topic: str
     partition: int

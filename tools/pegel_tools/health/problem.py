@@ -17,7 +17,9 @@ class Health(IntEnum):
 
 @dataclass(frozen=True, slots=True)
 class Problem:
-    """``text`` says what is wrong and what is affected, ``command`` what to run next.
+    """One thing that is wrong with a cluster.
+
+    ``text`` says what is wrong and what is affected, ``command`` what to run next.
 
     ``kind`` and ``about`` contain the same as ``text``, for translations.
     """

@@ -117,7 +117,10 @@ class ClusterFacts:
 
 @dataclass(frozen=True, slots=True)
 class HealthVerdict:
-    """``headline`` says who can write what; its health is that of writes alone."""
+    """The overall health of a cluster.
+
+    ``headline`` says who can write what; its health is that of writes alone.
+    """
 
     headline: Problem
     writes: Writes

@@ -1,4 +1,4 @@
-"""For how long a client library keeps the event loop that it shares with its program."""
+"""Measures how long a client library blocks the event loop of its program."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ _PERIOD = 0.001
 
 
 class LoopLagMeter:
-    """Has a timer go off every millisecond, and measures how late the latest one was.
+    """Sets a timer for every millisecond, and records the longest delay.
 
     Counts the processor time of the event loop's thread: other programs on the machine would add
     to any other.

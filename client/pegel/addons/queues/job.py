@@ -16,7 +16,10 @@ Headers = tuple[tuple[str, bytes | None], ...]
 
 
 class AcknowledgeType(IntEnum):
-    """With the numbers of the protocol. GAP: there is no record at this offset."""
+    """What a worker tells the broker about a job; the numbers are those of the protocol.
+
+    ``GAP``: there is no record at this offset.
+    """
 
     GAP = 0
     ACCEPT = 1

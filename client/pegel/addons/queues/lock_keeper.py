@@ -1,4 +1,4 @@
-"""Keeps the jobs that a worker has from one broker: renews their locks, and says what they do.
+"""Renews the locks of a worker's jobs from one broker, and tells it which of them only wait.
 
 A worker that dies loses all of its jobs, and the broker counts a delivery for each. Only those that
 it was working on can be the cause. So the broker is told which jobs merely wait, and counts no
@@ -21,9 +21,9 @@ from pegel.runtime.timeouts import BroadcastEvent
 
 _log = logging.getLogger("pegel.consumer")
 
-# Seconds until locks of unknown length are looked at.
+# Seconds between checks while the broker has not said how long locks last.
 _LOOK = 1.0
-# Of the time that a lock lasts, when it is renewed.
+# A lock is renewed after this share of its duration.
 _RENEWED_AFTER = 1 / 3
 
 
@@ -32,7 +32,7 @@ class AcquiredJob:
     """A job that a broker has locked for this worker.
 
     Attributes:
-        losses: those of its session and partition when it came.
+        losses: ``ShareSession.losses_in`` when the job arrived; a later loss takes it away.
         is_waiting: the broker knows, or is about to hear, that nobody works on it.
         has_waited: that is so, or has been.
     """
@@ -58,7 +58,7 @@ class AcquiredJob:
 
 
 class LockKeeper:
-    """The jobs of one session; ``run`` it in a task."""
+    """Renews and acknowledges the jobs of one share session; ``run`` it in a task."""
 
     def __init__(self, session: ShareSession) -> None:
         self.session = session

@@ -42,7 +42,10 @@ class Progress(Enum):
 
 @dataclass(slots=True, eq=False)
 class Loop:
-    """What a queue knows of a loop. It must not refer to the iterator, or that would stay."""
+    """The state of one loop over a queue.
+
+    It must not refer to the loop's iterator: the end of the loop is noticed when that is freed.
+    """
 
     progress: Progress = Progress.UNSEEN
 
@@ -122,7 +125,7 @@ class _Watched:
 
 
 class JobIterator(_Watched):
-    """For ``for``."""
+    """The iterator of a ``for`` loop over a queue."""
 
     def __init__(self, next_job: Callable[[Loop], Job]) -> None:
         super().__init__()
@@ -143,7 +146,7 @@ class JobIterator(_Watched):
 
 
 class AsyncJobIterator(_Watched):
-    """For ``async for``."""
+    """The iterator of an ``async for`` loop over a queue."""
 
     def __init__(self, next_job: Callable[[Loop], Awaitable[Job]]) -> None:
         super().__init__()

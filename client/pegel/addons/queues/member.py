@@ -34,7 +34,7 @@ Place = tuple[uuid.UUID, int]
 
 
 class ShareMember:
-    """One member; ``start`` it before use.
+    """One member of a share group; ``start`` it before use.
 
     Attributes:
         places: the partitions to take jobs from. Others may have them too.

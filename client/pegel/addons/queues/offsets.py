@@ -30,7 +30,10 @@ class _Refusal(NamedTuple):
 
 
 class SharePosition(NamedTuple):
-    """``left`` is the number of records that are not done; None if the brokers do not say."""
+    """Where a share group is in one partition.
+
+    ``left`` is the number of records that are not done; None if the brokers do not say.
+    """
 
     start: int
     left: int | None

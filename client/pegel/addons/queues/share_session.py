@@ -54,14 +54,17 @@ _MOVED = (
 
 
 class Acknowledgement(NamedTuple):
-    """About one job. ``is_waiting``: nobody works on it, so its delivery need not count."""
+    """What the broker is to be told about one job.
+
+    ``is_waiting``: nobody works on it, so its delivery need not count.
+    """
 
     outcome: AcknowledgeType
     is_waiting: bool = False
 
 
 class ShareSession:
-    """Begins anew after each problem.
+    """A worker's share session with one broker; a new one is opened after each error.
 
     Attributes:
         losses: how often that happened. The broker has given all jobs from before to others.

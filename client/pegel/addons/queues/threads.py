@@ -21,7 +21,9 @@ _Ending = tuple[Any, BaseException | None]
 
 
 class Threads:
-    """Starts a thread when all are busy, and uses it again: it may have connections of its own.
+    """A pool of threads that grows when all are busy.
+
+    Threads are reused, because the user's function may keep connections in them.
 
     Attributes:
         busy: how many are in a call, whether or not somebody still waits for it.

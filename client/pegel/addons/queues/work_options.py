@@ -15,7 +15,7 @@ _SHORTEST, _LONGEST = 0.001, 7 * 86_400
 
 @dataclass(frozen=True, slots=True)
 class WorkOptions:
-    """See ``AsyncClient.work``. Raises TypeError, ValueError."""
+    """The validated arguments of ``AsyncClient.work``. Raises TypeError, ValueError."""
 
     concurrency: int
     attempts: int

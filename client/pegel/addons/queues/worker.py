@@ -60,7 +60,10 @@ class _Work:
 
 
 class Worker:
-    """``prepare`` is called before the group is joined."""
+    """Runs a function for each job of a queue, with retries.
+
+    ``prepare`` is called before the group is joined.
+    """
 
     def __init__(
         self,

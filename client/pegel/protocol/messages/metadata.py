@@ -56,7 +56,9 @@ class MetadataResponseTopic(Struct):
     name: str | None = string("0+", nullable="12+", names="topic")
     topic_id: uuid.UUID = uuid_("10+")
     is_internal: bool = boolean("1+")
-    partitions: list[MetadataResponsePartition] = array(MetadataResponsePartition, "0+", kept=True)
+    partitions: list[MetadataResponsePartition] = array(
+        MetadataResponsePartition, "0+", pre_encoded=True
+    )
     topic_authorized_operations: int = int32("8+", -2147483648)
 
 

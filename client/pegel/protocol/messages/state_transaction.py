@@ -78,7 +78,7 @@ class StateResult(Struct):
     """``entries``: those found, before a change. ``count``: also those beyond a limit."""
 
     count: int = int32("0+")
-    entries: list[StateEntryData] = array(StateEntryData, "0+", kept=True)
+    entries: list[StateEntryData] = array(StateEntryData, "0+", pre_encoded=True)
 
 
 class StateTransactionResponse(Message):

@@ -33,7 +33,9 @@ _ZIGZAG = [(n >> 1) ^ -(n & 1) for n in range(256)]
 
 
 class BatchProperties(NamedTuple):
-    """Timestamps are in ms since the Unix epoch; -1 for a record without one.
+    """What the records of a batch say about its header.
+
+    Timestamps are in ms since the Unix epoch; -1 for a record without one.
 
     ``consecutive``: the offset deltas are 0, 1, 2, …, as required from producers. ``has_keys``:
     every record has one.

@@ -117,7 +117,7 @@ def retain_records(
 
 
 class BatchSlicer:
-    """Parts of one batch, for readers who take its records in turn.
+    """Cuts one batch into smaller ones, for readers who take its records in turn.
 
     Records are looked for only as far as somebody has asked.
 

@@ -17,6 +17,8 @@ _QUOTED = re.compile(r'"(?:[^"]|"")*+"')
 
 
 class Table(NamedTuple):
+    """The column names and rows of a CSV file."""
+
     columns: list[str]
     rows: list[dict[str, str | None]]
 

@@ -38,7 +38,10 @@ _Place = tuple[int, int, str]  # resource type, pattern, name
 
 
 class Decision(NamedTuple):
-    """``rule`` is the deciding rule if ``reason`` is ``BY_RULE``."""
+    """Whether an operation is allowed, and why.
+
+    ``rule`` is the deciding rule if ``reason`` is ``BY_RULE``.
+    """
 
     allowed: bool
     reason: str
@@ -46,7 +49,10 @@ class Decision(NamedTuple):
 
 
 class Authorizer:
-    """``open_without_rules``: everybody may use resources that have no rules."""
+    """Decides by a set of ACLs who may do what.
+
+    ``open_without_rules``: everybody may use resources that have no rules.
+    """
 
     def __init__(
         self,

@@ -36,6 +36,8 @@ class Pattern(IntEnum):
 
 
 class Operation(IntEnum):
+    """What a rule allows or denies; numbers as in the protocol."""
+
     ANY = 1
     ALL = 2
     READ = 3
@@ -54,6 +56,8 @@ class Operation(IntEnum):
 
 
 class Permission(IntEnum):
+    """Whether a rule allows or denies; numbers as in the protocol."""
+
     ANY = 1
     DENY = 2
     ALLOW = 3

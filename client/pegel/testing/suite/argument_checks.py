@@ -1,4 +1,4 @@
-"""Checks what a test passes to the fixture, by the names of the arguments.
+"""Validates the arguments that a test passes to the fixture, by their names.
 
 A wrong value would otherwise show up in another thread, much later, or never.
 """

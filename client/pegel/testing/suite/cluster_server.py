@@ -40,7 +40,7 @@ _OWN_SETTINGS = {
 
 
 class Brokers(Protocol):
-    """What the keeper needs from a cluster. Unknown node ids raise KeyError."""
+    """What ``ClusterServer`` needs from a cluster. Unknown node ids raise KeyError."""
 
     bootstrap: str
 

@@ -1,4 +1,4 @@
-"""How long a test waits for a group that no client has; its name may be mistyped. Pure."""
+"""Shortens the wait for a group that no client has used: its name may be mistyped. Pure."""
 
 from __future__ import annotations
 

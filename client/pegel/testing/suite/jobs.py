@@ -31,7 +31,7 @@ _REFUSED = {
 
 
 class Job(NamedTuple):
-    """As one group gets it."""
+    """One record, as a job of one share group."""
 
     group: str
     place: Place
@@ -39,14 +39,18 @@ class Job(NamedTuple):
 
 
 class Problem(NamedTuple):
+    """Something that went wrong with one job."""
+
     place: Place
     value: bytes | None
     text: str
 
 
 class Jobs:
-    """``starts``: for each group and partition, the offset before which nobody gets a job any more,
-    as the brokers say. Groups that a tool has moved are left out.
+    """The history of all jobs of a test.
+
+    ``starts``: for each group and partition, the offset before which nobody gets a job any more, as
+    the brokers say. Groups that a tool has moved are left out.
     """
 
     def __init__(

@@ -9,7 +9,7 @@ Wish = Literal["use", "break"]
 
 
 class Scheduler:
-    """Turns are granted in the order of requests; nobody waits for a later request.
+    """Grants turns on the cluster in the order of requests.
 
     A user who wants to break the cluster gives up its current turn. So two such users never wait
     for each other, and what one breaks is healed before the next begins.

@@ -74,7 +74,7 @@ class Session:
         )
         self._thread.start()
         self._cleaning: set[asyncio.Task[None]] = set()
-        self._turn = threading.Lock()  # guards requests to the keeper
+        self._turn = threading.Lock()  # guards requests to the cluster server
         # Those of the running test, and of fixtures that several tests share.
         self._views: set[Proxy] = set()
         self._breakers: set[Proxy] = set()

@@ -79,7 +79,9 @@ _OUTDATED = Problem(
 
 
 class Checks:
-    """``tell`` gets the verdict as JSON whenever it has changed, and why no controller leads.
+    """Checks the cluster's health repeatedly.
+
+    ``tell`` gets the verdict as JSON whenever it has changed, and why no controller leads.
 
     ``is_outdated`` says whether the page's own node has lost contact with the active controller.
     """

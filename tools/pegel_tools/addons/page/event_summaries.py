@@ -17,7 +17,9 @@ INTERNAL = "__"
 
 
 class EventSummary(TypedDict):
-    """An event as ``text`` and as separate fields, from which the page can create a translation.
+    """The events that have one cause.
+
+    An event as ``text`` and as separate fields, from which the page can create a translation.
 
     ``partitions`` lists the first of ``count``; ``topic`` is set if there is only one. ``heard_ms``
     is when it was reported, which may be long after ``at_ms``: without a majority, controllers

@@ -24,7 +24,10 @@ _TIMEOUT = 5.0
 
 
 class ClusterPoller:
-    """``view`` is the latest result; ``cluster`` and ``topics`` are what it was made from."""
+    """Keeps the page's view of the cluster up to date.
+
+    ``view`` is the latest result; ``cluster`` and ``topics`` are what it was made from.
+    """
 
     def __init__(self, client: AsyncClient) -> None:
         self.view = View()

@@ -1,4 +1,4 @@
-"""What somebody searches for, and which batches of records may contain it. Pure.
+"""The conditions of a search, and which record batches may meet them. Pure.
 
 Most batches do not, and their bytes say so: such a batch is decompressed, but not divided into
 records.
@@ -32,7 +32,10 @@ _AT_ONCE = 16 << 20
 
 
 class ScanResult(NamedTuple):
-    """``scanned`` records were read, up to ``next_offset``; those in ``batches`` may match."""
+    """The batches of one response that a search has to decode.
+
+    ``scanned`` records were read, up to ``next_offset``; those in ``batches`` may match.
+    """
 
     next_offset: int
     scanned: int

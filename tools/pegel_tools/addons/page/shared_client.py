@@ -1,4 +1,4 @@
-"""The client for individual browser requests; stays open for a while after its last use."""
+"""The client that answers browsers' requests; it stays open for a while after its last use."""
 
 from __future__ import annotations
 
@@ -23,6 +23,8 @@ class NotAllowedError(Exception):
 
 
 class Clients(Protocol):
+    """Provides the client for a user's request."""
+
     def client(
         self, asked: SiteRequest, access: Access
     ) -> AbstractAsyncContextManager[AsyncClient]:

@@ -24,7 +24,9 @@ _REBALANCING = {"PreparingRebalance", "CompletingRebalance"}
 
 
 class Stalls(NamedTuple):
-    """``waiting``: by partition, the replica that has not confirmed its newest records for a while.
+    """The partitions and followers whose replication has stopped.
+
+    ``waiting``: by partition, the replica that has not confirmed its newest records for a while.
 
     ``stalled``: leaders, and followers that have stopped copying from them.
     """

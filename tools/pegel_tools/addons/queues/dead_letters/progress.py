@@ -32,7 +32,7 @@ class Waiting(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Progress:
-    """Of the topic with the id ``topic_id``; by default, nothing has been sent back.
+    """Which letters of the topic with ``topic_id`` have been sent back; by default, none.
 
     Attributes:
         partitions: what waits in each of them.

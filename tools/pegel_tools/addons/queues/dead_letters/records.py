@@ -39,7 +39,10 @@ def _decoded(data: Buffer, _aborted: object, start: int, _end: int) -> _Response
 
 
 class Records:
-    """Each call may wait ``timeout`` seconds for a broker, and raises PegelError after that."""
+    """Reads records and offsets from their leaders.
+
+    Each call may wait ``timeout`` seconds for a broker, and raises PegelError after that.
+    """
 
     def __init__(self, cluster: Cluster, timeout: float) -> None:
         self._cluster = cluster

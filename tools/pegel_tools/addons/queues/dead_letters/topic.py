@@ -55,7 +55,10 @@ class Survey(NamedTuple):
 
 
 class SendResult(NamedTuple):
-    """``failed`` has the origin of each job that was not sent, and why; its letters still wait."""
+    """The result of sending jobs back.
+
+    ``failed`` has the origin of each job that was not sent, and why; its letters still wait.
+    """
 
     sent: int
     failed: list[tuple[Place, str]]
@@ -67,7 +70,10 @@ class _UnsendableError(Exception):
 
 
 class DeadLetterTopic:
-    """Each request may take ``timeout`` seconds. All methods raise PegelError."""
+    """Lists the letters of one topic, and sends their jobs back.
+
+    Each request may take ``timeout`` seconds. All methods raise PegelError.
+    """
 
     def __init__(self, client: AsyncClient, name: str, timeout: float) -> None:
         self._client = client
