@@ -1,96 +1,83 @@
 """The client: one object to write to, read from and administer a cluster."""
 
 from __future__ import annotations
-from collections.abc import Awaitable
-from collections.abc import Callable
-from collections.abc import Iterable
-from collections.abc import Mapping
-from collections.abc import Sequence
-from contextlib import AsyncExitStack
-from dataclasses import replace
-from functools import partial
-from pegel.addons.locks.election import Election
-from pegel.addons.locks.lock import Lock
-from pegel.addons.locks.places import Kind
-from pegel.addons.locks.session import TTL_MAX
-from pegel.addons.locks.session import TTL_MIN
-from pegel.addons.locks.session import own_name
-from pegel.addons.locks.state import State
-from pegel.addons.locks.turns import Contender
-from pegel.addons.locks.turns import Contest
-from pegel.addons.queues.configs import attempts_within_limit
-from pegel.addons.queues.configs import last_delivery_of_work
-from pegel.addons.queues.dead_letters import DeadLetters
-from pegel.addons.queues.handler import Handler
-from pegel.addons.queues.job import Job
-from pegel.addons.queues.queue import Queue
-from pegel.addons.queues.start import begin_with_oldest
-from pegel.addons.queues.start import warn_of_skipped_jobs
-from pegel.addons.queues.supply import JobSupply
-from pegel.addons.queues.work_options import WorkOptions
-from pegel.addons.queues.worker import StopEvent
-from pegel.addons.queues.worker import Worker
-from pegel.admin.admin import Admin
-from pegel.cluster.client_info import ClientInfo
-from pegel.cluster.cluster import Cluster
-from pegel.cluster.keep_alive import HeartbeatRunner
-from pegel.cluster.keep_alive import HeartbeatTasks
-from pegel.cluster.keep_alive import HeartbeatThread
-from pegel.cluster.outage import Outage
-from pegel.config import Acks
-from pegel.config import AssignorName
-from pegel.config import ClientOptions
-from pegel.config import CommitMode
-from pegel.config import Compression
-from pegel.config import ConsumerOptions
-from pegel.config import DEFAULT_ASSIGNORS
-from pegel.config import GroupProtocol
-from pegel.config import IsolationLevel
-from pegel.config import OffsetReset
-from pegel.config import Partitioner
-from pegel.config import ProducerOptions
-from pegel.config import parse_bootstrap
-from pegel.consumer.consumer import Consumer
-from pegel.consumer.deserialized import Deserializers
-from pegel.consumer.group import Hook
-from pegel.consumer.group import RebalanceCallbacks
-from pegel.consumer.interceptors import ConsumerInterceptor
-from pegel.consumer.interceptors import InterceptedConsumer
-from pegel.consumer.topics import parse_topics
-from pegel.errors import ClosedError
-from pegel.errors import PegelError
-from pegel.producer import unclosed
-from pegel.producer.intercepted import InterceptedProducer
-from pegel.producer.interceptors import ProducerInterceptor
-from pegel.producer.producer import Producer
-from pegel.producer.serializers import Serializer
-from pegel.producer.serializers import Serializers
-from pegel.runtime import Clock
-from pegel.runtime import Network
-from pegel.runtime.arguments import check_number
-from pegel.runtime.arguments import check_text
-from pegel.runtime.clock import RealClock
-from pegel.runtime.network import RealNetwork
-from pegel.runtime.parsing.addresses import write_address
-from pegel.security.credentials import Credentials
-from pegel.security.tls import Tls
-from pegel.security.tls import as_tls
-from pegel.types import Headers
-from pegel.types import K
-from pegel.types import RecordMetadata
-from pegel.types import SendResult
-from pegel.types import TopicPartition
-from pegel.types import V
-from pegel.types import as_partition
-from pegel.types import check_topic_name
-from types import TracebackType
-from typing import Any
-from weakref import WeakSet
+
 import asyncio
 import random
 import re
 import uuid
 import warnings
+from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
+from contextlib import AsyncExitStack
+from dataclasses import replace
+from functools import partial
+from types import TracebackType
+from typing import Any
+from weakref import WeakSet
+
+from pegel.addons.locks.election import Election
+from pegel.addons.locks.lock import Lock
+from pegel.addons.locks.places import Kind
+from pegel.addons.locks.session import TTL_MAX, TTL_MIN, own_name
+from pegel.addons.locks.state import State
+from pegel.addons.locks.turns import Contender, Contest
+from pegel.addons.queues.configs import attempts_within_limit, last_delivery_of_work
+from pegel.addons.queues.dead_letters import DeadLetters
+from pegel.addons.queues.handler import Handler
+from pegel.addons.queues.job import Job
+from pegel.addons.queues.queue import Queue
+from pegel.addons.queues.start import begin_with_oldest, warn_of_skipped_jobs
+from pegel.addons.queues.supply import JobSupply
+from pegel.addons.queues.work_options import WorkOptions
+from pegel.addons.queues.worker import StopEvent, Worker
+from pegel.admin.admin import Admin
+from pegel.cluster.client_info import ClientInfo
+from pegel.cluster.cluster import Cluster
+from pegel.cluster.keep_alive import HeartbeatRunner, HeartbeatTasks, HeartbeatThread
+from pegel.cluster.outage import Outage
+from pegel.config import (
+    DEFAULT_ASSIGNORS,
+    Acks,
+    AssignorName,
+    ClientOptions,
+    CommitMode,
+    Compression,
+    ConsumerOptions,
+    GroupProtocol,
+    IsolationLevel,
+    OffsetReset,
+    Partitioner,
+    ProducerOptions,
+    parse_bootstrap,
+)
+from pegel.consumer.consumer import Consumer
+from pegel.consumer.deserialized import Deserializers
+from pegel.consumer.group import Hook, RebalanceCallbacks
+from pegel.consumer.interceptors import ConsumerInterceptor, InterceptedConsumer
+from pegel.consumer.topics import parse_topics
+from pegel.errors import ClosedError, PegelError
+from pegel.producer import unclosed
+from pegel.producer.intercepted import InterceptedProducer
+from pegel.producer.interceptors import ProducerInterceptor
+from pegel.producer.producer import Producer
+from pegel.producer.serializers import Serializer, Serializers
+from pegel.runtime import Clock, Network
+from pegel.runtime.arguments import check_number, check_text
+from pegel.runtime.clock import RealClock
+from pegel.runtime.network import RealNetwork
+from pegel.runtime.parsing.addresses import write_address
+from pegel.security.credentials import Credentials
+from pegel.security.tls import Tls, as_tls
+from pegel.types import (
+    Headers,
+    K,
+    RecordMetadata,
+    SendResult,
+    TopicPartition,
+    V,
+    as_partition,
+    check_topic_name,
+)
 
 
 class AsyncClient:

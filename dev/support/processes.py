@@ -26,7 +26,7 @@ from pegel.protocol.messages.produce import (
 from pegel.protocol.record_batch.encode import encode_batch
 from pegel.protocol.schema import Message
 from pegel.testing import LocalCluster
-from pegel.testing.delivery import DeliveryVerdict, History, Sent, judge
+from pegel.testing.delivery import History, Sent, Verdict, judge
 
 # Only a failing test reaches it; no test asserts times.
 WAIT = 180.0
@@ -162,7 +162,7 @@ class Writer:
             sent.offset, sent.acknowledged = where.offset, True
 
 
-def verdict(cluster: LocalCluster, history: History) -> DeliveryVerdict:
+def verdict(cluster: LocalCluster, history: History) -> Verdict:
     """Reads every topic of the history from its start, and checks it."""
 
     async def main() -> None:
@@ -186,7 +186,7 @@ def verdict(cluster: LocalCluster, history: History) -> DeliveryVerdict:
     return judge(history)
 
 
-def assert_nothing_lost(cluster: LocalCluster, writer: Writer) -> DeliveryVerdict:
+def assert_nothing_lost(cluster: LocalCluster, writer: Writer) -> Verdict:
     found = verdict(cluster, writer.history)
     assert not found.lines, "\n".join(found.lines[:20])
     assert not writer.errors, writer.errors

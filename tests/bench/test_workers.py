@@ -13,7 +13,7 @@ from typing import Any
 import pytest
 
 import pegel
-from pegel.addons.queues.job import AcknowledgeType
+from pegel.addons.queues.job import Outcome
 from pegel.errors import ConnectionFailedError, RequestTimeoutError
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages import share_acknowledge as a
@@ -67,7 +67,7 @@ class Brokers:
 
     def accept(self, first: int, last: int, error: int = 0) -> None:
         said = a.AcknowledgementBatch(
-            first_offset=first, last_offset=last, acknowledge_types=[AcknowledgeType.ACCEPT]
+            first_offset=first, last_offset=last, acknowledge_types=[Outcome.ACCEPT]
         )
         part = a.AcknowledgePartition(partition_index=0, acknowledgement_batches=[said])
         topic = a.AcknowledgeTopic(topic_id=TOPIC_ID, partitions=[part])
@@ -81,7 +81,7 @@ class Brokers:
     def accept_and_fetch(self, first: int, last: int) -> None:
         """The response comes when there are other jobs."""
         said = f.AcknowledgementBatch(
-            first_offset=first, last_offset=last, acknowledge_types=[AcknowledgeType.ACCEPT]
+            first_offset=first, last_offset=last, acknowledge_types=[Outcome.ACCEPT]
         )
         part = f.FetchPartition(partition_index=0, acknowledgement_batches=[said])
         topic = f.FetchTopic(topic_id=TOPIC_ID, partitions=[part])

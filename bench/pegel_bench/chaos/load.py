@@ -21,7 +21,7 @@ from typing import Any
 import pegel
 from pegel.errors import PegelError
 from pegel.producer.batch import Delivery
-from pegel.testing.delivery import DeliveryVerdict, History, Place, Sent, judge
+from pegel.testing.delivery import History, Place, Sent, Verdict, judge
 from pegel_bench.chaos.background import cancel_all, places
 from pegel_bench.load.access import access, of_librdkafka
 
@@ -275,7 +275,7 @@ class Load:
 
     # -- verdict
 
-    def verdict(self) -> DeliveryVerdict:
+    def verdict(self) -> Verdict:
         """Read the whole topic and check it.
 
         Raises:

@@ -17,7 +17,7 @@ from random import Random
 from typing import Any, NamedTuple
 
 import pegel
-from pegel.addons.queues.job import AcknowledgeType, Job
+from pegel.addons.queues.job import Job, Outcome
 from pegel.addons.queues.offsets import share_positions
 from pegel.admin.types import ConfigResourceType
 from pegel.errors import PegelError
@@ -152,7 +152,7 @@ class Workers:
                     )
             elif isinstance(event, Settle):
                 self._events.append(event)
-                if event.outcome is AcknowledgeType.ACCEPT and not event.error:
+                if event.outcome is Outcome.ACCEPT and not event.error:
                     self.accepted += len(event.offsets())
 
     def _told(self, request: Message, answer: Message | None, at: float) -> Iterator[Event]:

@@ -12,7 +12,7 @@ from collections import defaultdict
 from dataclasses import dataclass, field
 from enum import Enum
 
-from pegel.testing.delivery import DeliveryVerdict, Place
+from pegel.testing.delivery import Place, Verdict
 
 
 class TransactionOutcome(Enum):
@@ -61,9 +61,9 @@ class Ledger:
         return transaction
 
 
-def judge(ledger: Ledger) -> DeliveryVerdict:
+def judge(ledger: Ledger) -> Verdict:
     """Find everything that violates a guarantee of transactions."""
-    verdict = DeliveryVerdict()
+    verdict = Verdict()
     seen: dict[bytes, tuple[Place, int]] = {}
     for place, log in sorted(ledger.final.items()):
         for offset, value in log:
@@ -90,7 +90,7 @@ def _at(place: Place, offset: int) -> str:
 
 
 def _check_whole(
-    ledger: Ledger, verdict: DeliveryVerdict, one: Transaction, seen: dict[bytes, tuple[Place, int]]
+    ledger: Ledger, verdict: Verdict, one: Transaction, seen: dict[bytes, tuple[Place, int]]
 ) -> bool:
     """Whether the records of the transaction are expected to be visible."""
     verdict.sent += len(one.written)
@@ -109,7 +109,7 @@ def _check_whole(
     return bool(there)
 
 
-def _check_offsets(ledger: Ledger, verdict: DeliveryVerdict, visible: list[Transaction]) -> None:
+def _check_offsets(ledger: Ledger, verdict: Verdict, visible: list[Transaction]) -> None:
     """Offsets are committed together with the output, so each record is processed exactly once."""
     through: dict[Place, dict[int, str]] = defaultdict(dict)
     for one in visible:
@@ -138,7 +138,7 @@ def _check_offsets(ledger: Ledger, verdict: DeliveryVerdict, visible: list[Trans
 
 
 def _check_read(
-    verdict: DeliveryVerdict,
+    verdict: Verdict,
     reader: str,
     place: Place,
     read: list[tuple[int, bytes]],

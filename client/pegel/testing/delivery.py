@@ -84,7 +84,7 @@ class History:
 
 
 @dataclass(slots=True)
-class DeliveryVerdict:
+class Verdict:
     """Findings by kind; a kind without findings is absent."""
 
     findings: dict[str, list[str]] = field(default_factory=dict)
@@ -100,9 +100,9 @@ class DeliveryVerdict:
         return [f"{kind}: {text}" for kind in sorted(self.findings) for text in self.findings[kind]]
 
 
-def judge(history: History) -> DeliveryVerdict:
+def judge(history: History) -> Verdict:
     """Find everything that violates a guarantee."""
-    verdict = DeliveryVerdict(sent=len(history.sent))
+    verdict = Verdict(sent=len(history.sent))
     logs = {place: dict(log) for place, log in history.final.items()}
     for place, log in history.final.items():
         if place[0] not in history.given_up:
@@ -136,7 +136,7 @@ def judge(history: History) -> DeliveryVerdict:
     return verdict
 
 
-def _check_group(history: History, verdict: DeliveryVerdict, place: Place, committed: int) -> None:
+def _check_group(history: History, verdict: Verdict, place: Place, committed: int) -> None:
     """At-least-once: no record before the committed offset was skipped, and no commit was lost."""
     where = f"{place[0]}-{place[1]}"
     start = history.log_starts.get(place, 0)
@@ -151,7 +151,7 @@ def _check_group(history: History, verdict: DeliveryVerdict, place: Place, commi
 
 
 def _check_log(
-    history: History, verdict: DeliveryVerdict, place: Place, log: list[tuple[int, bytes]]
+    history: History, verdict: Verdict, place: Place, log: list[tuple[int, bytes]]
 ) -> None:
     where = f"{place[0]}-{place[1]}"
     seen: dict[bytes, int] = {}
@@ -178,7 +178,7 @@ def _check_log(
 
 
 def _check_acknowledged(
-    history: History, verdict: DeliveryVerdict, sent: Sent, log: dict[int, bytes]
+    history: History, verdict: Verdict, sent: Sent, log: dict[int, bytes]
 ) -> None:
     where = f"{sent.place[0]}-{sent.place[1]}"
     if sent.offset is None or sent.offset < 0:
@@ -197,7 +197,7 @@ def _check_acknowledged(
 
 def _check_read(
     history: History,
-    verdict: DeliveryVerdict,
+    verdict: Verdict,
     reader: str,
     place: Place,
     read: list[tuple[int, bytes]],

@@ -11,7 +11,7 @@ from functools import partial
 from typing import Any, NamedTuple
 
 from pegel.addons.queues.dead_letters import describe_error
-from pegel.addons.queues.job import AcknowledgeType, Job
+from pegel.addons.queues.job import Job, Outcome
 from pegel.addons.queues.threads import Threads
 from pegel.consumer.deserialized import SchemaDeserializer
 from pegel.errors import PegelError
@@ -65,7 +65,7 @@ class Handler:
             async with limit:
                 failure = await self._deserialize(given) or await self._call(given)
         except (Exception, SystemExit, asyncio.CancelledError, BaseExceptionGroup) as error:
-            failure = Failure(describe_error(error), error, given.outcome is AcknowledgeType.REJECT)
+            failure = Failure(describe_error(error), error, given.outcome is Outcome.REJECT)
         given.is_settled = True
         if limit.expired():  # even if the function has caught the cancellation, and returned
             return Failure(f"TimeoutError: it was not done after {span(self._timeout or 0)}")
@@ -95,9 +95,9 @@ class Handler:
             result = await (asyncio.wrap_future(result) if isinstance(result, Future) else result)
         if inspect.isgenerator(result) or inspect.isasyncgen(result):
             return Failure(_NO_GENERATOR)
-        if job.outcome is AcknowledgeType.REJECT:
+        if job.outcome is Outcome.REJECT:
             return Failure("the worker rejected it", is_final=True)
-        return Failure("the worker released it") if job.outcome is AcknowledgeType.RELEASE else None
+        return Failure("the worker released it") if job.outcome is Outcome.RELEASE else None
 
 
 def _check_deserializer(function: Callable[[bytes], object]) -> None:

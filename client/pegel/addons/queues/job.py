@@ -15,7 +15,7 @@ _log = logging.getLogger("pegel.consumer")
 Headers = tuple[tuple[str, bytes | None], ...]
 
 
-class AcknowledgeType(IntEnum):
+class Outcome(IntEnum):
     """What a worker tells the broker about a job; the numbers are those of the protocol.
 
     ``GAP``: there is no record at this offset.
@@ -47,7 +47,7 @@ class Job(Generic[V]):
     value: V | None
     headers: Headers
     deliveries: int
-    outcome: AcknowledgeType = field(default=AcknowledgeType.ACCEPT, repr=False)
+    outcome: Outcome = field(default=Outcome.ACCEPT, repr=False)
     is_settled: bool = field(default=False, repr=False)
 
     @property
@@ -57,13 +57,13 @@ class Job(Generic[V]):
 
     def release(self) -> None:
         """Give it back: another worker, or this one, gets it again."""
-        self._choose(AcknowledgeType.RELEASE)
+        self._choose(Outcome.RELEASE)
 
     def reject(self) -> None:
         """Nobody gets it again. If the queue has a topic for dead letters, it goes there."""
-        self._choose(AcknowledgeType.REJECT)
+        self._choose(Outcome.REJECT)
 
-    def _choose(self, outcome: AcknowledgeType) -> None:
+    def _choose(self, outcome: Outcome) -> None:
         if not self.is_settled:
             self.outcome = outcome
         elif outcome is not self.outcome:

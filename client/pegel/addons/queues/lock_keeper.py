@@ -13,7 +13,7 @@ import logging
 from contextlib import suppress
 from dataclasses import dataclass
 
-from pegel.addons.queues.job import AcknowledgeType, Job
+from pegel.addons.queues.job import Job, Outcome
 from pegel.addons.queues.member import Place
 from pegel.addons.queues.share_session import Acknowledgement, ShareSession
 from pegel.errors import PegelError
@@ -88,9 +88,7 @@ class LockKeeper:
             self._changed[held.key] = held
             self._urge()
 
-    def settle(
-        self, held: AcquiredJob, outcome: AcknowledgeType, *, is_waiting: bool = False
-    ) -> None:
+    def settle(self, held: AcquiredJob, outcome: Outcome, *, is_waiting: bool = False) -> None:
         """A broker refuses all that it is told about a partition if one of the jobs is lost."""
         if held.is_lost:
             _log.info("%s has given %s to others meanwhile", self.session.node, held.job.origin)
@@ -103,7 +101,7 @@ class LockKeeper:
     def give_back_all(self) -> None:
         """Nobody has failed at them, so these deliveries do not count."""
         for held in list(self._held.values()):
-            self.settle(held, AcknowledgeType.RELEASE, is_waiting=True)
+            self.settle(held, Outcome.RELEASE, is_waiting=True)
 
     def tell_soon(self) -> None:
         """Otherwise, outcomes go with the next request for jobs or the next renewal."""

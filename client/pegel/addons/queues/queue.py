@@ -13,7 +13,7 @@ from contextlib import suppress
 from types import TracebackType
 
 from pegel.addons.queues.dead_letters import describe_error
-from pegel.addons.queues.job import AcknowledgeType, Job
+from pegel.addons.queues.job import Job, Outcome
 from pegel.addons.queues.lock_keeper import AcquiredJob
 from pegel.addons.queues.loop import AsyncJobIterator, Loop, Progress
 from pegel.addons.queues.supply import JobSupply
@@ -142,19 +142,15 @@ class Queue:
             return
         job, supply = held.job, self._supply
         why = (
-            "the worker rejected it"
-            if job.outcome is AcknowledgeType.REJECT
-            else "the worker released it"
+            "the worker rejected it" if job.outcome is Outcome.REJECT else "the worker released it"
         )
-        if job.outcome is AcknowledgeType.ACCEPT and (doubt or error is not None):
-            job.outcome, why = AcknowledgeType.RELEASE, doubt
+        if job.outcome is Outcome.ACCEPT and (doubt or error is not None):
+            job.outcome, why = Outcome.RELEASE, doubt
             if error is None:
                 _log.warning("the job %s does not count as done: %s", job.origin, doubt)
         job.is_settled = True
         is_used_up = supply.has_dead_letters and supply.is_last_delivery(held)
-        if job.outcome is AcknowledgeType.REJECT or (
-            job.outcome is AcknowledgeType.RELEASE and is_used_up
-        ):
+        if job.outcome is Outcome.REJECT or (job.outcome is Outcome.RELEASE and is_used_up):
             try:
                 why = why if error is None else describe_error(error)
                 await supply.give_up(held, why, job.deliveries)

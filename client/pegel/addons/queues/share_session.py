@@ -13,7 +13,7 @@ from collections import Counter
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any, NamedTuple
 
-from pegel.addons.queues.job import AcknowledgeType, Job
+from pegel.addons.queues.job import Job, Outcome
 from pegel.addons.queues.member import Place
 from pegel.cluster.cluster import Cluster
 from pegel.cluster.network.pool import Endpoint
@@ -59,7 +59,7 @@ class Acknowledgement(NamedTuple):
     ``is_waiting``: nobody works on it, so its delivery need not count.
     """
 
-    outcome: AcknowledgeType
+    outcome: Outcome
     is_waiting: bool = False
 
 
@@ -213,9 +213,7 @@ class ShareSession:
         async with self._turn:
             said: dict[Place, dict[int, Acknowledgement]] = {}
             for place, offset, is_waiting in held():
-                said.setdefault(place, {})[offset] = Acknowledgement(
-                    AcknowledgeType.RENEW, is_waiting
-                )
+                said.setdefault(place, {})[offset] = Acknowledgement(Outcome.RENEW, is_waiting)
             if self._epoch == _FIRST or not said or not self._renews:
                 return
             request = a.ShareAcknowledgeRequest(
@@ -326,7 +324,7 @@ class ShareSession:
                         )
                     )
         for offset in deliveries:
-            self.say(place, offset, Acknowledgement(AcknowledgeType.GAP))
+            self.say(place, offset, Acknowledgement(Outcome.GAP))
         return jobs
 
 

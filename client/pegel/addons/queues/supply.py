@@ -14,7 +14,7 @@ from contextlib import suppress
 
 from pegel.addons.queues.configs import begins_at_the_end
 from pegel.addons.queues.dead_letters import DeadLetters
-from pegel.addons.queues.job import AcknowledgeType
+from pegel.addons.queues.job import Outcome
 from pegel.addons.queues.lock_keeper import AcquiredJob, LockKeeper
 from pegel.addons.queues.member import Place, ShareMember
 from pegel.addons.queues.offsets import share_positions
@@ -112,12 +112,12 @@ class JobSupply:
         """Nobody works on it until the next ``begin``."""
         held.keeper.set_waiting(held, is_waiting=True)
 
-    def settle(self, held: AcquiredJob, outcome: AcknowledgeType) -> None:
+    def settle(self, held: AcquiredJob, outcome: Outcome) -> None:
         held.keeper.settle(held, outcome)
 
     def give_back(self, held: AcquiredJob) -> None:
         """Release it, and do not count this delivery."""
-        held.keeper.settle(held, AcknowledgeType.RELEASE, is_waiting=True)
+        held.keeper.settle(held, Outcome.RELEASE, is_waiting=True)
 
     async def give_up(self, held: AcquiredJob, error: str, attempts: int) -> None:
         """Write its dead letter, if there is a topic for them, and then reject it.
@@ -127,7 +127,7 @@ class JobSupply:
         """
         if self._dead_letters is not None and not held.is_lost:
             await self._dead_letters.write(held.job, error, attempts)
-        self.settle(held, AcknowledgeType.REJECT)
+        self.settle(held, Outcome.REJECT)
 
     async def give_up_lost(self, held: AcquiredJob) -> None:
         """As ``give_up``, for a job that ``is_used_up``."""

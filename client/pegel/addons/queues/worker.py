@@ -22,7 +22,7 @@ from random import Random
 from typing import Any, Protocol
 
 from pegel.addons.queues.handler import Failure, Handler
-from pegel.addons.queues.job import AcknowledgeType
+from pegel.addons.queues.job import Outcome
 from pegel.addons.queues.lock_keeper import AcquiredJob
 from pegel.addons.queues.supply import JobSupply
 from pegel.addons.queues.work_options import WorkOptions
@@ -236,7 +236,7 @@ class Worker:
         if self._is_aborted:  # the function may have caught its cancellation, and returned
             return
         if failure is None:
-            self._supply.settle(held, AcknowledgeType.ACCEPT)
+            self._supply.settle(held, Outcome.ACCEPT)
             held.keeper.tell_soon()
         else:
             await self._on_failure(work, failure)

@@ -284,15 +284,15 @@ def main(arguments: list[str]) -> None:
     home, listener = ClusterHome(key), socket.socket(fileno=int(number))
     chosen = dict(one.split("=", 1) for one in settings)
     cluster = _brokers(version, int(brokers), home.data / "cluster", _SETTINGS | chosen)
-    keeper = ClusterServer(home, listener, cluster)
+    server = ClusterServer(home, listener, cluster)
     try:
         cluster.start()
     except Exception as error:
         with home.locked():
             # The output of a command with invalid arguments has the actual error at the end.
-            keeper.refuse(str(error).rpartition("\nError: ")[2])
+            server.refuse(str(error).rpartition("\nError: ")[2])
         return
-    keeper.serve()
+    server.serve()
 
 
 if __name__ == "__main__":

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 
-from pegel.addons.queues.job import AcknowledgeType
+from pegel.addons.queues.job import Outcome
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.record_batch import (
     BatchHeader,
@@ -146,7 +146,7 @@ class Settle(Event):
     place: Place
     first: int
     last: int
-    outcome: AcknowledgeType
+    outcome: Outcome
     error: ErrorCode | None
     is_waiting: bool = False
 

@@ -1,6 +1,6 @@
 """Where the processes of one suite find their shared cluster, and how the first one starts it.
 
-A lock protects the moment when a process joins or the keeper exits; a socket leads to the keeper.
+A lock protects the moment when a process joins or the server exits; a socket leads to the server.
 Open connections keep the cluster alive: they are closed with their process, however that ends.
 """
 
@@ -124,10 +124,10 @@ class Membership:
         self._asked = 0
 
     def ask(self, **wish: object) -> dict[str, Any]:
-        """Ask the keeper to do something, and wait for it.
+        """Ask the server to do something, and wait for it.
 
         Raises:
-            SharedClusterError: it failed, or the keeper is gone.
+            SharedClusterError: it failed, or the server is gone.
         """
         self._asked += 1
         answer: dict[str, Any] = {}
@@ -185,7 +185,7 @@ def _connect(home: ClusterHome) -> socket.socket | None:
 
 
 def _start(home: ClusterHome, wanted: ClusterSpec) -> socket.socket:
-    """Start a keeper, and be the first to connect to it."""
+    """Start a server, and be the first to connect to it."""
     shutil.rmtree(home.data, ignore_errors=True)  # left behind by one that was killed
     home.socket.unlink(missing_ok=True)
     home.data.mkdir()
@@ -207,5 +207,5 @@ def _start(home: ClusterHome, wanted: ClusterSpec) -> socket.socket:
             )
     connection = _connect(home)
     if connection is None:
-        raise SharedClusterError("the keeper of the common cluster did not start")
+        raise SharedClusterError("the server of the common cluster did not start")
     return connection

@@ -11,7 +11,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from functools import cached_property
 from typing import NamedTuple
 
-from pegel.addons.queues.job import AcknowledgeType
+from pegel.addons.queues.job import Outcome
 from pegel.protocol.errors import ErrorCode
 from pegel.runtime.plurals import counted, span
 from pegel.testing.suite.events import Acquire, Event, Log, Note, Place, Restart, Settle
@@ -82,7 +82,7 @@ class Jobs:
             Job(event.group, event.place, offset)
             for event in self._events
             if isinstance(event, Settle)
-            and event.outcome in (AcknowledgeType.ACCEPT, AcknowledgeType.REJECT)
+            and event.outcome in (Outcome.ACCEPT, Outcome.REJECT)
             and event.error not in _REFUSED
             for offset in event.offsets()
         }
@@ -138,11 +138,7 @@ class Jobs:
         """Accepted, and delivered again nevertheless."""
         found, accepted = [], set[Job]()
         for event in self._events:
-            if (
-                isinstance(event, Settle)
-                and event.outcome is AcknowledgeType.ACCEPT
-                and not event.error
-            ):
+            if isinstance(event, Settle) and event.outcome is Outcome.ACCEPT and not event.error:
                 accepted.update(Job(event.group, event.place, at) for at in event.offsets())
             elif isinstance(event, Acquire) and (event.group, event.place) in self._starts:
                 found += [
@@ -172,7 +168,7 @@ class Jobs:
                     latest[job] = event
                 if job not in latest:
                     continue
-                is_release = isinstance(event, Settle) and event.outcome is AcknowledgeType.RELEASE
+                is_release = isinstance(event, Settle) and event.outcome is Outcome.RELEASE
                 if event.is_waiting and is_release:
                     released[job, latest[job].deliveries] += (job, latest[job]) not in waiting
                 elif event.is_waiting:
@@ -232,11 +228,7 @@ def died_after_accepting(events: Sequence[Event]) -> Iterator[str]:
     """The program died after it had accepted a job, perhaps before it had done the work."""
     last: Settle | None = None
     for event in events:
-        if (
-            isinstance(event, Settle)
-            and event.outcome is AcknowledgeType.ACCEPT
-            and not event.error
-        ):
+        if isinstance(event, Settle) and event.outcome is Outcome.ACCEPT and not event.error:
             last = event
         elif isinstance(event, Restart) and event.killed and last is not None:
             yield (
@@ -257,7 +249,7 @@ def worked_too_long(events: Sequence[Event]) -> Iterator[str]:
             if begun is None or event.client != begun.client:
                 continue
             took = event.at - begun.at
-            if event.outcome is AcknowledgeType.RENEW and not event.error:
+            if event.outcome is Outcome.RENEW and not event.error:
                 del got[Job(event.group, event.place, event.first)]
             elif event.error is _LATE and took >= begun.lock_seconds > 0:
                 yield (
@@ -270,9 +262,7 @@ def worked_too_long(events: Sequence[Event]) -> Iterator[str]:
 
 def never_accepts(events: Sequence[Event], waits_in_vain: str) -> Iterator[str]:
     """``waits_in_vain``: what is noted when a test has waited for a group for too long."""
-    done = {
-        e.group for e in events if isinstance(e, Settle) and e.outcome is not AcknowledgeType.GAP
-    }
+    done = {e.group for e in events if isinstance(e, Settle) and e.outcome is not Outcome.GAP}
     if not any(isinstance(event, Note) and waits_in_vain in event.text for event in events):
         return
     for event in events:
@@ -288,11 +278,7 @@ def never_accepts(events: Sequence[Event], waits_in_vain: str) -> Iterator[str]:
 def rejected(events: Sequence[Event]) -> Iterator[str]:
     """That is deliberate, and harmless by itself."""
     for event in events:
-        if (
-            isinstance(event, Settle)
-            and event.outcome is AcknowledgeType.REJECT
-            and not event.error
-        ):
+        if isinstance(event, Settle) and event.outcome is Outcome.REJECT and not event.error:
             yield (
                 f"{event.client} rejected the job at {event.first} of {_named(event.place)}, so "
                 "nobody gets it any more: release it if another attempt may succeed"

@@ -7,7 +7,7 @@ from contextlib import contextmanager
 from typing import Any
 from uuid import UUID
 
-from pegel.addons.queues.job import AcknowledgeType
+from pegel.addons.queues.job import Outcome
 from pegel.errors import to_error_code
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.share_acknowledge import (
@@ -19,7 +19,7 @@ from pegel.protocol.schema import Message
 from pegel.testing.suite.events import Acquire, Event, Exchange, Settle
 
 # The first and last offset, what is said of these jobs, and whether they are waiting.
-_Span = tuple[int, int, AcknowledgeType, bool]
+_Span = tuple[int, int, Outcome, bool]
 
 
 def told(one: Exchange, group: str, topic: Callable[[UUID], str]) -> Iterator[Event]:
@@ -99,15 +99,13 @@ def _said(request: Message) -> Iterator[tuple[tuple[UUID, int], list[_Span]]]:
         for batch in batches:
             kinds, is_waiting = batch.acknowledge_types, batch.is_waiting
             if len(kinds) == 1:
-                spans.append(
-                    (batch.first_offset, batch.last_offset, AcknowledgeType(kinds[0]), is_waiting)
-                )
+                spans.append((batch.first_offset, batch.last_offset, Outcome(kinds[0]), is_waiting))
                 continue
             for offset, kind in enumerate(kinds, batch.first_offset):
                 if spans and spans[-1][1:] == (offset - 1, kind, is_waiting):
-                    spans[-1] = spans[-1][0], offset, AcknowledgeType(kind), is_waiting
+                    spans[-1] = spans[-1][0], offset, Outcome(kind), is_waiting
                 else:
-                    spans.append((offset, offset, AcknowledgeType(kind), is_waiting))
+                    spans.append((offset, offset, Outcome(kind), is_waiting))
         yield place, spans
 
 
@@ -116,7 +114,7 @@ def _said(request: Message) -> Iterator[tuple[tuple[UUID, int], list[_Span]]]:
 
 def accepts(request: Message) -> bool:
     """Whether the request accepts a job."""
-    return any(span[2] is AcknowledgeType.ACCEPT for _, spans in _said(request) for span in spans)
+    return any(span[2] is Outcome.ACCEPT for _, spans in _said(request) for span in spans)
 
 
 @contextmanager
@@ -128,7 +126,7 @@ def given_back(request: Message) -> Iterator[None]:
     batches = [batch for _, found in _batches(request) for batch in found]
     before = [batch.acknowledge_types for batch in batches]
     for batch in batches:
-        batch.acknowledge_types = [AcknowledgeType.RELEASE]
+        batch.acknowledge_types = [Outcome.RELEASE]
     yield
     for batch, kinds in zip(batches, before, strict=True):
         batch.acknowledge_types = kinds

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 
-from pegel.addons.queues.job import AcknowledgeType
+from pegel.addons.queues.job import Outcome
 from pegel.runtime.plurals import counted, span
 from pegel.testing.suite.events import (
     Acquire,
@@ -29,11 +29,11 @@ from pegel.testing.suite.history import History
 
 _VALUE_MAX = 40
 _SAID = {
-    AcknowledgeType.GAP: "passed over",
-    AcknowledgeType.ACCEPT: "accepted",
-    AcknowledgeType.RELEASE: "gave back",
-    AcknowledgeType.REJECT: "rejected",
-    AcknowledgeType.RENEW: "still works on",
+    Outcome.GAP: "passed over",
+    Outcome.ACCEPT: "accepted",
+    Outcome.RELEASE: "gave back",
+    Outcome.REJECT: "rejected",
+    Outcome.RENEW: "still works on",
 }
 # A timeline should be readable at a glance; what happened last matters most.
 _FIRST_LINES, _LAST_LINES = 6, 18

@@ -9,7 +9,7 @@ from collections import defaultdict
 from collections.abc import Sequence
 from uuid import UUID
 
-from pegel.addons.queues.job import AcknowledgeType
+from pegel.addons.queues.job import Outcome
 from pegel.consumer.group_protocol import encode_assignment
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages import share_acknowledge as sa
@@ -281,7 +281,7 @@ class Story:
     def settle(
         self,
         first: int,
-        outcome: AcknowledgeType = AcknowledgeType.ACCEPT,
+        outcome: Outcome = Outcome.ACCEPT,
         error: int = 0,
         *,
         last: int | None = None,

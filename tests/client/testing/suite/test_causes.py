@@ -10,7 +10,7 @@ from collections.abc import Callable
 
 import pytest
 
-from pegel.addons.queues.job import AcknowledgeType
+from pegel.addons.queues.job import Outcome
 from pegel.protocol.errors import ErrorCode
 from pegel.testing.suite.causes import ALONE, BY_HAND, NOT_DONE
 from tests.client.testing.suite.histories import Story
@@ -286,7 +286,7 @@ def cannot_do_a_job(story: Story) -> None:
     story.write(b"1")
     for deliveries in (1, 2):
         story.get(0, deliveries=deliveries)
-        story.settle(0, AcknowledgeType.RELEASE)
+        story.settle(0, Outcome.RELEASE)
     story.passed(1)
 
 
@@ -319,7 +319,7 @@ def never_acknowledges(story: Story) -> None:
 def rejects_what_may_be_done_later(story: Story) -> None:
     story.write(b"1")
     story.get(0)
-    story.settle(0, AcknowledgeType.REJECT)
+    story.settle(0, Outcome.REJECT)
     story.passed(1)
 
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from pegel.addons.queues.job import AcknowledgeType
+from pegel.addons.queues.job import Outcome
 from pegel.protocol.errors import ErrorCode
 from pegel.testing.suite.events import Acquire, Settle
 from pegel.testing.suite.jobs import Jobs
@@ -14,7 +14,7 @@ def test_a_correct_worker_is_not_accused() -> None:
     story = Story()
     story.write(b"1", b"2", b"3", b"4")
     story.get(0, 2)
-    story.settle(0, AcknowledgeType.RELEASE)
+    story.settle(0, Outcome.RELEASE)
     story.settle(1)
     story.restart()
     story.get(0, deliveries=2)
@@ -51,7 +51,7 @@ def test_jobs_that_may_still_come_are_not_missed() -> None:
     story = Story()
     story.write(b"1", b"2")
     story.get(0)
-    story.settle(0, AcknowledgeType.RELEASE)
+    story.settle(0, Outcome.RELEASE)
     story.passed(0)
     assert not story.deliveries.problems
 
@@ -60,7 +60,7 @@ def test_a_job_that_a_worker_takes_for_a_gap_is_lost() -> None:
     story = Story()
     story.write(b"1")
     story.get(0)
-    story.settle(0, AcknowledgeType.GAP)
+    story.settle(0, Outcome.GAP)
     story.passed(1)
     (problem,) = story.deliveries.given_up
     assert problem.value == b"1"
@@ -87,11 +87,11 @@ def test_a_delivery_may_be_repeated_if_the_job_only_waited() -> None:
 
     def too_often(*said: Settle) -> list[str]:
         first, again = (Acquire(at, "w", "g", place, 0, 0, 2, 30.0, True) for at in (0.0, 2.0))
-        begun = Settle(3.0, "w", "g", place, 0, 0, AcknowledgeType.RENEW, None)
+        begun = Settle(3.0, "w", "g", place, 0, 0, Outcome.RENEW, None)
         return list(Jobs([first, *said, again, begun], {}, {}).broken(5, {place: 0}))
 
     assert not too_often()
-    assert too_often(Settle(1.0, "w", "g", place, 0, 0, AcknowledgeType.RENEW, None))
+    assert too_often(Settle(1.0, "w", "g", place, 0, 0, Outcome.RENEW, None))
 
 
 def test_a_release_may_be_confirmed_after_the_next_worker_has_asked_for_the_job():
@@ -99,8 +99,8 @@ def test_a_release_may_be_confirmed_after_the_next_worker_has_asked_for_the_job(
     events = [
         Acquire(0.0, "w", "g", place, 0, 0, 1, 30.0),
         Acquire(1.0, "w", "g", place, 0, 0, 1, 30.0),
-        Settle(1.1, "w", "g", place, 0, 0, AcknowledgeType.RELEASE, None, is_waiting=True),
-        Settle(1.2, "w", "g", place, 0, 0, AcknowledgeType.ACCEPT, None),
+        Settle(1.1, "w", "g", place, 0, 0, Outcome.RELEASE, None, is_waiting=True),
+        Settle(1.2, "w", "g", place, 0, 0, Outcome.ACCEPT, None),
     ]
     assert not list(Jobs(events, {}, {}).broken(5, {place: 0}))
     del events[2]
