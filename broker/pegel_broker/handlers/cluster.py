@@ -11,7 +11,7 @@ from pegel.protocol.messages.describe_cluster import (
 )
 from pegel_broker.handlers.context import Request
 from pegel_broker.handlers.registry import handles
-from pegel_broker.handlers.values import (
+from pegel_broker.handlers.response_fields import (
     ALL_CLUSTER_OPERATIONS,
     OPERATIONS_NOT_ASKED,
     reported_controller,

@@ -20,13 +20,13 @@ from pegel.protocol.messages.consumer_group_heartbeat import (
     ConsumerGroupHeartbeatResponse,
 )
 from pegel.security.acl.rules import Operation, Resource
-from pegel_broker.coordinator.abilities import consumer_groups_offered
+from pegel_broker.coordinator.feature_levels import consumer_groups_offered
 from pegel_broker.coordinator.group.consumer.group import ConsumerGroup
 from pegel_broker.coordinator.group.consumer.member import ConsumerMember
 from pegel_broker.handlers.context import Answer, Broker, Request
 from pegel_broker.handlers.group_membership import ask_group, caller_of, modern_group
 from pegel_broker.handlers.registry import handles
-from pegel_broker.handlers.values import ALL_GROUP_OPERATIONS, OPERATIONS_NOT_ASKED
+from pegel_broker.handlers.response_fields import ALL_GROUP_OPERATIONS, OPERATIONS_NOT_ASKED
 from pegel_controller.metadata import MetadataImage
 
 NOT_OFFERED = (

@@ -10,15 +10,15 @@ from typing import NamedTuple, Protocol, TypeVar, cast
 from pegel.protocol.schema import Message
 from pegel.runtime import World
 from pegel_broker.config.principal import ANONYMOUS
-from pegel_broker.coordinator.abilities import Abilities, abilities
+from pegel_broker.coordinator.feature_levels import Abilities, abilities
 from pegel_broker.coordinator.group.sessions import MemberConnections
 from pegel_broker.coordinator.inter_broker_client import InterBrokerClient
 from pegel_broker.coordinator.manager import CoordinatorManager
 from pegel_broker.coordinator.producer_ids import ProducerIds
 from pegel_broker.coordinator.transaction_verification import TransactionVerification
 from pegel_broker.coordinator.transactional_produce import TransactionalProduce
-from pegel_broker.handlers.described import DescribedTopics
 from pegel_broker.handlers.services import BrokerService
+from pegel_broker.handlers.topic_descriptions import DescribedTopics
 from pegel_broker.quota.clients import ClientQuotas
 from pegel_broker.quota.rate import Windows
 from pegel_broker.replication.leader.fetch_session import FetchSessionCache

@@ -27,7 +27,7 @@ from pegel.protocol.schema import Message
 from pegel.security.acl.rules import Operation, Resource
 from pegel_broker.handlers.context import Answer, Request
 from pegel_broker.handlers.registry import handles
-from pegel_broker.handlers.values import leader_endpoints
+from pegel_broker.handlers.response_fields import leader_endpoints
 from pegel_broker.replication.leader.fetch_session import Key, SessionError, SessionRequest
 from pegel_broker.replication.results import FetchItem, FetchPlan, PartitionFetchResult
 from pegel_broker.security.authorizer import BrokerAuthorizer

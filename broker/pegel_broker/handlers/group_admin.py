@@ -26,7 +26,7 @@ from pegel_broker.coordinator.group.registry import Group, state_of, type_of
 from pegel_broker.handlers.context import Broker, Request
 from pegel_broker.handlers.group_membership import ask_group
 from pegel_broker.handlers.registry import delete_addon_group, handles
-from pegel_broker.handlers.values import ALL_GROUP_OPERATIONS, OPERATIONS_NOT_ASKED
+from pegel_broker.handlers.response_fields import ALL_GROUP_OPERATIONS, OPERATIONS_NOT_ASKED
 
 SAYS_THAT_A_GROUP_IS_MISSING = 6  # from this version of DescribeGroups on (KIP-1043)
 # After this many, other tasks get a turn.

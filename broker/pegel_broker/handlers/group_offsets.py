@@ -45,7 +45,7 @@ from pegel_broker.coordinator.runtime.runtime import coordinator_error
 from pegel_broker.handlers.context import Answer, Broker, Request
 from pegel_broker.handlers.group_membership import ask_group, ask_members, then
 from pegel_broker.handlers.registry import handles
-from pegel_broker.handlers.values import partition_errors
+from pegel_broker.handlers.response_fields import partition_errors
 
 PartitionKey = tuple[str, int]
 _STABLE = ErrorCode.NONE

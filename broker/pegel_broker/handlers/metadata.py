@@ -31,15 +31,15 @@ from pegel.protocol.messages.metadata import (
 from pegel.protocol.schema import Message
 from pegel_broker.coordinator.manager import internal_topic
 from pegel_broker.handlers.context import Answer, Broker, Request
-from pegel_broker.handlers.described import describe, offline
 from pegel_broker.handlers.quota_client import quota_client
 from pegel_broker.handlers.registry import handles
-from pegel_broker.handlers.values import (
+from pegel_broker.handlers.response_fields import (
     ALL_CLUSTER_OPERATIONS,
     ALL_TOPIC_OPERATIONS,
     OPERATIONS_NOT_ASKED,
     reported_controller,
 )
+from pegel_broker.handlers.topic_descriptions import describe, offline
 from pegel_controller.metadata import PartitionState, TopicState
 from pegel_controller.metadata.image import INTERNAL_TOPICS
 from pegel_controller.rpc import messages as m

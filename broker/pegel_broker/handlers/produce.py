@@ -37,7 +37,7 @@ from pegel_broker.coordinator.transaction_verification import TransactionalProdu
 from pegel_broker.handlers.context import Answer, Broker, Request
 from pegel_broker.handlers.find_coordinator import NO_TRANSACTIONS
 from pegel_broker.handlers.registry import handles
-from pegel_broker.handlers.values import leader_endpoints
+from pegel_broker.handlers.response_fields import leader_endpoints
 from pegel_broker.replication.partition.delayed_operations import DelayedProduce
 from pegel_broker.replication.purgatory import PromptFuture
 from pegel_broker.replication.results import PartitionProduceResult

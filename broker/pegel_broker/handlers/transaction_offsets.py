@@ -25,7 +25,7 @@ from pegel_broker.handlers.context import Broker, Request
 from pegel_broker.handlers.group_membership import ask_group
 from pegel_broker.handlers.group_offsets import PartitionKey, known_offsets
 from pegel_broker.handlers.registry import handles
-from pegel_broker.handlers.values import partition_errors
+from pegel_broker.handlers.response_fields import partition_errors
 
 # Producers before Kafka 2.0 may crash on COORDINATOR_LOAD_IN_PROGRESS.
 _KNOWS_LOADING = 2

@@ -29,8 +29,8 @@ from pegel.types import TopicPartition
 from pegel_broker.coordinator.runtime.effects import Effects, Moment
 from pegel_broker.coordinator.runtime.kinds import GROUPS, TRANSACTIONS
 from pegel_broker.coordinator.transaction.decisions import Identity, Producer
-from pegel_broker.coordinator.transaction.known import EPOCH_PER_TRANSACTION
 from pegel_broker.coordinator.transaction.level import transactions_offered
+from pegel_broker.coordinator.transaction.metadata import EPOCH_PER_TRANSACTION
 from pegel_broker.coordinator.transaction.shard import TransactionShard
 from pegel_broker.handlers.context import Broker, Request
 from pegel_broker.handlers.find_coordinator import ensure_topic

@@ -31,8 +31,8 @@ from pegel.protocol.messages.list_transactions import (
 from pegel.protocol.messages.list_transactions import TransactionState as ListedTransaction
 from pegel_broker.coordinator.regex import Pattern, PatternError
 from pegel_broker.coordinator.runtime.kinds import TRANSACTIONS
-from pegel_broker.coordinator.transaction.known import TransactionMetadata
 from pegel_broker.coordinator.transaction.level import transactions_offered
+from pegel_broker.coordinator.transaction.metadata import TransactionMetadata
 from pegel_broker.coordinator.transaction.records import by_topic
 from pegel_broker.coordinator.transaction.shard import TransactionShard
 from pegel_broker.coordinator.transaction.states import BY_NAME, NAMES

@@ -17,7 +17,7 @@ from pegel.runtime.log_events import Event
 from pegel.runtime.parsing.addresses import write_address
 from pegel.runtime.ticks import TICK
 from pegel_broker.config.node_config import LOOPBACK_HOSTS, ListenerConfig, NodeConfigError
-from pegel_broker.coordinator.abilities import abilities
+from pegel_broker.coordinator.feature_levels import abilities
 from pegel_broker.coordinator.group.options import GroupOptions
 from pegel_broker.coordinator.inter_broker_client import InterBrokerClient
 from pegel_broker.coordinator.manager import CoordinatorManager

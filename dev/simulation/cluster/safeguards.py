@@ -747,7 +747,7 @@ _TABLE: list[tuple[str, str, str, str]] = [
     ),
     (
         "a producer is fenced when its transaction times out",
-        "pegel_broker.coordinator.transaction.known:TransactionMetadata.prepared",
+        "pegel_broker.coordinator.transaction.metadata:TransactionMetadata.prepared",
         "if version or fence:",
         "if version:",
     ),

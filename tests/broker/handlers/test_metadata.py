@@ -25,7 +25,7 @@ from pegel.protocol.messages.metadata import (
     MetadataResponse,
     MetadataResponsePartition,
 )
-from pegel_broker.handlers import described
+from pegel_broker.handlers import topic_descriptions
 from pegel_broker.handlers.context import LISTED_AFTER_FENCED
 from pegel_controller.metadata import MetadataDelta, TopicState
 from pegel_controller.metadata import records as r
@@ -246,7 +246,7 @@ def test_metadata_is_encoded_once_for_many_clients(monkeypatch: pytest.MonkeyPat
         return describe(brokers, topic)
 
     describe = described.describe
-    monkeypatch.setattr(described, "describe", counting)
+    monkeypatch.setattr(topic_descriptions, "describe", counting)
 
     async def main(node: NodeUnderTest) -> None:
         await node.create("t", 7)

@@ -20,7 +20,7 @@ from pegel.runtime.disk import RealDisk
 from pegel.runtime.network import RealNetwork
 from pegel.security.credentials import Scram256
 from pegel_broker.addons.page.faults.owner import Owner
-from pegel_broker.addons.page.faults.story import tell_story
+from pegel_broker.addons.page.faults.timeline import tell_story
 from pegel_broker.config.node_config import NodeConfig
 from pegel_broker.extension.cluster_page import NodeAction, NodeCommand
 from pegel_broker.local_cluster.supervisor import Child, Supervisor

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import NamedTuple
 
 from pegel.protocol.errors import ErrorCode
-from pegel_broker.coordinator.transaction.known import (
+from pegel_broker.coordinator.transaction.metadata import (
     EPOCH_PER_TRANSACTION,
     LAST_EPOCH,
     NO_EPOCH,

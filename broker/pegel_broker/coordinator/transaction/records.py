@@ -14,7 +14,7 @@ from pegel_broker.coordinator.runtime.record_codec import (
     encode,
     version_of,
 )
-from pegel_broker.coordinator.transaction.known import TransactionMetadata
+from pegel_broker.coordinator.transaction.metadata import TransactionMetadata
 from pegel_broker.coordinator.transaction.states import State
 
 KEY_VERSION = 0

@@ -19,8 +19,7 @@ from pegel.types import TopicPartition
 from pegel_broker.coordinator.inter_broker_client import InterBrokerClient
 from pegel_broker.coordinator.runtime.runtime import CoordinatorRuntime
 from pegel_broker.coordinator.transaction.decisions import Producer
-from pegel_broker.coordinator.transaction.known import TransactionMetadata
-from pegel_broker.coordinator.transaction.outbox import (
+from pegel_broker.coordinator.transaction.marker_queue import (
     DELETED,
     NO_LEADER,
     Ending,
@@ -29,6 +28,7 @@ from pegel_broker.coordinator.transaction.outbox import (
     done,
     request_of,
 )
+from pegel_broker.coordinator.transaction.metadata import TransactionMetadata
 from pegel_broker.coordinator.transaction.shard import TransactionShard
 from pegel_controller.metadata import MetadataImage
 

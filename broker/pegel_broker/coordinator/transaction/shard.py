@@ -37,7 +37,7 @@ from pegel_broker.coordinator.transaction.decisions import (
     old_end_decision,
     stranger,
 )
-from pegel_broker.coordinator.transaction.known import EPOCH_PER_TRANSACTION, TransactionMetadata
+from pegel_broker.coordinator.transaction.metadata import EPOCH_PER_TRANSACTION, TransactionMetadata
 from pegel_broker.coordinator.transaction.options import TransactionOptions
 from pegel_broker.coordinator.transaction.records import read_record, write_record
 from pegel_broker.coordinator.transaction.states import IDLE, PREPARED, State

@@ -24,8 +24,8 @@ from pegel_broker.coordinator.group.classic.states import join_refused
 from pegel_broker.handlers.authorization.authorized_request import ERRORS, AuthorizedRequest, after
 from pegel_broker.handlers.context import Answer
 from pegel_broker.handlers.produce import is_transactional
+from pegel_broker.handlers.response_fields import OPERATIONS_NOT_ASKED
 from pegel_broker.handlers.transaction_requests import why_none_joins
-from pegel_broker.handlers.values import OPERATIONS_NOT_ASKED
 from pegel_controller.metadata.image import INTERNAL_TOPICS
 
 _O, _R = Operation, Resource

@@ -15,7 +15,7 @@ from pegel_broker.coordinator.runtime.effects import (
     Write,
 )
 from pegel_broker.coordinator.transaction.decisions import Identity, Producer
-from pegel_broker.coordinator.transaction.known import TransactionMetadata
+from pegel_broker.coordinator.transaction.metadata import TransactionMetadata
 from pegel_broker.coordinator.transaction.options import TransactionOptions
 from pegel_broker.coordinator.transaction.shard import TransactionShard
 

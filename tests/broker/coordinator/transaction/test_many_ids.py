@@ -10,7 +10,7 @@ from hypothesis import strategies as st
 
 from dev.support.calls import counting_calls
 from pegel_broker.coordinator.runtime import steps
-from pegel_broker.coordinator.transaction.known import TransactionMetadata
+from pegel_broker.coordinator.transaction.metadata import TransactionMetadata
 from pegel_broker.coordinator.transaction.options import TransactionOptions
 from pegel_broker.coordinator.transaction.states import IDLE, State
 from pegel_broker.coordinator.transaction.table import TransactionTable

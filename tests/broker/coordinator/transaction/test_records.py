@@ -6,7 +6,7 @@ import pytest
 
 from pegel_broker.coordinator.runtime.effects import Record
 from pegel_broker.coordinator.runtime.record_codec import RecordError
-from pegel_broker.coordinator.transaction.known import TransactionMetadata
+from pegel_broker.coordinator.transaction.metadata import TransactionMetadata
 from pegel_broker.coordinator.transaction.records import read_record, write_record
 from pegel_broker.coordinator.transaction.states import State
 from tests.broker.coordinator.transaction.harness import partitions

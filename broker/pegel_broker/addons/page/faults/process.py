@@ -21,7 +21,7 @@ from pegel.runtime.disk import RealDisk, ThreadDiskQueue
 from pegel.runtime.network import Listener, RealNetwork, accept_at
 from pegel_broker.addons.page.faults.load import ACKS, TOPIC, Load
 from pegel_broker.addons.page.faults.owner import Owner
-from pegel_broker.addons.page.faults.story import tell_story
+from pegel_broker.addons.page.faults.timeline import tell_story
 from pegel_broker.addons.page.routes import schemas_of
 from pegel_broker.config.node_config import NodeConfig
 from pegel_broker.extension.cluster_page import CommandResult, NodeAction, NodeCommand

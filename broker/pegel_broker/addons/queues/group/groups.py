@@ -28,13 +28,13 @@ from pegel_broker.coordinator.group.assignors.spec import Partitions
 from pegel_broker.coordinator.group.caller import Caller
 from pegel_broker.coordinator.group.classic.group import ClassicGroup
 from pegel_broker.coordinator.group.modern.changes import Changes, Reply
-from pegel_broker.coordinator.group.modern.group import ModernGroup
-from pegel_broker.coordinator.group.modern.records import target_value
-from pegel_broker.coordinator.group.modern.refusal import (
+from pegel_broker.coordinator.group.modern.errors import (
     GroupRequestError,
     missing_group,
     why_not_committed,
 )
+from pegel_broker.coordinator.group.modern.group import ModernGroup
+from pegel_broker.coordinator.group.modern.records import target_value
 from pegel_broker.coordinator.group.modern.target import changed_parts, next_target
 from pegel_broker.coordinator.group.offsets import OffsetTable
 from pegel_broker.coordinator.group.timer_keys import TimerKey, TimerKind

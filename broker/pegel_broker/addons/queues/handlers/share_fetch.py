@@ -27,7 +27,7 @@ from pegel_broker.addons.queues.service import Queues
 from pegel_broker.addons.queues.state.records import SharePartitionKey
 from pegel_broker.handlers.context import Request
 from pegel_broker.handlers.registry import handles
-from pegel_broker.handlers.values import leader_endpoints
+from pegel_broker.handlers.response_fields import leader_endpoints
 
 # Acquire whole batches, even if they have more records than asked for.
 _WHOLE_BATCHES = 0

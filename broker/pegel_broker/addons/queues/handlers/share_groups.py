@@ -31,7 +31,7 @@ from pegel_broker.handlers.context import Answer, Broker, Request
 from pegel_broker.handlers.find_coordinator import ensure_topic
 from pegel_broker.handlers.group_membership import ask_group, caller_of, modern_group
 from pegel_broker.handlers.registry import handles
-from pegel_broker.handlers.values import ALL_GROUP_OPERATIONS, OPERATIONS_NOT_ASKED
+from pegel_broker.handlers.response_fields import ALL_GROUP_OPERATIONS, OPERATIONS_NOT_ASKED
 from pegel_controller.metadata import MetadataImage
 
 NOT_OFFERED = (

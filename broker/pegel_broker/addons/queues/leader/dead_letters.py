@@ -19,10 +19,10 @@ from pegel.protocol.messages.produce import (
     ProduceResponse,
     TopicProduceData,
 )
+from pegel_broker.addons.queues.leader.batch_cache import stocked
 from pegel_broker.addons.queues.leader.letters import Copy, Origin, copies_in, letters_of
 from pegel_broker.addons.queues.leader.options import DeadLetterOptions
 from pegel_broker.addons.queues.leader.partition import GivenUp
-from pegel_broker.addons.queues.leader.stock import stocked
 from pegel_broker.coordinator.inter_broker_client import InterBrokerClient
 from pegel_broker.log.errors import LogError
 from pegel_broker.log.partition_log import PartitionLog

@@ -14,6 +14,7 @@ from typing import Protocol
 
 from pegel.protocol.errors import ErrorCode
 from pegel_broker.addons.queues.leader.archiver import Archiver
+from pegel_broker.addons.queues.leader.batch_cache import Stock, stocked
 from pegel_broker.addons.queues.leader.dead_letters import DeadLetterWriter
 from pegel_broker.addons.queues.leader.fetch import Delivery, ShareFetch
 from pegel_broker.addons.queues.leader.letters import Origin
@@ -28,7 +29,6 @@ from pegel_broker.addons.queues.leader.partition import (
     SharePartition,
 )
 from pegel_broker.addons.queues.leader.persister import Persisted
-from pegel_broker.addons.queues.leader.stock import Stock, stocked
 from pegel_broker.addons.queues.state.records import SharePartitionKey
 from pegel_broker.log.errors import LogError
 from pegel_broker.log.results import FindAborted, ReadResult

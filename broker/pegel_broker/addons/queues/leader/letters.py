@@ -15,8 +15,8 @@ from pegel.protocol.record_batch.compression import CorruptBatchError
 from pegel.protocol.record_batch.decode import decode_batch
 from pegel.protocol.record_batch.encode import Headers, encode_batch
 from pegel.protocol.record_batch.retain import BatchSlicer
+from pegel_broker.addons.queues.leader.batch_cache import Batch
 from pegel_broker.addons.queues.leader.partition import GivenUp
-from pegel_broker.addons.queues.leader.stock import Batch
 
 # A record takes up to this much more among thousands than alone: its offset and its length.
 _GROWTH_MAX = 2

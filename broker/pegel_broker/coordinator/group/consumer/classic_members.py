@@ -43,8 +43,8 @@ from pegel_broker.coordinator.group.consumer.rebalance import (
 )
 from pegel_broker.coordinator.group.consumer.reconcile import Reported
 from pegel_broker.coordinator.group.consumer.records import ClassicMemberMetadata, ClassicProtocol
+from pegel_broker.coordinator.group.modern.errors import GroupRequestError
 from pegel_broker.coordinator.group.modern.group import MemberState
-from pegel_broker.coordinator.group.modern.refusal import GroupRequestError
 from pegel_broker.coordinator.group.modern.topics import Topics
 from pegel_broker.coordinator.group.timer_keys import TimerKey, TimerKind
 

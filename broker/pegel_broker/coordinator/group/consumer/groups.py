@@ -44,12 +44,12 @@ from pegel_broker.coordinator.group.consumer.rebalance import (
 )
 from pegel_broker.coordinator.group.counters import GroupCounters
 from pegel_broker.coordinator.group.modern.changes import Changes, CommitOrder, Reply, deletion
-from pegel_broker.coordinator.group.modern.group import MemberState, ModernGroup
-from pegel_broker.coordinator.group.modern.refusal import (
+from pegel_broker.coordinator.group.modern.errors import (
     GroupRequestError,
     missing_group,
     why_not_committed,
 )
+from pegel_broker.coordinator.group.modern.group import MemberState, ModernGroup
 from pegel_broker.coordinator.group.modern.topics import Topics
 from pegel_broker.coordinator.group.offsets import OffsetTable
 from pegel_broker.coordinator.group.records import group_record

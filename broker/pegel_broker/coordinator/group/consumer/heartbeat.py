@@ -25,9 +25,9 @@ from pegel_broker.coordinator.group.consumer.rebalance import (
     update_target,
 )
 from pegel_broker.coordinator.group.consumer.reconcile import Reported
+from pegel_broker.coordinator.group.modern.errors import GroupRequestError
 from pegel_broker.coordinator.group.modern.group import MemberState
 from pegel_broker.coordinator.group.modern.records import target_value
-from pegel_broker.coordinator.group.modern.refusal import GroupRequestError
 from pegel_broker.coordinator.group.timer_keys import TimerKey, TimerKind
 
 JOINS = 0

@@ -22,8 +22,8 @@ from pegel_broker.coordinator.group.consumer.classic_members import (
 from pegel_broker.coordinator.group.consumer.group import ConsumerGroup
 from pegel_broker.coordinator.group.consumer.member import ConsumerMember
 from pegel_broker.coordinator.group.consumer.rebalance import Work, forget_timers
+from pegel_broker.coordinator.group.modern.errors import GroupRequestError
 from pegel_broker.coordinator.group.modern.records import target_value
-from pegel_broker.coordinator.group.modern.refusal import GroupRequestError
 from pegel_broker.coordinator.group.records import group_record
 from pegel_broker.coordinator.group.timer_keys import TimerKind
 from pegel_broker.coordinator.runtime.effects import Effects

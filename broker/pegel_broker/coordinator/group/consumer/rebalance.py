@@ -23,9 +23,9 @@ from pegel_broker.coordinator.group.consumer.options import ConsumerOptions
 from pegel_broker.coordinator.group.consumer.reconcile import Aim, Reported, reconcile
 from pegel_broker.coordinator.group.counters import GroupCounters
 from pegel_broker.coordinator.group.modern.changes import Changes
+from pegel_broker.coordinator.group.modern.errors import GroupRequestError
 from pegel_broker.coordinator.group.modern.group import MemberState
 from pegel_broker.coordinator.group.modern.records import target_value
-from pegel_broker.coordinator.group.modern.refusal import GroupRequestError
 from pegel_broker.coordinator.group.modern.target import changed_parts, next_target
 from pegel_broker.coordinator.group.modern.topics import Topics
 from pegel_broker.coordinator.group.timer_keys import TimerKey, TimerKind

@@ -15,8 +15,8 @@ from uuid import UUID
 from pegel.protocol.errors import ErrorCode
 from pegel_broker.coordinator.group.assignors.spec import Partitions
 from pegel_broker.coordinator.group.consumer.member import NOTHING, ConsumerMember, Owned
+from pegel_broker.coordinator.group.modern.errors import GroupRequestError
 from pegel_broker.coordinator.group.modern.group import MemberState
-from pegel_broker.coordinator.group.modern.refusal import GroupRequestError
 
 
 class Reported(NamedTuple):

@@ -19,7 +19,7 @@ from __future__ import annotations
 
 from pegel.protocol.errors import ErrorCode
 from pegel_broker.coordinator.transaction.decisions import Identity, Producer
-from pegel_broker.coordinator.transaction.known import NO_ID, TransactionMetadata
+from pegel_broker.coordinator.transaction.metadata import NO_ID, TransactionMetadata
 from pegel_broker.coordinator.transaction.records import read_record, write_record
 from pegel_broker.coordinator.transaction.states import NAMES, State
 from tests.broker.coordinator.transaction.harness import Call, Coordinator, partitions

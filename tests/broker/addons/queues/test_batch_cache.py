@@ -12,7 +12,7 @@ from pegel.protocol.record_batch.compression import Codec
 from pegel.protocol.record_batch.control import EndMarker, encode_marker
 from pegel.protocol.record_batch.decode import decode_batch
 from pegel.protocol.record_batch.encode import encode_batch
-from pegel_broker.addons.queues.leader.stock import Stock, stocked
+from pegel_broker.addons.queues.leader.batch_cache import Stock, stocked
 
 
 def at(offset: int, batch: bytearray) -> memoryview:

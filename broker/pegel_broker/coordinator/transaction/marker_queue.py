@@ -17,7 +17,7 @@ from pegel.protocol.messages.write_txn_markers import (
     WriteTxnMarkersResponse,
 )
 from pegel.types import TopicPartition
-from pegel_broker.coordinator.transaction.known import TransactionMetadata
+from pegel_broker.coordinator.transaction.metadata import TransactionMetadata
 from pegel_broker.coordinator.transaction.records import by_topic
 from pegel_broker.coordinator.transaction.states import State
 

@@ -10,9 +10,8 @@ from pegel.protocol.messages.write_txn_markers import (
     WriteTxnMarkersResponse,
 )
 from pegel.types import TopicPartition
-from pegel_broker.coordinator.transaction import outbox as module
-from pegel_broker.coordinator.transaction.known import TransactionMetadata
-from pegel_broker.coordinator.transaction.outbox import (
+from pegel_broker.coordinator.transaction import marker_queue as module
+from pegel_broker.coordinator.transaction.marker_queue import (
     DELETED,
     NO_LEADER,
     Ending,
@@ -20,6 +19,7 @@ from pegel_broker.coordinator.transaction.outbox import (
     done,
     request_of,
 )
+from pegel_broker.coordinator.transaction.metadata import TransactionMetadata
 from pegel_broker.coordinator.transaction.states import State
 from tests.broker.coordinator.transaction.harness import partitions
 
