@@ -68,7 +68,9 @@ class ListenerConfig:
 
 @dataclass(frozen=True, slots=True)
 class NodeConfig:
-    """Addresses are (host, port); port 0: any free one. ``settings`` are broker configs as text.
+    """Everything that a node is started with, validated.
+
+    Addresses are (host, port); port 0: any free one. ``settings`` are broker configs as text.
 
     ``listen`` is the inter-broker listener, which clients can use as well.
     """

@@ -46,6 +46,8 @@ _READ_HERE = {
 
 @dataclass(frozen=True, slots=True)
 class _Listener:
+    """One entry of a list of listeners."""
+
     name: str
     protocol: str
     address: tuple[str, int]
@@ -63,7 +65,10 @@ def _items(text: str | None) -> list[str]:
 
 
 class _Reader:
-    """Continues after a problem, in order to report all of them."""
+    """Turns properties into a ``NodeConfig``.
+
+    Continues after a problem, in order to report all of them.
+    """
 
     def __init__(self, values: Mapping[str, str]) -> None:
         self._values = values
@@ -237,8 +242,8 @@ class _Reader:
 
     def _advertised(self, clients: Sequence[_Listener]) -> dict[str, tuple[str, int] | None]:
         """Advertised addresses by listener name, if they differ from the bound ones."""
-        told = self._parse_listeners("advertised.listeners", 0)  # 0: the listener's port
-        if any(is_everywhere(each.address[0]) for each in told):
+        advertised = self._parse_listeners("advertised.listeners", 0)  # 0: the listener's port
+        if any(is_everywhere(each.address[0]) for each in advertised):
             self._note(
                 "advertised.listeners (--advertise) is the address that clients connect to, and "
                 f"they cannot connect to {ALL_ADDRESSES}: write the name of this machine, or "
@@ -246,11 +251,11 @@ class _Reader:
             )
         found: dict[str, tuple[str, int] | None] = dict.fromkeys(each.name for each in clients)
         for each in clients:
-            for other in told:
-                if other.name == each.name or len(told) == len(clients) == 1:
+            for other in advertised:
+                if other.name == each.name or len(advertised) == len(clients) == 1:
                     found[each.name] = other.address
                     break
-        strange = {each.name for each in told} - set(found) - set(self._controller_names())
+        strange = {each.name for each in advertised} - set(found) - set(self._controller_names())
         if strange and len(clients) > 1:
             self._note(
                 f"advertised.listeners has {', '.join(sorted(strange))}, but listeners does not"

@@ -16,7 +16,7 @@ from pegel_controller.metadata.features import (
 Abilities = tuple[tuple[str, int], ...]
 
 
-def abilities(*, has_extension: bool = False) -> Abilities:
+def supported_features(*, has_extension: bool = False) -> Abilities:
     """Those of this broker. ``has_extension``: it has the add-on that extends the metadata."""
     groups = ((name, SUPPORTED[name].highest) for name in (GROUPS, SHARE_GROUPS))
     return (*transactions.abilities(), *groups, *extension_abilities(has_extension=has_extension))

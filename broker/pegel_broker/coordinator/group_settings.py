@@ -14,7 +14,7 @@ from pegel_controller.metadata.group_configs import groups_with_configs
 _COMMON = ""
 
 
-class Settings(NamedTuple):
+class EffectiveSettings(NamedTuple):
     """The settings of one group, of any kind. ``own`` are the values of its group configs."""
 
     consumer: ConsumerOptions
@@ -24,7 +24,7 @@ class Settings(NamedTuple):
 
 
 class GroupSettings:
-    """Looks settings up when a group is asked about, and again when any config has changed.
+    """The current settings of all groups, cached until any config changes.
 
     ``static``: this node's properties.
     """
@@ -38,7 +38,7 @@ class GroupSettings:
         self._seen: object = None
         # Groups that have settings of their own.
         self._special: frozenset[str] = frozenset()
-        self._known: dict[str, Settings] = {}
+        self._known: dict[str, EffectiveSettings] = {}
 
     def consumer(self, group_id: str) -> ConsumerOptions:
         return self.of(group_id).consumer
@@ -60,7 +60,7 @@ class GroupSettings:
     def _value(self, name: str) -> Value:
         return value_now(self._image(), self._static, name, broker_id=self._broker_id)
 
-    def of(self, group_id: str) -> Settings:
+    def of(self, group_id: str) -> EffectiveSettings:
         image = self._image()
         if image.configs is not self._seen:
             self._seen = image.configs
@@ -72,7 +72,7 @@ class GroupSettings:
             found = self._known[name] = self._options(image, name)
         return found
 
-    def _options(self, image: MetadataImage, group_id: str) -> Settings:
+    def _options(self, image: MetadataImage, group_id: str) -> EffectiveSettings:
         value, number = self._value, self.number
         own = group_configs(image, group_overrides(image, group_id), self._static, self._broker_id)
         policy = value("group.consumer.migration.policy")
@@ -89,7 +89,7 @@ class GroupSettings:
             may_downgrade=policy in ("bidirectional", "downgrade"),
             max_classic_size=number("group.max.size"),
         )
-        return Settings(
+        return EffectiveSettings(
             consumer,
             own,
             offset_metadata_max_bytes=number("offset.metadata.max.bytes"),

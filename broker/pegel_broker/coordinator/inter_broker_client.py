@@ -30,7 +30,7 @@ ANSWER_TIMEOUT_MIN, ANSWER_TIMEOUT_MAX = 2.0, 30.0
 
 
 class InterBrokerClient:
-    """Reaches every broker, including this one.
+    """Sends requests to any broker, including this one.
 
     ``image()`` returns the metadata with their addresses; ``here(message)`` handles requests to
     this broker without a socket.

@@ -17,7 +17,7 @@ from pegel.protocol.partitioning import partition_for
 from pegel.runtime import World
 from pegel_broker.coordinator.group.addon_groups import AddOnGroups, ShardState
 from pegel_broker.coordinator.group.counters import GroupCounters
-from pegel_broker.coordinator.group.modern.topics import Topics
+from pegel_broker.coordinator.group.modern.topics import TopicIndex
 from pegel_broker.coordinator.group.options import GroupOptions
 from pegel_broker.coordinator.group.registry import CLASSIC, state_of, type_of
 from pegel_broker.coordinator.group.shard import GroupShard
@@ -85,7 +85,7 @@ class CoordinatorManager:
         self._forget_topics: dict[str, Callable[[int, DeletedTopics], None]] = {}  # by own topic
         settings = self.group_settings = GroupSettings(lambda: self.image, static_configs, node_id)
         self.group_counters = GroupCounters()
-        self.topics = Topics()
+        self.topics = TopicIndex()
         self.groups: CoordinatorRuntime[GroupShard] = self.add(
             GROUPS,
             lambda _partition: GroupShard(

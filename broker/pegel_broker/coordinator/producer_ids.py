@@ -9,7 +9,10 @@ Allocate = Callable[[], Awaitable[tuple[int, int]]]
 
 
 class ProducerIds:
-    """``allocate()`` returns the first id of a new block and the block's size; it may raise."""
+    """The producer ids that this broker may hand out.
+
+    ``allocate()`` returns the first id of a new block and the block's size; it may raise.
+    """
 
     def __init__(self, allocate: Allocate) -> None:
         self._allocate = allocate

@@ -31,42 +31,42 @@ class PatternError(ValueError):
     """An invalid regular expression, or one that cannot be matched in linear time."""
 
 
-class _One(NamedTuple):
+class _Character(NamedTuple):
     """A single character, as a pattern for Python's engine."""
 
     source: str
 
 
-class _Edge(NamedTuple):
+class _Anchor(NamedTuple):
     """The begin or the end of the text."""
 
     at_end: bool
 
 
-class _All(NamedTuple):
+class _Sequence(NamedTuple):
     """A sequence."""
 
     parts: tuple[_Part, ...]
 
 
-class _Any(NamedTuple):
+class _Alternatives(NamedTuple):
     """Alternatives."""
 
     parts: tuple[_Part, ...]
 
 
-class _Times(NamedTuple):
-    """``most`` None: unlimited."""
+class _Repetition(NamedTuple):
+    """A repetition; ``most`` is None if it is unlimited."""
 
     part: _Part
     least: int
     most: int | None
 
 
-_Part = _One | _Edge | _All | _Any | _Times
+_Part = _Character | _Anchor | _Sequence | _Alternatives | _Repetition
 
 
-class _Reader:
+class _Parser:
     """Parses a pattern. Raises PatternError."""
 
     def __init__(self, text: str) -> None:
@@ -88,17 +88,17 @@ class _Reader:
         parts = [self._all()]
         while self._take("|"):
             parts.append(self._all())
-        return parts[0] if len(parts) == 1 else _Any(tuple(parts))
+        return parts[0] if len(parts) == 1 else _Alternatives(tuple(parts))
 
     def _all(self) -> _Part:
         parts: list[_Part] = []
         while self._at < len(self._text) and self._text[self._at] not in "|)":
             if self._text[self._at] in "^$":
-                parts.append(_Edge(self._take("$")))
+                parts.append(_Anchor(self._take("$")))
                 self._at += not parts[-1].at_end  # type: ignore[union-attr]
             else:
                 parts.append(self._times(self._one()))
-        return _All(tuple(parts))
+        return _Sequence(tuple(parts))
 
     def _one(self) -> _Part:
         text, at = self._text, self._at
@@ -115,41 +115,41 @@ class _Reader:
         quoted = _QUOTED.match(text, at)
         if quoted is not None:
             self._at = quoted.end()
-            return _All(tuple(_One(re.escape(character)) for character in quoted[1]))
+            return _Sequence(tuple(_Character(re.escape(character)) for character in quoted[1]))
         form = {"[": _CLASS, "\\": _ESCAPE}.get(text[at])
         if form is not None:
             found = form.match(text, at)
             if found is None or "[:" in found[0]:
                 raise PatternError(f"syntax error at {at}")
             self._at = found.end()
-            return _One(found[0])
+            return _Character(found[0])
         if text[at] in "*+?{":
             raise PatternError(f"{text[at]} is not expected at {at}")
         self._at += 1
-        return _One("." if text[at] == "." else re.escape(text[at]))
+        return _Character("." if text[at] == "." else re.escape(text[at]))
 
     def _times(self, part: _Part) -> _Part:
         times: _Part | None = None
         if self._take("*"):
-            times = _Times(part, 0, None)
+            times = _Repetition(part, 0, None)
         elif self._take("+"):
-            times = _Times(part, 1, None)
+            times = _Repetition(part, 1, None)
         elif self._take("?"):
-            times = _Times(part, 0, 1)
+            times = _Repetition(part, 0, 1)
         elif (found := _TIMES.match(self._text, self._at)) is not None:
             self._at = found.end()
             least = int(found[1])
             most = least if not found[2] else int(found[3]) if found[3] else None
             if most is not None and most < least:
                 raise PatternError(f"{found[0]} is the wrong way round")
-            times = _Times(part, least, most)
+            times = _Repetition(part, least, most)
         if times is None:
             return part
         self._take("?")  # lazy quantifiers make no difference when the whole text must match
         return times
 
 
-class _Place(NamedTuple):
+class _State(NamedTuple):
     """A state; ``takes`` a character before continuing, or continues at once in all ``ways``.
 
     ``edge``: it continues only there.
@@ -157,7 +157,7 @@ class _Place(NamedTuple):
 
     takes: re.Pattern[str] | None
     ways: list[int]
-    edge: _Edge | None = None
+    edge: _Anchor | None = None
 
 
 _States = frozenset[int]
@@ -168,12 +168,12 @@ class Pattern:
 
     def __init__(self, text: str) -> None:
         self._visits = 0
-        self._places = [_Place(None, [])]  # the final state
+        self._places = [_State(None, [])]  # the final state
         try:
-            first = self._compile(_Reader(text).read(), 0)
+            first = self._compile(_Parser(text).read(), 0)
         except RecursionError:
             raise PatternError("it is nested too deeply") from None
-        self._begin = self._reach([first], _Edge(at_end=False))
+        self._begin = self._reach([first], _Anchor(at_end=False))
         self._steps: dict[tuple[_States, str], _States] = {}
 
     def matches(self, text: str) -> bool:
@@ -189,7 +189,7 @@ class Pattern:
             if not found:
                 return False
             states = found
-        return 0 in states or 0 in self._reach([*states], _Edge(at_end=True))
+        return 0 in states or 0 in self._reach([*states], _Anchor(at_end=True))
 
     def _visit(self, states: int) -> None:
         self._visits += states
@@ -204,7 +204,7 @@ class Pattern:
                 reached += ways
         return self._reach(reached)
 
-    def _reach(self, states: list[int], here: _Edge | None = None) -> _States:
+    def _reach(self, states: list[int], here: _Anchor | None = None) -> _States:
         """Add all states that can be reached without reading another character."""
         found = set(states)
         while states:
@@ -218,20 +218,20 @@ class Pattern:
         """Compile ``part``; returns its first state. It continues with the state ``after``."""
         self._visit(COMPILING)
         match part:
-            case _One(source):
+            case _Character(source):
                 try:
                     return self._place(re.compile(source), [after])
                 except re.error as error:
                     raise PatternError(str(error)) from None
-            case _Edge():
+            case _Anchor():
                 return self._place(None, [after], part)
-            case _All(parts):
+            case _Sequence(parts):
                 for each in reversed(parts):
                     after = self._compile(each, after)
                 return after
-            case _Any(parts):
+            case _Alternatives(parts):
                 return self._place(None, [self._compile(each, after) for each in parts])
-            case _Times(repeated, least, most):
+            case _Repetition(repeated, least, most):
                 if most is None:
                     again = self._place(None, [after])
                     self._places[again].ways.append(self._compile(repeated, again))
@@ -243,9 +243,9 @@ class Pattern:
                 return after
 
     def _place(
-        self, takes: re.Pattern[str] | None, ways: list[int], edge: _Edge | None = None
+        self, takes: re.Pattern[str] | None, ways: list[int], edge: _Anchor | None = None
     ) -> int:
         if len(self._places) >= MAX_PLACES:
             raise PatternError("it is too large")
-        self._places.append(_Place(takes, ways, edge))
+        self._places.append(_State(takes, ways, edge))
         return len(self._places) - 1

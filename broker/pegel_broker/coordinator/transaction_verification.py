@@ -48,7 +48,9 @@ class TransactionalProducer(NamedTuple):
     joins: bool
 
 
-class _Question(NamedTuple):
+class _PendingVerification(NamedTuple):
+    """A partition to verify, and who waits for the result."""
+
     producer: TransactionalProducer
     partition: TopicPartition
     on_answer: Callable[[ErrorCode], None]
@@ -60,7 +62,7 @@ class TransactionVerification:
     def __init__(self, coordinators: CoordinatorManager, peers: InterBrokerClient) -> None:
         self._coordinators = coordinators
         self._peers = peers
-        self._questions: list[_Question] = []
+        self._questions: list[_PendingVerification] = []
         self._tasks: set[asyncio.Task[None]] = set()
 
     def ask(
@@ -89,7 +91,9 @@ class TransactionVerification:
         if not self._questions:
             asyncio.get_running_loop().call_soon(self._send)
         answered = _granting(verification, epoch, on_answer)
-        self._questions.append(_Question(producer, TopicPartition(*replica.key), answered))
+        self._questions.append(
+            _PendingVerification(producer, TopicPartition(*replica.key), answered)
+        )
         return None
 
     async def enter(
@@ -107,7 +111,7 @@ class TransactionVerification:
 
     def _send(self) -> None:
         questions, self._questions = self._questions, []
-        by_node: dict[int, list[_Question]] = {}
+        by_node: dict[int, list[_PendingVerification]] = {}
         for question in questions:
             error, node = self._coordinators.locate(
                 TRANSACTIONS, question.producer.transactional_id
@@ -121,8 +125,8 @@ class TransactionVerification:
             self._tasks.add(task)
             task.add_done_callback(self._tasks.discard)
 
-    async def _ask(self, node: int, questions: Sequence[_Question]) -> None:
-        for portion in portions(questions):
+    async def _ask(self, node: int, questions: Sequence[_PendingVerification]) -> None:
+        for portion in split_into_requests(questions):
             answers: dict[tuple[str, TopicPartition], ErrorCode] = {}
             otherwise = ErrorCode.NETWORK_EXCEPTION
             try:
@@ -157,9 +161,11 @@ def _granting(
     return answered
 
 
-def portions(questions: Sequence[_Question]) -> list[list[_Question]]:
+def split_into_requests(
+    questions: Sequence[_PendingVerification],
+) -> list[list[_PendingVerification]]:
     """Split into requests with one claim per transactional id: responses identify nothing else."""
-    found: list[tuple[dict[str, TransactionalProducer], list[_Question]]] = []
+    found: list[tuple[dict[str, TransactionalProducer], list[_PendingVerification]]] = []
     for question in questions:
         producer = question.producer
         for producers, portion in found:
@@ -171,7 +177,7 @@ def portions(questions: Sequence[_Question]) -> list[list[_Question]]:
     return [portion for _, portion in found]
 
 
-def _request(questions: Sequence[_Question]) -> AddPartitionsToTxnRequest:
+def _request(questions: Sequence[_PendingVerification]) -> AddPartitionsToTxnRequest:
     topics: dict[TransactionalProducer, dict[str, dict[int, None]]] = {}
     for producer, (topic, partition), _ in questions:
         topics.setdefault(producer, {}).setdefault(topic, {})[partition] = None

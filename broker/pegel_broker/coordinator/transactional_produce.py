@@ -38,6 +38,8 @@ _ABORTABLE_FROM = 11
 
 
 class _Waiting(NamedTuple):
+    """A batch that waits for its verification."""
+
     records: memoryview
     acks: int
     timeout_ms: int
@@ -114,10 +116,12 @@ class TransactionalProduce:
                 # duplicate. Without it, the next batches would be out of order.
                 result = self._replicas.produce(*replica.key, records, acks, timeout_ms)
             if isinstance(result, DelayedProduce) and not result.done:
-                result.on_done = lambda told, operation=operation: self._answer(operation, told)
+                result.on_done = lambda produced, operation=operation: self._answer(
+                    operation, produced
+                )
             else:
-                told = result.result if isinstance(result, DelayedProduce) else result
-                self._answer(operation, told)
+                produced = result.result if isinstance(result, DelayedProduce) else result
+                self._answer(operation, produced)
 
     def _refuse(
         self,

@@ -15,6 +15,8 @@ from pegel_broker.config.node_config import NodeConfig
 
 
 class NodeAction(StrEnum):
+    """What the page can do to a node."""
+
     TELL = "tell"  # only returns the state of the nodes
     KILL = "kill"
     PAUSE = "pause"
@@ -25,12 +27,17 @@ class NodeAction(StrEnum):
 
 
 class NodeCommand(TypedDict):
+    """An action, and the id of the node that it is for."""
+
     act: str  # a ``NodeAction``
     node: int
 
 
 class CommandResult(TypedDict):
-    """``nodes``: by id, running, paused, cut or dead. ``error`` is "" after success."""
+    """The state of all nodes after a command.
+
+    ``nodes``: by id, running, paused, cut or dead. ``error`` is "" after success.
+    """
 
     error: str
     nodes: dict[str, str]

@@ -48,7 +48,7 @@ _ALTER_TIMEOUT_MS = 30_000
 # After this many, other tasks get a turn: a hundred thousand rules take seconds.
 RULES_PER_TURN = 1_000
 # Log lines per request.
-MAX_TOLD = 100
+MAX_LOGGED = 100
 
 
 @handles(ApiKey.DESCRIBE_ACLS)
@@ -194,8 +194,8 @@ async def _alter(request: Request, asked: AlterRightsRequest) -> AlterRightsResp
 
 def _tell(request: Request, event: str, changed: Sequence[RuleFields]) -> None:
     """Log who added or removed which ACL, one line each: there is no other record of it."""
-    for rule in changed[:MAX_TOLD]:
+    for rule in changed[:MAX_LOGGED]:
         text = repr(key_of(Rule(*rule)))
         _log.info(Event(event, by=repr(request.principal), peer=request.peer, rule=text))
-    if len(changed) > MAX_TOLD:
-        _log.info(Event(f"{event}s", by=repr(request.principal), more=len(changed) - MAX_TOLD))
+    if len(changed) > MAX_LOGGED:
+        _log.info(Event(f"{event}s", by=repr(request.principal), more=len(changed) - MAX_LOGGED))

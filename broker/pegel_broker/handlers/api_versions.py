@@ -34,7 +34,7 @@ def api_versions(request: Request) -> ApiVersionsResponse:
         and _SOFTWARE.fullmatch(message.client_software_version)
     ):
         return ApiVersionsResponse(error_code=ErrorCode.INVALID_REQUEST)
-    answer = spoken(ErrorCode.NONE, own=message.client_software_name == CLIENT_NAME)
+    answer = supported_apis(ErrorCode.NONE, own=message.client_software_name == CLIENT_NAME)
     if request.version >= 3:
         answer.supported_features = features.supported(request.broker, request.version)
         answer.finalized_features = features.finalized(request.broker)
@@ -50,20 +50,20 @@ _NAMED_FROM = {ApiKey.PRODUCE: 0}
 
 def refused() -> ApiVersionsResponse:
     """The response to an unsupported version of ApiVersions: lists those that can be used."""
-    known = [api for api in _spoken(False) if api.api_key == ApiKey.API_VERSIONS]
+    known = [api for api in _supported_apis(False) if api.api_key == ApiKey.API_VERSIONS]
     return ApiVersionsResponse(error_code=ErrorCode.UNSUPPORTED_VERSION, api_keys=known)
 
 
-def spoken(error: ErrorCode, *, own: bool = False) -> ApiVersionsResponse:
+def supported_apis(error: ErrorCode, *, own: bool = False) -> ApiVersionsResponse:
     """Every API that has a handler, with its versions; ``own``: for Pegel's client.
 
     Other clients do not get API keys that Kafka lacks: some use the keys as array indexes.
     """
-    return ApiVersionsResponse(error_code=error, api_keys=_spoken(own))
+    return ApiVersionsResponse(error_code=error, api_keys=_supported_apis(own))
 
 
 @functools.cache
-def _spoken(own: bool) -> list[ApiVersion]:
+def _supported_apis(own: bool) -> list[ApiVersion]:
     return [
         ApiVersion(
             api_key=key,

@@ -173,9 +173,9 @@ async def _alter(
     ]
     there = tuple(r for r, own in zip(wanted, here, strict=True) if not own)
     asked = m.AlterConfigsRequest(there, validate_only, replace)
-    told = iter(await _ask_controller(broker, asked))
+    from_controller = iter(await _ask_controller(broker, asked))
     results = [
-        _alter_levels(broker, r, validate_only) if own else next(told)
+        _alter_levels(broker, r, validate_only) if own else next(from_controller)
         for r, own in zip(wanted, here, strict=True)
     ]
     if not validate_only:

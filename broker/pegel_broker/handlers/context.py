@@ -10,7 +10,7 @@ from typing import NamedTuple, Protocol, TypeVar, cast
 from pegel.protocol.schema import Message
 from pegel.runtime import World
 from pegel_broker.config.principal import ANONYMOUS
-from pegel_broker.coordinator.feature_levels import Abilities, abilities
+from pegel_broker.coordinator.feature_levels import Abilities, supported_features
 from pegel_broker.coordinator.group.sessions import MemberConnections
 from pegel_broker.coordinator.inter_broker_client import InterBrokerClient
 from pegel_broker.coordinator.manager import CoordinatorManager
@@ -76,7 +76,7 @@ class Broker:
     # The authorizer; None if there is none, so that everybody may do everything.
     authorizer: BrokerAuthorizer | None = None
     quotas: ClientQuotas = field(default_factory=lambda: ClientQuotas(Windows()))
-    abilities: Abilities = field(default_factory=abilities)
+    supported_features: Abilities = field(default_factory=supported_features)
     # Internal topics that are being created, by name.
     creating: dict[str, asyncio.Future[None]] = field(default_factory=dict)
     # When active brokers were fenced, by this node's monotonic clock.

@@ -42,7 +42,7 @@ _UPGRADE, _DOWNGRADE = 1, 2
 
 
 def _ranges(broker: Broker) -> dict[str, Levels]:
-    changeable = {name: SUPPORTED[name] for name, _ in broker.abilities}
+    changeable = {name: SUPPORTED[name] for name, _ in broker.supported_features}
     return {name: Levels(level, level) for name, level in LEVELS.items()} | changeable
 
 
@@ -55,7 +55,10 @@ def supported(broker: Broker, version: int) -> list[SupportedFeatureKey]:
 
 
 def finalized(broker: Broker) -> list[FinalizedFeatureKey]:
-    used = {**LEVELS, **{name: level_of(broker.image, name) for name, _ in broker.abilities}}
+    used = {
+        **LEVELS,
+        **{name: level_of(broker.image, name) for name, _ in broker.supported_features},
+    }
     return [
         FinalizedFeatureKey(name=name, min_version_level=level, max_version_level=level)
         for name, level in used.items()
@@ -68,7 +71,7 @@ async def update_features(request: Request) -> UpdateFeaturesResponse:
     """All updates are applied or none; setting the current level is not an error."""
     message = request.message
     assert isinstance(message, UpdateFeaturesRequest)
-    changeable = {name for name, _ in request.broker.abilities}
+    changeable = {name for name, _ in request.broker.supported_features}
     for update in message.feature_updates:
         if update.feature not in changeable:
             why = _refusal(update.feature, update.max_version_level)

@@ -67,8 +67,8 @@ def offset_commit(request: Request) -> Answer:
     )
 
     def answer(errors: Sequence[ErrorCode]) -> OffsetCommitResponse:
-        told = {(o.topic, o.partition): e for o, e in zip(offsets, errors, strict=True)}
-        return _committed(message, {**unknown, **told})
+        by_partition = {(o.topic, o.partition): e for o, e in zip(offsets, errors, strict=True)}
+        return _committed(message, {**unknown, **by_partition})
 
     if isinstance(found, ErrorCode):
         return answer([found] * len(offsets))

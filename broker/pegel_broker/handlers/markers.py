@@ -50,16 +50,16 @@ def write_txn_markers(request: Request) -> Answer:
         for topic in asked.topics:
             partitions = []
             for number in topic.partition_indexes:
-                told = WritableTxnMarkerPartitionResult(partition_index=number)
+                entry = WritableTxnMarkerPartitionResult(partition_index=number)
                 if asked.transaction_result and not may_commit:
-                    told.error_code = ErrorCode.CLUSTER_AUTHORIZATION_FAILED
+                    entry.error_code = ErrorCode.CLUSTER_AUTHORIZATION_FAILED
                 else:
                     written = _write(broker, topic.name, number, marker, asked.transaction_version)
                     if isinstance(written, DelayedProduce):
-                        pending.append((told, written))
+                        pending.append((entry, written))
                     else:
-                        told.error_code = written.error
-                partitions.append(told)
+                        entry.error_code = written.error
+                partitions.append(entry)
             answer.topics.append(
                 WritableTxnMarkerTopicResult(name=topic.name, partitions=partitions)
             )
@@ -85,10 +85,10 @@ def _when_committed(
     done: asyncio.Future[Message] = asyncio.get_running_loop().create_future()
     left = len(pending)
 
-    def wait_for(told: WritableTxnMarkerPartitionResult, operation: DelayedProduce) -> None:
+    def wait_for(entry: WritableTxnMarkerPartitionResult, operation: DelayedProduce) -> None:
         def on_done(result: PartitionProduceResult) -> None:
             nonlocal left
-            told.error_code = result.error
+            entry.error_code = result.error
             left -= 1
             if not left and not done.done():
                 done.set_result(response)
@@ -98,6 +98,6 @@ def _when_committed(
         else:
             operation.on_done = on_done
 
-    for told, operation in pending:
-        wait_for(told, operation)
+    for entry, operation in pending:
+        wait_for(entry, operation)
     return done

@@ -12,11 +12,11 @@ from pegel.protocol.messages.init_producer_id import (
     InitProducerIdRequest,
     InitProducerIdResponse,
 )
-from pegel_broker.coordinator.transaction.decisions import Identity, Producer
+from pegel_broker.coordinator.transaction.decisions import ProducerIdAndEpoch, ProducerIdResult
 from pegel_broker.coordinator.transaction.level import transactions_offered
 from pegel_broker.handlers.context import Request
 from pegel_broker.handlers.registry import handles
-from pegel_broker.handlers.transaction_requests import ask_coordinator, in_words_of
+from pegel_broker.handlers.transaction_requests import ask_coordinator, error_for_version
 from pegel_controller.rpc.framing import RpcError
 
 
@@ -25,18 +25,18 @@ async def init_producer_id(request: Request) -> InitProducerIdResponse:
     message = request.message
     assert isinstance(message, InitProducerIdRequest)
     if message.transactional_id is not None and not transactions_offered(request.broker.image):
-        answer = Identity(ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED)
+        answer = ProducerIdResult(ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED)
     elif (message.producer_id < 0) != (message.producer_epoch < 0):  # only valid together
-        answer = Identity(ErrorCode.INVALID_REQUEST)
+        answer = ProducerIdResult(ErrorCode.INVALID_REQUEST)
     elif message.transactional_id is not None:
         answer = await _of_transactions(request, message, message.transactional_id)
     else:
         try:
-            answer = Identity(ErrorCode.NONE, await request.broker.producer_ids.next(), 0)
+            answer = ProducerIdResult(ErrorCode.NONE, await request.broker.producer_ids.next(), 0)
         except RpcError:
-            answer = Identity(ErrorCode.COORDINATOR_LOAD_IN_PROGRESS)
+            answer = ProducerIdResult(ErrorCode.COORDINATOR_LOAD_IN_PROGRESS)
     return InitProducerIdResponse(
-        error_code=in_words_of(request, answer.error),
+        error_code=error_for_version(request, answer.error),
         producer_id=answer.producer_id,
         producer_epoch=answer.producer_epoch,
     )
@@ -44,17 +44,17 @@ async def init_producer_id(request: Request) -> InitProducerIdResponse:
 
 async def _of_transactions(
     request: Request, message: InitProducerIdRequest, transactional_id: str
-) -> Identity:
+) -> ProducerIdResult:
     timeout_ms = message.transaction_timeout_ms
     refusal = request.broker.coordinators.transaction_options.refusal(transactional_id, timeout_ms)
     if refusal:
-        return Identity(refusal)
+        return ProducerIdResult(refusal)
     before = None
     if message.producer_id >= 0:
-        before = Producer(message.producer_id, message.producer_epoch)
+        before = ProducerIdAndEpoch(message.producer_id, message.producer_epoch)
     answer = await ask_coordinator(
         request.broker,
         transactional_id,
         lambda s, now, h: s.init_producer_id(now, transactional_id, timeout_ms, before, h),
     )
-    return answer if isinstance(answer, Identity) else Identity(answer)
+    return answer if isinstance(answer, ProducerIdResult) else ProducerIdResult(answer)

@@ -19,7 +19,7 @@ from pegel_controller.metadata import BrokerState, MetadataImage, PartitionState
 Brokers = Mapping[int, BrokerState]
 
 
-class _Known(NamedTuple):
+class _CachedDescription(NamedTuple):
     """A description, and the immutable objects it was made from."""
 
     topic: TopicState
@@ -31,7 +31,7 @@ class DescribedTopics:
     """The cached descriptions of one broker."""
 
     def __init__(self) -> None:
-        self._known: dict[UUID, _Known] = {}
+        self._known: dict[UUID, _CachedDescription] = {}
 
     def partitions(
         self, image: MetadataImage, topic: TopicState
@@ -41,7 +41,9 @@ class DescribedTopics:
             if len(self._known) > len(image.topics_by_id):  # some topics have been deleted
                 self._known.clear()
             make = partial(describe, image.brokers, topic)
-            known = _Known(topic, image.brokers, CachedStructs(len(topic.partitions), make))
+            known = _CachedDescription(
+                topic, image.brokers, CachedStructs(len(topic.partitions), make)
+            )
             self._known[topic.topic_id] = known
         return known.partitions
 

@@ -61,8 +61,8 @@ async def txn_offset_commit(request: Request) -> TxnOffsetCommitResponse:
             errors = await found
     if error:
         errors = [_known_to(request.version, error)] * len(offsets)
-    told = {(o.topic, o.partition): e for o, e in zip(offsets, errors, strict=True)}
-    return _answer(message, {**unknown, **told})
+    by_partition = {(o.topic, o.partition): e for o, e in zip(offsets, errors, strict=True)}
+    return _answer(message, {**unknown, **by_partition})
 
 
 async def _enter(broker: Broker, message: TxnOffsetCommitRequest, version: int) -> ErrorCode:

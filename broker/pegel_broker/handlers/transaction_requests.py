@@ -28,7 +28,7 @@ from pegel.protocol.messages.end_txn import EndTxnRequest, EndTxnResponse
 from pegel.types import TopicPartition
 from pegel_broker.coordinator.runtime.effects import Effects, Moment
 from pegel_broker.coordinator.runtime.kinds import GROUPS, TRANSACTIONS
-from pegel_broker.coordinator.transaction.decisions import Identity, Producer
+from pegel_broker.coordinator.transaction.decisions import ProducerIdAndEpoch, ProducerIdResult
 from pegel_broker.coordinator.transaction.level import transactions_offered
 from pegel_broker.coordinator.transaction.metadata import EPOCH_PER_TRANSACTION
 from pegel_broker.coordinator.transaction.shard import TransactionShard
@@ -75,7 +75,7 @@ async def ask_coordinator(broker: Broker, transactional_id: str, operation: Oper
     return error or await handle
 
 
-def in_words_of(request: Request, error: ErrorCode) -> ErrorCode:
+def error_for_version(request: Request, error: ErrorCode) -> ErrorCode:
     """Old clients know a different error for a fenced producer."""
     if error is not ErrorCode.PRODUCER_FENCED:
         return error
@@ -124,7 +124,7 @@ async def _join(
     if refused:
         return refused
     partitions = _named(transaction.topics)
-    producer = Producer(transaction.producer_id, transaction.producer_epoch)
+    producer = ProducerIdAndEpoch(transaction.producer_id, transaction.producer_epoch)
     if transaction.verify_only:
         return _by_topic(_verify(broker, transactional_id, producer, partitions))
     version = 0 if is_client else EPOCH_PER_TRANSACTION
@@ -133,7 +133,7 @@ async def _join(
         transactional_id,
         lambda s, now, h: s.add_partitions(now, transactional_id, producer, partitions, version, h),
     )
-    return _by_topic(dict.fromkeys(partitions, in_words_of(request, error)))
+    return _by_topic(dict.fromkeys(partitions, error_for_version(request, error)))
 
 
 def why_none_joins(
@@ -154,7 +154,10 @@ def why_none_joins(
 
 
 def _verify(
-    broker: Broker, transactional_id: str, producer: Producer, partitions: Sequence[TopicPartition]
+    broker: Broker,
+    transactional_id: str,
+    producer: ProducerIdAndEpoch,
+    partitions: Sequence[TopicPartition],
 ) -> Mapping[TopicPartition, ErrorCode]:
     coordinators = broker.coordinators
     partition = coordinators.partition_of(TRANSACTIONS, transactional_id)
@@ -191,7 +194,7 @@ async def add_offsets_to_txn(request: Request) -> AddOffsetsToTxnResponse:
     message, broker = request.message, request.broker
     assert isinstance(message, AddOffsetsToTxnRequest)
     transactional_id = message.transactional_id
-    producer = Producer(message.producer_id, message.producer_epoch)
+    producer = ProducerIdAndEpoch(message.producer_id, message.producer_epoch)
     if transactions_offered(broker.image) and GROUPS.topic not in broker.image.topics_by_name:
         await ensure_topic(broker, GROUPS.topic)
     partition = broker.coordinators.group_partition(message.group_id)
@@ -203,7 +206,7 @@ async def add_offsets_to_txn(request: Request) -> AddOffsetsToTxnResponse:
         transactional_id,
         lambda s, now, h: s.add_partitions(now, transactional_id, producer, offsets, 0, h),
     )
-    return AddOffsetsToTxnResponse(error_code=in_words_of(request, error))
+    return AddOffsetsToTxnResponse(error_code=error_for_version(request, error))
 
 
 # -- EndTxn
@@ -214,7 +217,7 @@ async def end_txn(request: Request) -> EndTxnResponse:
     message = request.message
     assert isinstance(message, EndTxnRequest)
     transactional_id, commit = message.transactional_id, message.committed
-    producer = Producer(message.producer_id, message.producer_epoch)
+    producer = ProducerIdAndEpoch(message.producer_id, message.producer_epoch)
     version = EPOCH_PER_TRANSACTION if request.version >= _EPOCH_PER_END_FROM else 0
     answer = await ask_coordinator(
         request.broker,
@@ -223,10 +226,10 @@ async def end_txn(request: Request) -> EndTxnResponse:
             now, transactional_id, producer, commit=commit, version=version, handle=h
         ),
     )
-    if not isinstance(answer, Identity):
-        answer = Identity(answer)
+    if not isinstance(answer, ProducerIdResult):
+        answer = ProducerIdResult(answer)
     return EndTxnResponse(
-        error_code=in_words_of(request, answer.error),
+        error_code=error_for_version(request, answer.error),
         producer_id=answer.producer_id,
         producer_epoch=answer.producer_epoch,
     )

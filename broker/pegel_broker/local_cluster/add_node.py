@@ -14,7 +14,7 @@ from pegel.runtime.free_ports import HOST, Ports
 from pegel.runtime.parsing.addresses import write_address
 from pegel_broker.local_cluster.certificate_authority import certify
 from pegel_broker.local_cluster.directory_lock import NODE_LOCK, runs
-from pegel_broker.local_cluster.exit_reason import last_words
+from pegel_broker.local_cluster.exit_reason import last_logged_reason
 from pegel_broker.local_cluster.layout import (
     ARBITER,
     BOTH,
@@ -126,7 +126,7 @@ def add(
         code = run_node(config, on_ready)
     finally:
         if not has_served and not was_heard_of(home):
-            why = last_words(home / "node.log")
+            why = last_logged_reason(home / "node.log")
             (load(directory) or layout).take_back(directory, node_id)
             click.echo(f"node {node_id} did not start, and was removed again{why}", err=True)
     sys.exit(code)

@@ -6,7 +6,7 @@ import json
 from pathlib import Path
 
 
-def last_words(log: Path, log_format: str = "text", start: int = 0) -> str:
+def last_logged_reason(log: Path, log_format: str = "text", start: int = 0) -> str:
     """The last log line with a reason, after a colon, or ""; reads the log from ``start`` on."""
     try:
         content = log.read_bytes()[start:]

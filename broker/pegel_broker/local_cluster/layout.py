@@ -43,7 +43,7 @@ OBSERVER = "broker"  # stores data, but does not vote
 
 
 @dataclass(slots=True)
-class NodePlace:
+class NodeLayout:
     """The ports and roles of a node."""
 
     ports: tuple[int, int, int]  # for clients, for controllers, for HTTP
@@ -72,10 +72,13 @@ class NodePlace:
 
 @dataclass(slots=True)
 class Layout:
-    """Saved in the data directory, so that a restarted cluster has the same nodes and ports."""
+    """The nodes and ports of a local cluster.
+
+    Saved in the data directory, so that a restarted cluster has the same nodes and ports.
+    """
 
     cluster_id: str
-    nodes: dict[int, NodePlace] = field(default_factory=dict)
+    nodes: dict[int, NodeLayout] = field(default_factory=dict)
     # The default.replication.factor last written by us; 0: none, so that one in a properties file
     # was set by the user.
     replicas: int = 0
@@ -127,7 +130,7 @@ class Layout:
         """Add a node on free ports; returns its id."""
         node_id = max([*self.nodes, *self.removed]) + 1
         client, controller, http = _find(ports, 3)
-        self.nodes[node_id] = NodePlace((client, controller, http), roles)
+        self.nodes[node_id] = NodeLayout((client, controller, http), roles)
         if roles != OBSERVER:
             self.joining.append(node_id)
         return node_id
@@ -286,7 +289,7 @@ def load(directory: Path) -> Layout | None:
         saved = json.loads(file.read_text())
         roles = saved.get("roles", {})
         nodes = {
-            int(i): NodePlace((int(a), int(b), int(c)), str(roles.get(i, BOTH)))
+            int(i): NodeLayout((int(a), int(b), int(c)), str(roles.get(i, BOTH)))
             for i, (a, b, c) in saved["ports"].items()
         }
         return Layout(
@@ -351,10 +354,10 @@ def load_current(directory: Path, runs: Callable[[Path], bool] = _seems_to_run) 
 
 
 def _take_back_arbiters(
-    directory: Path, layout: Layout, told: Collection[int], runs: Callable[[Path], bool]
+    directory: Path, layout: Layout, known_to_others: Collection[int], runs: Callable[[Path], bool]
 ) -> None:
-    """Remove arbiters that exited before the others were ``told``. Brokers are still useful."""
-    for node_id in sorted(set(layout.joining) & layout.nodes.keys() - set(told)):
+    """Remove arbiters that exited before the others knew them. Brokers are still useful."""
+    for node_id in sorted(set(layout.joining) & layout.nodes.keys() - set(known_to_others)):
         home = directory / f"node-{node_id}"
         if layout.nodes[node_id].is_broker or runs(home / NODE_LOCK) or was_heard_of(home):
             continue
@@ -393,7 +396,7 @@ def plan(
         numbers = _numbers(ports, len(roles), base_port)
         count = len(roles)
         nodes = {
-            node_id: NodePlace((numbers[i], numbers[count + i], numbers[2 * count + i]), role)
+            node_id: NodeLayout((numbers[i], numbers[count + i], numbers[2 * count + i]), role)
             for i, (node_id, role) in enumerate(zip(ids, roles, strict=True))
         }
         if found is None:

@@ -16,7 +16,7 @@ TIMEOUT = 2.0
 _LOOK_INTERVAL = 0.002
 
 
-async def meet(image: Callable[[], MetadataImage], others: Collection[int]) -> bool:
+async def wait_for_brokers(image: Callable[[], MetadataImage], others: Collection[int]) -> bool:
     """Wait until this broker sees ``others`` as live; False if it takes over ``TIMEOUT``."""
     for _ in range(round(TIMEOUT / _LOOK_INTERVAL)):
         if knows(image(), others):

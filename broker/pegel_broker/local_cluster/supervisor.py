@@ -33,7 +33,7 @@ from pegel_broker.local_cluster.directory_lock import (
     last_holder,
     others,
 )
-from pegel_broker.local_cluster.exit_reason import last_words
+from pegel_broker.local_cluster.exit_reason import last_logged_reason
 from pegel_broker.local_cluster.layout import (
     ADMIN,
     MIN_ISR,
@@ -71,7 +71,9 @@ _SIGNALS = {
 
 
 @dataclass(slots=True)
-class Child:
+class ChildProcess:
+    """The process of one node, and what it has reported."""
+
     node_id: int
     pid: int
     pipe: int
@@ -102,7 +104,7 @@ class Supervisor:
         self._log_level = log_level
         self._log_format = log_format
         self._progress_at = 0.0  # when a node last reported progress, in monotonic seconds
-        self._children: dict[int, Child] = {}
+        self._children: dict[int, ChildProcess] = {}
         self._configs: dict[int, NodeConfig] = {}
         self._page: ClusterPage | None = None
         # If set, the cluster stops when this file ends.
@@ -152,14 +154,14 @@ class Supervisor:
                 self._page.close_in_child()
             self._be_node(node_id, writing, together)
         os.close(writing)
-        self._children[node_id] = Child(node_id, pid, reading, log_start=log_start)
+        self._children[node_id] = ChildProcess(node_id, pid, reading, log_start=log_start)
 
     def _be_node(self, node_id: int, pipe: int, together: Collection[int]) -> None:
         """Runs in the child process; never returns."""
         code, config = 1, self._configs[node_id]
         try:
             from pegel.runtime.log_events import set_up_logging
-            from pegel_broker.local_cluster.startup_barrier import meet
+            from pegel_broker.local_cluster.startup_barrier import wait_for_brokers
             from pegel_broker.node.first_start_settings import set_minimum
             from pegel_broker.node.node import Node
             from pegel_broker.node.run import run_node
@@ -186,7 +188,7 @@ class Supervisor:
                     return
                 if MIN_ISR in config.settings:
                     await set_minimum(broker, config.settings[MIN_ISR])
-                await meet(lambda: broker.image, together)
+                await wait_for_brokers(lambda: broker.image, together)
 
             code = run_node(
                 config,
@@ -234,7 +236,7 @@ class Supervisor:
                     f"{name} keeps running, as it was started separately: kill {pid} stops it"
                 )
 
-    def _alive(self) -> list[Child]:
+    def _alive(self) -> list[ChildProcess]:
         return [c for c in self._children.values() if c.exit_status is None]
 
     def _may_come_back(self) -> bool:
@@ -243,13 +245,13 @@ class Supervisor:
         return on_page and self._page is not None and self._page.is_open
 
     def _wait_ready(self) -> bool:
-        began, told = time.monotonic(), not sys.stderr.isatty()
+        began, announced = time.monotonic(), not sys.stderr.isatty()
         while not self._stopping and len(self._alive()) == len(self._children):
             deadline = max(began, self._progress_at) + READY_TIMEOUT
             if all(c.line for c in self._children.values()):
                 return True
-            if not told and time.monotonic() >= began + START_NOTICE:
-                told = True
+            if not announced and time.monotonic() >= began + START_NOTICE:
+                announced = True
                 late = ", ".join(str(c.node_id) for c in self._children.values() if not c.line)
                 self._say(f"waiting for node {late} to be ready")
             if time.monotonic() > deadline:
@@ -257,7 +259,7 @@ class Supervisor:
                     f"not ready after {span(READY_TIMEOUT)}: see the logs in {self._directory}"
                 )
                 break
-            until = deadline if told else began + START_NOTICE
+            until = deadline if announced else began + START_NOTICE
             self._wait(max(0.0, until - time.monotonic()))
         if not self._stopping:  # the node that exited has reported the reason
             self._stopping = True
@@ -293,7 +295,7 @@ class Supervisor:
                 self._hear(child, json.loads(line))
         self._reap()
 
-    def _hear(self, child: Child, message: str | list[Any]) -> None:
+    def _hear(self, child: ChildProcess, message: str | list[Any]) -> None:
         """A starting node reports its progress in words, and finally that it is ready."""
         if isinstance(message, str):
             self._progress_at = time.monotonic()
@@ -378,7 +380,7 @@ class Supervisor:
         is_broker = "broker" in self._configs[node_id].roles
         return is_broker and node_id in removed_brokers(self._directory)
 
-    def _do(self, act: str, child: Child) -> str:
+    def _do(self, act: str, child: ChildProcess) -> str:
         """Carry out a command; returns why it failed, or ""."""
         by_itself = child.successor > 0 and holder(self._lock_of(child.node_id)) is not None
         runs = child.runs and (not child.successor or by_itself)
@@ -429,7 +431,7 @@ class Supervisor:
             if child.starts_again:
                 self._fork(child.node_id)
 
-    def _way_back(self, child: Child) -> str:
+    def _way_back(self, child: ChildProcess) -> str:
         """The command to restart a node, if others are running; otherwise, this command exits."""
         if not child.line or not self._alive():
             return ""
@@ -439,8 +441,8 @@ class Supervisor:
     def _log_of(self, node_id: int) -> Path:
         return self._directory / f"node-{node_id}" / "node.log"
 
-    def _last_words(self, child: Child) -> str:
-        return last_words(self._log_of(child.node_id), self._log_format, child.log_start)
+    def _last_words(self, child: ChildProcess) -> str:
+        return last_logged_reason(self._log_of(child.node_id), self._log_format, child.log_start)
 
     @staticmethod
     def _say(text: str) -> None:
@@ -464,13 +466,13 @@ class Supervisor:
         for child in self._alive():
             os.kill(child.pid, signal.SIGTERM)
             os.kill(child.pid, signal.SIGCONT)  # a paused process could not exit
-        began, told = time.monotonic(), not sys.stderr.isatty()
+        began, announced = time.monotonic(), not sys.stderr.isatty()
         while self._alive() and not self._hurry:
             waited = time.monotonic() - began
             if waited >= STOP_TIMEOUT:
                 break
-            if waited >= STOP_NOTICE and not told:
-                told = True
+            if waited >= STOP_NOTICE and not announced:
+                announced = True
                 nodes = ", ".join(str(child.node_id) for child in self._alive())
                 self._say(f"waiting for node {nodes} to write to disk; Ctrl-C kills it")
             self._wait(0.2)

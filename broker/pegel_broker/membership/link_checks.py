@@ -23,7 +23,10 @@ AT_ONCE = 16
 
 
 class LinkChecks:
-    """``unanswered``: brokers that did not respond to the last check."""
+    """Asks other brokers regularly whether they respond.
+
+    ``unanswered``: brokers that did not respond to the last check.
+    """
 
     def __init__(
         self,

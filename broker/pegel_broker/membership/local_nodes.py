@@ -62,7 +62,7 @@ def as_still_known(file: Path, values: Mapping[str, str]) -> dict[str, str]:
     return {**left, "process.roles": "controller"}
 
 
-def what_then(missing: str | None) -> str:
+def advice_on_missing_file(missing: str | None) -> str:
     """Advice if a node's properties file is missing; "" if it does not belong to `pegel up`."""
     home = Path(missing or "").absolute().parent
     if not home.name.startswith("node-") or not (home.parent / "cluster.json").exists():

@@ -18,20 +18,20 @@ if TYPE_CHECKING:
 FILE = "brokers.json"
 
 
-class LastKnown(NamedTuple):
+class BrokerStatus(NamedTuple):
     """The latest known state of a broker."""
 
     at: int  # index in the metadata log
     gone: bool
 
 
-Departures = Mapping[int, LastKnown]
+Departures = Mapping[int, BrokerStatus]
 
 
-def with_news(known: Departures, delta: MetadataDelta, index: int) -> Departures:
+def updated_departures(known: Departures, delta: MetadataDelta, index: int) -> Departures:
     """Add brokers that were removed, and removed ones that have returned."""
     news = {
-        broker: LastKnown(index, change.new is None)
+        broker: BrokerStatus(index, change.new is None)
         for broker, change in delta.brokers_changed.items()
         if change.new is None or (broker in known and known[broker].gone)
     }
@@ -40,7 +40,7 @@ def with_news(known: Departures, delta: MetadataDelta, index: int) -> Departures
 
 def gone(heard: Iterable[Departures]) -> set[int]:
     """The brokers that are currently removed, according to the latest of all reports."""
-    latest: dict[int, LastKnown] = {}
+    latest: dict[int, BrokerStatus] = {}
     for departures in heard:
         for broker, state in departures.items():
             latest[broker] = max(state, latest.get(broker, state))
@@ -55,7 +55,7 @@ def read_departures(disk: Disk, data_dir: str) -> Departures:
     try:
         saved = json.loads(disk.read_file(path))
         return {
-            int(i): LastKnown(int(index), bool(is_gone)) for i, (index, is_gone) in saved.items()
+            int(i): BrokerStatus(int(index), bool(is_gone)) for i, (index, is_gone) in saved.items()
         }
     except (ValueError, TypeError, AttributeError):
         return {}

@@ -50,7 +50,7 @@ _EVER = float("inf")
 _FETCH, _SHARE_FETCH = int(ApiKey.FETCH), int(ApiKey.SHARE_FETCH)
 
 
-class Slot:
+class ResponseSlot:
     """The place of one response in the order of responses, and the timestamps of its request.
 
     Times are monotonic seconds. ``allowed_wait`` is how long the client was willing to wait.
@@ -134,7 +134,7 @@ class Accounting:
         self.in_flight -= in_flight
         self.ahead -= max(0, in_flight - 1)
 
-    def finished(self, slot: Slot, sent: float) -> None:
+    def finished(self, slot: ResponseSlot, sent: float) -> None:
         """The response has been written, or there is none."""
         stats = slot.stats
         arrived, ready = slot.arrived, slot.ready
@@ -163,7 +163,7 @@ class Accounting:
         threshold = self._broker.number_now("request.slow.log.ms")
         return threshold > 0 and seconds > threshold / 1000
 
-    def _log_slow(self, slot: Slot, sent: float) -> None:
+    def _log_slow(self, slot: ResponseSlot, sent: float) -> None:
         if int(sent) != self._second:
             self._second, self._lines = int(sent), 0
         if self._lines >= MAX_SLOW_LINES:
@@ -198,7 +198,7 @@ class Accounting:
             )
         )
 
-    def _why(self, slot: Slot, longest: str, topic: str, partition: int) -> str:
+    def _why(self, slot: ResponseSlot, longest: str, topic: str, partition: int) -> str:
         if longest == "queue":
             return "it waited behind other requests of its connection, or for the event loop"
         if longest == "local":

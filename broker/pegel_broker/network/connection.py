@@ -31,7 +31,7 @@ from pegel_broker.handlers.api_versions import refused
 from pegel_broker.handlers.authorization.gate import answer as answer_within
 from pegel_broker.handlers.context import Broker, Request
 from pegel_broker.handlers.registry import advertised, handlers
-from pegel_broker.network.accounting import Accounting, Slot
+from pegel_broker.network.accounting import Accounting, ResponseSlot
 from pegel_broker.network.large_response import LargeResponse
 from pegel_broker.network.metering import Metering
 from pegel_broker.network.receiving import ReceivingMemory
@@ -119,12 +119,12 @@ class ClientConnection(FrameProtocol):
         self._metering = shared.metering
         self._quotas = shared.metering.quotas
         self._read_at = 0.0  # when the last bytes arrived, in monotonic seconds
-        self._slots: deque[Slot] = deque()
+        self._slots: deque[ResponseSlot] = deque()
         # For the first slot: a large response in progress, or whether all of it has been written.
         self._large: LargeResponse | None = None
         self._written = False
         self._unsent = 0  # bytes that the transport still had when it paused
-        self._waiting: dict[asyncio.Future[Message], Slot] = {}
+        self._waiting: dict[asyncio.Future[Message], ResponseSlot] = {}
         self._resume_at = _RESUME_AT  # reading resumes at this number of requests in flight
         self._held = False  # whether reading is paused, because of the client, a limit or the disk
         self._crowded = False
@@ -273,7 +273,9 @@ class ClientConnection(FrameProtocol):
         stats, allowed_wait = accounting.of(header.api_key, message)
         if stats is accounting.follower_fetch:
             self.is_patient = False  # every producer waits for followers
-        slot = Slot(header.correlation_id, header.api_version, stats, self._read_at, started)
+        slot = ResponseSlot(
+            header.correlation_id, header.api_version, stats, self._read_at, started
+        )
         slot.allowed_wait = allowed_wait
         if self._throttled_until > self._read_at:
             slot.throttled = self._throttled_until - max(self._throttled_from, self._read_at)
@@ -370,7 +372,7 @@ class ClientConnection(FrameProtocol):
         self._crowded = False
         self._release()
 
-    def _wait(self, slot: Slot, answer: Awaitable[Message]) -> None:
+    def _wait(self, slot: ResponseSlot, answer: Awaitable[Message]) -> None:
         if isinstance(answer, Coroutine):
             future: asyncio.Future[Message] = self._loop.create_task(self._respond(slot, answer))
             future.add_done_callback(lambda _: answer.close())  # if cancelled before it began
@@ -382,7 +384,7 @@ class ClientConnection(FrameProtocol):
         else:
             future.add_done_callback(self._answered)
 
-    async def _respond(self, slot: Slot, answer: Awaitable[Message]) -> Message:
+    async def _respond(self, slot: ResponseSlot, answer: Awaitable[Message]) -> Message:
         """Respond in the handler's last step: a callback would run after everything that is due."""
         message = await answer
         self._on_response(slot, message)
@@ -407,7 +409,7 @@ class ClientConnection(FrameProtocol):
         elif slot.message is None:
             self._on_response(slot, future.result())
 
-    def _on_response(self, slot: Slot, message: Message) -> None:
+    def _on_response(self, slot: ResponseSlot, message: Message) -> None:
         slot.message = message
         slot.ready = self._now()
         if self._slots and self._slots[0] is slot:
@@ -447,7 +449,7 @@ class ClientConnection(FrameProtocol):
         if header.api_key == ApiKey.API_VERSIONS:
             # The only request that a client sends before it knows the supported versions (KIP-511).
             stats = self._accounting.by_api[header.api_key]
-            slot = Slot(header.correlation_id, 0, stats, self._read_at, self._now())
+            slot = ResponseSlot(header.correlation_id, 0, stats, self._read_at, self._now())
             slot.message = refused()
             self._slots.append(slot)
             self._accounting.on_added(len(self._slots))
@@ -491,7 +493,7 @@ class ClientConnection(FrameProtocol):
         if self._held:
             self._release()
 
-    def _send(self, slot: Slot) -> bool:
+    def _send(self, slot: ResponseSlot) -> bool:
         """Write a response, or continue with it. True once the kernel has all of it."""
         if self.paused:
             return False

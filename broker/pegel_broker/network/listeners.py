@@ -11,7 +11,7 @@ from pegel.runtime import World
 from pegel.runtime.parsing.addresses import is_everywhere
 from pegel.security.x509 import distinguished_name
 from pegel_broker.config.node_config import ListenerConfig, NodeConfig
-from pegel_broker.config.principal import named
+from pegel_broker.config.principal import principal_of_user
 from pegel_broker.handlers.context import Broker
 from pegel_broker.network.authentication import new_sasl_server
 from pegel_broker.network.listener import ListenerEndpoint
@@ -32,22 +32,22 @@ def new_endpoint(
     if listener.protocol.startswith("SASL_"):
         sasl_server = new_sasl_server(config, world, broker, issuers, listener.name)
     return ListenerEndpoint(
-        listener.name, world.network, sasl_server, caller(config, listener.name)
+        listener.name, world.network, sasl_server, principal_mapper(config, listener.name)
     )
 
 
-def caller(config: NodeConfig, listener: str) -> Callable[[bytes], str]:
+def principal_mapper(config: NodeConfig, listener: str) -> Callable[[bytes], str]:
     """Returns a function that maps a client certificate (DER) to a user name at that listener."""
-    return partial(call, str(config.value_at_start(RULES, listener)))
+    return partial(principal_of, str(config.value_at_start(RULES, listener)))
 
 
-def call(rules: str, certificate: bytes) -> str:
+def principal_of(rules: str, certificate: bytes) -> str:
     """Raises ValueError if the certificate has no user name here."""
     subject = distinguished_name(certificate)
     name = name_of(subject, rules)
     if name is None:
         raise ValueError(f"no rule of {RULES} matches {subject!r:.200}")
-    return named(name)
+    return principal_of_user(name)
 
 
 def advertised_addresses(

@@ -20,7 +20,7 @@ from pegel.runtime.log_events import Event
 from pegel_broker.handlers.context import Answer, Handler, Request
 from pegel_broker.handlers.quota_client import client_id_of, is_exempt, quota_user
 from pegel_broker.network.accounting import Accounting
-from pegel_broker.quota.clients import ClientQuotas, Wait
+from pegel_broker.quota.clients import ClientQuotas, Throttle
 from pegel_controller.metadata.quotas import (
     CONSUMER_BYTE_RATE,
     CONTROLLER_MUTATION_RATE,
@@ -33,7 +33,7 @@ _log = logging.getLogger("pegel.broker")
 _LOGGED_NAME_LENGTH = 64
 
 
-class Mutable(Protocol):
+class Throttleable(Protocol):
     """A connection that can be told to stop reading."""
 
     def mute(self, seconds: float) -> None: ...
@@ -49,7 +49,9 @@ class Metering:
         self.accounting = accounting
         self.now = now
 
-    def answer(self, handler: Handler, request: Request, size: int, connection: Mutable) -> Answer:
+    def answer(
+        self, handler: Handler, request: Request, size: int, connection: Throttleable
+    ) -> Answer:
         """Like ``handler(request)``; ``size`` is the size of the request in bytes."""
         if is_exempt(request):
             return handler(request)
@@ -81,7 +83,7 @@ class _Client:
 
     __slots__ = ("_connection", "_metering", "_until", "api_key", "client_id", "peer", "user")
 
-    def __init__(self, metering: Metering, request: Request, connection: Mutable) -> None:
+    def __init__(self, metering: Metering, request: Request, connection: Throttleable) -> None:
         self._metering = metering
         self._connection = connection
         self._until = 0.0
@@ -123,9 +125,9 @@ class _Client:
         answer.throttle_time_ms = math.ceil((self._until - now) * 1000)
         return answer
 
-    def _log(self, wait: Wait) -> None:
+    def _log(self, wait: Throttle) -> None:
         quotas = self._metering.quotas
-        others, quotas.not_told = quotas.not_told, 0
+        others, quotas.not_logged = quotas.not_logged, 0
         more = {"not_logged": others} if others else {}
         _log.warning(
             Event(
@@ -153,21 +155,21 @@ def _then(
     answer: asyncio.Future[Message], tell: Callable[[Message], Message]
 ) -> asyncio.Future[Message]:
     """``answer``, transformed by ``tell``."""
-    told: asyncio.Future[Message] = answer.get_loop().create_future()
+    throttled: asyncio.Future[Message] = answer.get_loop().create_future()
 
     def done(future: asyncio.Future[Message]) -> None:
-        if told.done() or future.cancelled():
+        if throttled.done() or future.cancelled():
             return
         error = future.exception()
         if error is not None:
-            told.set_exception(error)
+            throttled.set_exception(error)
         else:
-            told.set_result(tell(future.result()))
+            throttled.set_result(tell(future.result()))
 
     answer.add_done_callback(done)
     # If the client is gone, cancel the handler too.
-    told.add_done_callback(lambda t: answer.cancel() if t.cancelled() else None)
-    return told
+    throttled.add_done_callback(lambda t: answer.cancel() if t.cancelled() else None)
+    return throttled
 
 
 async def _served(

@@ -17,7 +17,7 @@ from pegel.runtime.log_events import Event
 from pegel.runtime.parsing.addresses import write_address
 from pegel.runtime.ticks import TICK
 from pegel_broker.config.node_config import LOOPBACK_HOSTS, ListenerConfig, NodeConfigError
-from pegel_broker.coordinator.feature_levels import abilities
+from pegel_broker.coordinator.feature_levels import supported_features
 from pegel_broker.coordinator.group.options import GroupOptions
 from pegel_broker.coordinator.inter_broker_client import InterBrokerClient
 from pegel_broker.coordinator.manager import CoordinatorManager
@@ -34,10 +34,10 @@ from pegel_broker.membership.session_hooks import BrokerStatus, SessionListener
 from pegel_broker.monitoring.metrics.group_lag import GroupLag
 from pegel_broker.network.authentication import new_sasl_server, prepare_users
 from pegel_broker.network.listener import ClientListener, ListenerOptions
-from pegel_broker.network.listeners import advertised_addresses, caller, new_endpoint
+from pegel_broker.network.listeners import advertised_addresses, new_endpoint, principal_mapper
 from pegel_broker.node.context import NodeContext
 from pegel_broker.node.data_directory import DataDirectory
-from pegel_broker.node.first_start_settings import tell_ignored
+from pegel_broker.node.first_start_settings import log_ignored
 from pegel_broker.node.listening import OPEN_TO_ALL, Address, binding, warn_unencrypted
 from pegel_broker.node.log_maintenance import LogMaintenance
 from pegel_broker.node.offline_replicas import OfflineReport
@@ -187,7 +187,9 @@ class BrokerPart:
             quotas=ClientQuotas(
                 Windows(number("quota.window.num"), number("quota.window.size.seconds"))
             ),
-            abilities=abilities(has_extension=self._context.controller_extension is not None),
+            supported_features=supported_features(
+                has_extension=self._context.controller_extension is not None
+            ),
             new_services=[addon.service for addon in addons if addon.service],
         )
 
@@ -201,7 +203,7 @@ class BrokerPart:
             ListenerOptions.from_numbers(config.number_at_start, files.connections),
             new_sasl_server(config, world, broker, self._context.issuers),
             name=broker.listener,
-            called=caller(config, broker.listener),
+            called=principal_mapper(config, broker.listener),
         )
 
     def _new_session(self) -> BrokerSession:
@@ -297,7 +299,7 @@ class BrokerPart:
             cluster_id=self._storage.cluster_id,
             log_dirs=tuple(sorted(logs.directory_ids.values())),
             advertised_http_port=self._http_port,
-            features=self.broker.abilities,
+            features=self.broker.supported_features,
             encrypted=config.encrypts_clients,
             listeners=tuple(
                 (listener.name, *address)
@@ -311,7 +313,7 @@ class BrokerPart:
         await session.caught_up.wait()
         past_incarnations.on_registered(world.disk, self._directory.log_path, session.incarnation)
         voters = self._controller.status().voters if self._controller else ()
-        tell_ignored(config, self.broker.image, voters)
+        log_ignored(config, self.broker.image, voters)
         try:
             await prepare_users(config, world, self.broker)
         except NodeConfigError as error:

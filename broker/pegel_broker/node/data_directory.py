@@ -18,7 +18,7 @@ from pegel_broker.membership.known_controllers import read_controllers, write_co
 from pegel_broker.membership.log_id_file import has_joined, read_log_id, write_log_id
 from pegel_broker.membership.removed_brokers_file import (
     read_departures,
-    with_news,
+    updated_departures,
     write_departures,
 )
 from pegel_broker.node.errors import NodeError
@@ -32,7 +32,7 @@ LOCK_FILE = "node.lock"
 
 
 class DataDirectory:
-    """Locked from its construction until ``close``.
+    """A node's data directory, locked from the construction of this object until ``close``.
 
     Attributes:
         cluster_id: from the directory, or else from the configuration; empty if neither has one.
@@ -119,7 +119,7 @@ class DataDirectory:
 
     def save_departures(self, delta: MetadataDelta, index: int) -> None:
         """Remember which brokers were removed, so that `pegel up` does not start them again."""
-        departures = with_news(self._departures, delta, index)
+        departures = updated_departures(self._departures, delta, index)
         if departures is self._departures:
             return
         self._departures = departures

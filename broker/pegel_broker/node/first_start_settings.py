@@ -49,7 +49,7 @@ def ignored(config: NodeConfig, image: MetadataImage, voters: Collection[int]) -
     return found
 
 
-def tell_ignored(config: NodeConfig, image: MetadataImage, voters: Collection[int]) -> None:
+def log_ignored(config: NodeConfig, image: MetadataImage, voters: Collection[int]) -> None:
     for sentence in ignored(config, image, voters):
         _log.info("%s", sentence)
 

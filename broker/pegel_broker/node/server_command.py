@@ -219,7 +219,7 @@ def read_config(
     from pegel_broker.config import properties_file
     from pegel_broker.config.node_config import NodeConfigError
     from pegel_broker.membership.known_controllers import with_own_address
-    from pegel_broker.membership.local_nodes import as_still_known, what_then
+    from pegel_broker.membership.local_nodes import advice_on_missing_file, as_still_known
     from pegel_broker.node.configuration import checked_config
 
     try:
@@ -247,7 +247,7 @@ def read_config(
         return checked_config(with_own_address(RealDisk(), values))
     except FileNotFoundError:
         raise click.UsageError(
-            f"--config: {config_file} does not exist{what_then(config_file)}"
+            f"--config: {config_file} does not exist{advice_on_missing_file(config_file)}"
         ) from None
     except OSError as error:
         raise click.UsageError(

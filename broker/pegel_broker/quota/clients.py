@@ -31,12 +31,12 @@ MAX_WAIT = 3_600.0
 # Clients that exceed their quota by this factor are logged, ...
 FAR_ABOVE = 2.0
 # ... each only once in this many seconds, and at most so many of them.
-TELL_INTERVAL = 60.0
-MAX_TOLD = 10
+LOG_INTERVAL = 60.0
+MAX_LOGGED = 10
 _NEVER = float("-inf")
 
 
-class Wait(NamedTuple):
+class Throttle(NamedTuple):
     """A client must be throttled. ``tell``: it far exceeds its quota, which should be logged."""
 
     seconds: float
@@ -46,7 +46,7 @@ class Wait(NamedTuple):
     tell: bool
 
 
-class Throttled(NamedTuple):
+class ThrottledClient(NamedTuple):
     """A throttled client; ``user`` or ``client_id`` is None if the quota applies to the other.
 
     ``rate`` is the average above ``limit`` that caused it; the current rate may already be lower.
@@ -75,29 +75,32 @@ class ThrottleCounters:
 class _Client:
     """All clients that share a quota."""
 
-    __slots__ = ("limit", "meter", "rate", "told_at", "waits_until")
+    __slots__ = ("limit", "logged_at", "meter", "rate", "waits_until")
 
     def __init__(self, windows: Windows) -> None:
         self.meter = RateMeter(windows)
         self.waits_until = _NEVER
         self.rate = self.limit = 0.0  # when the current throttle time was set
-        self.told_at = _NEVER
+        self.logged_at = _NEVER
 
 
 class ClientQuotas:
-    """``active``: there are client quotas; otherwise, nothing else has to be called."""
+    """The quotas and the measured rates of a broker's clients.
+
+    ``active``: there are client quotas; otherwise, nothing else has to be called.
+    """
 
     def __init__(self, windows: Windows) -> None:
         self.windows = windows
         self.active = False
         self.counters = {kind: ThrottleCounters() for kind in KINDS}
-        self.not_told = 0
+        self.not_logged = 0
         self._limits: Mapping[str, str] = {}
         self._found: dict[tuple[str, str, str], Limit | None] = {}
         # Least recently used first.
         self._clients: OrderedDict[tuple[str, str | None, str | None], _Client] = OrderedDict()
-        self._told = 0
-        self._told_since = _NEVER
+        self._logged = 0
+        self._logged_since = _NEVER
 
     def __len__(self) -> int:
         return len(self._clients)
@@ -132,7 +135,7 @@ class ClientQuotas:
 
     def charge(
         self, now: float, kind: str, user: str, client_id: str, amount: float
-    ) -> Wait | None:
+    ) -> Throttle | None:
         """Record the use of ``amount``: bytes, or percent of a second. None: within the quota."""
         limit = self.limit(kind, user, client_id)
         if limit is None:
@@ -151,7 +154,7 @@ class ClientQuotas:
             client.waits_until, client.rate, client.limit = now + seconds, rate, limit.rate
         self.count(kind, seconds)
         tell = rate >= FAR_ABOVE * limit.rate and self._may_tell(now, client)
-        return Wait(seconds, kind, rate, limit, tell)
+        return Throttle(seconds, kind, rate, limit, tell)
 
     def count(self, kind: str, seconds: float) -> None:
         """Count a throttled request, whether throttled by this broker or by the controller."""
@@ -187,23 +190,25 @@ class ClientQuotas:
             else:
                 del self._clients[key]
 
-    def throttled(self, now: float) -> list[Throttled]:
+    def throttled(self, now: float) -> list[ThrottledClient]:
         """Throttled clients, longest first."""
         found = [
-            Throttled(kind, user, client_id, client.rate, client.limit, client.waits_until - now)
+            ThrottledClient(
+                kind, user, client_id, client.rate, client.limit, client.waits_until - now
+            )
             for (kind, user, client_id), client in self._clients.items()
             if client.waits_until > now
         ]
         return sorted(found, key=lambda one: -one.seconds_left)
 
     def _may_tell(self, now: float, client: _Client) -> bool:
-        if now - client.told_at < TELL_INTERVAL:
+        if now - client.logged_at < LOG_INTERVAL:
             return False
-        client.told_at = now
-        if now - self._told_since >= TELL_INTERVAL:
-            self._told_since, self._told = now, 0
-        if self._told >= MAX_TOLD:
-            self.not_told += 1
+        client.logged_at = now
+        if now - self._logged_since >= LOG_INTERVAL:
+            self._logged_since, self._logged = now, 0
+        if self._logged >= MAX_LOGGED:
+            self.not_logged += 1
             return False
-        self._told += 1
+        self._logged += 1
         return True

@@ -19,7 +19,10 @@ _LEAST_RATE = 1e-9
 
 
 class ConnectionRates:
-    """Times are monotonic seconds, limits are connections per second."""
+    """Decides whether a new connection is within the limits.
+
+    Times are monotonic seconds, limits are connections per second.
+    """
 
     def __init__(self, windows: Windows) -> None:
         self._windows = windows

@@ -16,7 +16,10 @@ _LEAST_SECONDS = 0.001
 
 
 class Windows(NamedTuple):
-    """``quota.window.num``, including the current window, and ``quota.window.size.seconds``."""
+    """The time windows of a rate.
+
+    ``quota.window.num``, including the current window, and ``quota.window.size.seconds``.
+    """
 
     number: int = 11
     seconds: float = 1.0

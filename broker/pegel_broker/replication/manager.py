@@ -26,7 +26,7 @@ from pegel_broker.replication.leader.delete_records import RecordDeletion
 from pegel_broker.replication.leader.follower_fetch import FollowerFetches
 from pegel_broker.replication.leader.follower_progress import FollowerProgress
 from pegel_broker.replication.leader.producing import ProduceRequests
-from pegel_broker.replication.leader.reading import Source
+from pegel_broker.replication.leader.reading import ReadContext
 from pegel_broker.replication.leader.retried_batches import RetriedBatches
 from pegel_broker.replication.metadata.apply_metadata import MetadataApplier
 from pegel_broker.replication.metadata.configs import TopicConfigs
@@ -45,7 +45,7 @@ from pegel_broker.replication.partition.replica import (
     followed_up_to,
 )
 from pegel_broker.replication.partition.replicas import LocalReplicas
-from pegel_broker.replication.partition.throttle import Clients, RateLimit
+from pegel_broker.replication.partition.throttle import ClientActivity, RateLimit
 from pegel_broker.replication.purgatory import Purgatory
 from pegel_broker.replication.results import (
     DeleteRecordsResult,
@@ -91,7 +91,7 @@ class ReplicaManager:
         self.stats = ReplicationStats()
         self.sending = SendMemory()
         self.leader_limit = RateLimit()  # leader.replication.throttled.rate
-        self.clients = Clients(clock)
+        self.clients = ClientActivity(clock)
         # Shared by several components.
         metadata = self._metadata = MetadataCache(node_id, broker_epoch, options.static_configs)
         partitions = self._partitions = LocalReplicas(metadata)
@@ -127,7 +127,7 @@ class ReplicaManager:
             clock, metadata, partitions, appender, self._compression_queue, retried_batches
         )
         self._record_deletion = RecordDeletion(clock, metadata, partitions, lease)
-        self._source = Source(
+        self._source = ReadContext(
             clock,
             metadata,
             partitions,

@@ -8,7 +8,9 @@ from dataclasses import dataclass, field
 
 @dataclass(frozen=True, slots=True)
 class ReplicationOptions:
-    """Times are in seconds unless the name says otherwise. Two defaults differ from Kafka's.
+    """Timeouts and sizes of replication.
+
+    Times are in seconds unless the name says otherwise. Two defaults differ from Kafka's.
 
     Fetches wait longer, because returning earlier without data only costs wake-ups. And followers
     fetch four times as much from each partition: with 1 MB, the extra round trips cost all brokers

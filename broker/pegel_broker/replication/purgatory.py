@@ -14,7 +14,7 @@ from pegel.runtime.ticks import EARLY_MAX
 _SWEEP_AT = 1_024
 
 
-class Delayed:
+class DelayedOperation:
     """A delayed operation. ``on_timeout`` runs once, unless ``done`` was set before."""
 
     __slots__ = ("deadline", "done")
@@ -62,7 +62,7 @@ class Purgatory:
 
     def __init__(self) -> None:
         self.loop = asyncio.get_running_loop()
-        self._heap: list[tuple[float, int, Delayed]] = []
+        self._heap: list[tuple[float, int, DelayedOperation]] = []
         self._sequence = 0
         self._finished = 0
         self._timer: asyncio.TimerHandle | None = None
@@ -75,7 +75,7 @@ class Purgatory:
         """Number of waiting operations of each kind; safe to call from another thread."""
         return Counter(entry[2].kind for entry in self._heap.copy() if not entry[2].done)
 
-    def add(self, operation: Delayed) -> None:
+    def add(self, operation: DelayedOperation) -> None:
         self._sequence += 1
         heappush(self._heap, (operation.deadline, self._sequence, operation))
         if self._timer is None or operation.deadline < self._timer_at:

@@ -19,7 +19,9 @@ ACKS_ALL = -1
 
 @dataclass(slots=True)
 class PartitionProduceResult:
-    """``leader_id`` and ``leader_epoch`` tell a client with stale metadata who leads now (KIP-951).
+    """The result of an append to one partition.
+
+    ``leader_id`` and ``leader_epoch`` tell a client with stale metadata who leads now (KIP-951).
 
     ``record_errors`` has the batch index and error message of each rejected record (KIP-467).
     """
@@ -90,7 +92,9 @@ class FetchPlan(NamedTuple):
 
 @dataclass(slots=True)
 class PartitionFetchResult:
-    """``diverging`` is the largest epoch common to both logs and its end offset here (KIP-595).
+    """What a fetch gets from one partition.
+
+    ``diverging`` is the largest epoch common to both logs and its end offset here (KIP-595).
 
     ``aborted`` lists the producer id and first offset of each aborted transaction in these records,
     for ``read_committed`` consumers. It comes from ``find_aborted``.
@@ -120,7 +124,7 @@ class PartitionFetchResult:
 
 
 class OffsetResult(NamedTuple):
-    """``offset`` is -1 if nothing was found."""
+    """The result of ListOffsets for one partition. ``offset`` is -1 if nothing was found."""
 
     error: ErrorCode
     offset: int = -1
@@ -129,13 +133,18 @@ class OffsetResult(NamedTuple):
 
 
 class EpochEndResult(NamedTuple):
+    """Where a leader epoch ends in the log."""
+
     error: ErrorCode
     leader_epoch: int = -1
     end_offset: int = -1
 
 
 class DeleteRecordsResult(NamedTuple):
-    """``low_watermark`` is the smallest log start offset of the live replicas."""
+    """The result of DeleteRecords for one partition.
+
+    ``low_watermark`` is the smallest log start offset of the live replicas.
+    """
 
     error: ErrorCode
     low_watermark: int = -1

@@ -23,13 +23,16 @@ from pegel_controller.metadata.rights import kept, rule_of
 _log = logging.getLogger("pegel.authorizer")
 
 # Clients repeat denied requests, so the same denial is logged only once in this many seconds.
-TOLD_AGAIN_AFTER = 60.0
+LOGGED_AGAIN_AFTER = 60.0
 # Number of denials remembered for that; further ones are counted in the next log line.
-MAX_TOLD = 1_000
+MAX_LOGGED = 1_000
 
 
 class BrokerAuthorizer:
-    """``rules`` follow the metadata. ``refused``: number of denials by resource type."""
+    """Decides what clients may do.
+
+    ``rules`` follow the metadata. ``refused``: number of denials by resource type.
+    """
 
     def __init__(self, authorizer: Authorizer, now: Callable[[], float]) -> None:
         self.rules = authorizer
@@ -38,9 +41,9 @@ class BrokerAuthorizer:
         self.refused: Counter[Resource] = Counter()
         self._now = now
         self._kept: Mapping[str, str] = {}
-        self._told: dict[tuple[str, int, int, str], None] = {}
-        self._told_since = now()
-        self._untold = 0
+        self._logged: dict[tuple[str, int, int, str], None] = {}
+        self._logged_since = now()
+        self._not_logged = 0
 
     def follow(self, image: MetadataImage) -> None:
         """Apply the ACLs of this image."""
@@ -71,17 +74,17 @@ class BrokerAuthorizer:
         """Count a denial, and log it."""
         self.refused[resource] += 1
         now = self._now()
-        if now - self._told_since >= TOLD_AGAIN_AFTER:
-            self._told.clear()
-            self._told_since = now
+        if now - self._logged_since >= LOGGED_AGAIN_AFTER:
+            self._logged.clear()
+            self._logged_since = now
         name = name[:249]  # the maximum length of a topic name
         what = (principal, operation, resource, name)
-        if what in self._told or len(self._told) >= MAX_TOLD:
-            self._untold += 1
+        if what in self._logged or len(self._logged) >= MAX_LOGGED:
+            self._not_logged += 1
             return
-        self._told[what] = None
-        more = {"refused_before": self._untold} if self._untold else {}
-        self._untold = 0
+        self._logged[what] = None
+        more = {"refused_before": self._not_logged} if self._not_logged else {}
+        self._not_logged = 0
         _log.warning(
             Event(
                 "authorization_failed",

@@ -62,7 +62,7 @@ _ADVICE = {
 
 
 @dataclass(frozen=True, slots=True)
-class _Given:
+class _TlsMaterial:
     """What the contexts are made from; certificates and keys in PEM, "" if there are none."""
 
     chain: str
@@ -79,7 +79,10 @@ class _Given:
 
 @dataclass(frozen=True, slots=True)
 class TlsContexts:
-    """``own``: this node's certificate, if it has one."""
+    """The SSL contexts made from one set of configs.
+
+    ``own``: this node's certificate, if it has one.
+    """
 
     accepting: ssl.SSLContext
     accepting_nodes: ssl.SSLContext  # for controllers
@@ -93,7 +96,7 @@ class ListenerTls:
 
     def __init__(self, read: Callable[[str], bytes], value_now: Callable[[str], Value]) -> None:
         self._read, self._value_now = read, value_now
-        self._kept: ReloadingValue[_Given, TlsContexts] | None = None
+        self._kept: ReloadingValue[_TlsMaterial, TlsContexts] | None = None
         self._said = ""  # the last logged problem
 
     @property
@@ -125,7 +128,7 @@ class ListenerTls:
                 _log.warning("keeping the previous certificates: %s", error)
             self._said = str(error)
 
-    def _look(self) -> _Given:
+    def _look(self) -> _TlsMaterial:
         def text(inline: str, location: str) -> str:
             """The PEM text in the config itself, or else in the file."""
             given = str(self._value_now(inline))
@@ -137,7 +140,7 @@ class ListenerTls:
             with _naming(location):
                 return given or read_store(str(self._value_now(location)), self._read, password)
 
-        return _Given(
+        return _TlsMaterial(
             chain=text("ssl.keystore.certificate.chain", KEYSTORE),
             key=text("ssl.keystore.key", KEYSTORE),
             key_password=str(self._value_now("ssl.key.password")),
@@ -191,7 +194,7 @@ class NodeTls:
 
 
 @lru_cache(maxsize=8)  # listeners without their own configs share one
-def _make(given: _Given) -> TlsContexts:
+def _make(given: _TlsMaterial) -> TlsContexts:
     """Raises PemError."""
     with _naming(TRUSTSTORE):
         connecting = connecting_context(given.trusted or None, check_names=given.check_names)
@@ -207,7 +210,7 @@ def _make(given: _Given) -> TlsContexts:
     return TlsContexts(accepting, accepting_nodes, accepting_anybody, connecting, own)
 
 
-def _accepting(given: _Given, clients: str) -> ssl.SSLContext:
+def _accepting(given: _TlsMaterial, clients: str) -> ssl.SSLContext:
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     context.verify_mode = _CLIENT_AUTH[clients]
     if given.trusted:
@@ -217,7 +220,7 @@ def _accepting(given: _Given, clients: str) -> ssl.SSLContext:
     return context
 
 
-def _limit(context: ssl.SSLContext, given: _Given) -> None:
+def _limit(context: ssl.SSLContext, given: _TlsMaterial) -> None:
     versions = [_VERSIONS[name] for name in given.versions if name in _VERSIONS]
     if not versions:
         raise PemError(f"ssl.enabled.protocols must have one of {', '.join(_VERSIONS)}")
@@ -274,16 +277,16 @@ class HandshakeFailures:
     def __init__(self, now: Callable[[], float]) -> None:
         self._now = now
         # When it was last logged, and the number of failures since.
-        self._told: dict[tuple[str, Cause], tuple[float, int]] = {}
+        self._logged: dict[tuple[str, Cause], tuple[float, int]] = {}
 
     def tell(self, what: str, peer: str, error: HandshakeError) -> None:
         """``what`` starts the log line, with ``%s`` for the peer."""
         kind, now = (what, error.cause), self._now()
-        told_at, others = self._told.get(kind, (-inf, 0))
-        if now - told_at < COMPLAINT_INTERVAL:
-            self._told[kind] = (told_at, others + 1)
+        logged_at, others = self._logged.get(kind, (-inf, 0))
+        if now - logged_at < COMPLAINT_INTERVAL:
+            self._logged[kind] = (logged_at, others + 1)
             return
-        self._told[kind] = (now, 0)
+        self._logged[kind] = (now, 0)
         advice = _ADVICE.get(error.cause)
         _log.warning(
             f"{what}: %s%s%s",

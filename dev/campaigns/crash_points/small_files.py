@@ -23,7 +23,7 @@ from pegel_broker.local_cluster.layout import (
     PASSWORD_FILE,
     USERS_FILE,
     Layout,
-    NodePlace,
+    NodeLayout,
     require_login,
 )
 from pegel_broker.local_cluster.layout import FILE as LAYOUT
@@ -32,7 +32,7 @@ from pegel_broker.membership.known_controllers import write_controllers
 from pegel_broker.membership.past_incarnations import FILE as INCARNATIONS
 from pegel_broker.membership.past_incarnations import on_registered
 from pegel_broker.membership.removed_brokers_file import FILE as DEPARTURES
-from pegel_broker.membership.removed_brokers_file import LastKnown, write_departures
+from pegel_broker.membership.removed_brokers_file import BrokerStatus, write_departures
 from pegel_broker.node.storage_part import BOOT_ID_FILE
 
 
@@ -122,7 +122,7 @@ def small_files() -> list[Tally]:
     disk = RealDisk()
 
     def layout(port: int) -> Callable[[Path], None]:
-        return lambda at: Layout("c", {1: NodePlace((port, port + 1, port + 2))}).save(at)
+        return lambda at: Layout("c", {1: NodeLayout((port, port + 1, port + 2))}).save(at)
 
     return [
         _replaced(LAYOUT, layout(10_000), layout(20_000)),
@@ -133,8 +133,8 @@ def small_files() -> list[Tally]:
         ),
         _replaced(
             DEPARTURES,
-            lambda at: write_departures(disk, str(at), {3: LastKnown(100, gone=True)}),
-            lambda at: write_departures(disk, str(at), {3: LastKnown(120, gone=False)}),
+            lambda at: write_departures(disk, str(at), {3: BrokerStatus(100, gone=True)}),
+            lambda at: write_departures(disk, str(at), {3: BrokerStatus(120, gone=False)}),
         ),
         _replaced(
             BOOT_ID_FILE,

@@ -236,7 +236,7 @@ _TABLE: list[tuple[str, str, str, str]] = [
     (
         "a leader proposes no ISR change while its metadata is older than the last response",
         "pegel_broker.replication.partition.partition:Partition.wanted_isr",
-        "if state.told_partition_epoch < state.partition_epoch:",
+        "if state.reported_partition_epoch < state.partition_epoch:",
         "if False:",
     ),
     (
@@ -478,7 +478,7 @@ _TABLE: list[tuple[str, str, str, str]] = [
     ),
     (
         "consumers cannot read beyond the high watermark",
-        "pegel_broker.replication.leader.reading:Reader._read",
+        "pegel_broker.replication.leader.reading:FetchReader._read",
         "state.log_end_offset if follower else stable if plan.read_committed else committed",
         "state.log_end_offset",
     ),
@@ -682,8 +682,8 @@ _TABLE: list[tuple[str, str, str, str]] = [
     (
         "the next leader of a share partition writes the dead letters that are due (KIP-1191)",
         "pegel_broker.addons.queues.state.runs:Runs.apply",
-        "in (State.AVAILABLE, State.ARCHIVING)",
-        "== State.AVAILABLE",
+        "in (DeliveryState.AVAILABLE, DeliveryState.ARCHIVING)",
+        "== DeliveryState.AVAILABLE",
     ),
     (
         "a dead letter is written only once no leader will deliver its job again (KIP-1191)",
@@ -741,7 +741,7 @@ _TABLE: list[tuple[str, str, str, str]] = [
     ),
     (
         "a producer that was replaced cannot end a transaction",
-        "pegel_broker.coordinator.transaction.decisions:stranger",
+        "pegel_broker.coordinator.transaction.decisions:check_producer",
         "known.producer_epoch != producer.producer_epoch",
         "False",
     ),

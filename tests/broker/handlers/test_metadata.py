@@ -241,11 +241,13 @@ def test_metadata_is_encoded_once_for_many_clients(monkeypatch: pytest.MonkeyPat
     busy."""
     made: list[int] = []
 
-    def counting(brokers: described.Brokers, topic: TopicState) -> list[MetadataResponsePartition]:
+    def counting(
+        brokers: topic_descriptions.Brokers, topic: TopicState
+    ) -> list[MetadataResponsePartition]:
         made.append(len(topic.partitions))
         return describe(brokers, topic)
 
-    describe = described.describe
+    describe = topic_descriptions.describe
     monkeypatch.setattr(topic_descriptions, "describe", counting)
 
     async def main(node: NodeUnderTest) -> None:

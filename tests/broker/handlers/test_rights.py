@@ -34,7 +34,12 @@ from pegel.security.acl.rules import (
     Right,
 )
 from pegel_broker.handlers.authorization.document import document
-from pegel_broker.handlers.authorization.needs import ALTERNATIVELY, NEEDS, NOT_OFFERED, Nothing
+from pegel_broker.handlers.authorization.needs import (
+    ALTERNATIVELY,
+    NEEDS,
+    NOT_OFFERED,
+    NoRightNeeded,
+)
 from pegel_broker.handlers.authorization.special import SPECIAL
 from pegel_broker.handlers.registry import advertised
 from tests.broker.network.test_sasl import log_in
@@ -452,7 +457,7 @@ def test_apis_with_conditional_rights_declare_when_they_apply() -> None:
     sometimes = {
         api
         for api, needs in NEEDS.items()
-        if not isinstance(needs, Nothing)
+        if not isinstance(needs, NoRightNeeded)
         and any(
             need.when and (need.resource, need.when) != (Resource.CLUSTER, ALTERNATIVELY)
             for need in needs
@@ -463,7 +468,7 @@ def test_apis_with_conditional_rights_declare_when_they_apply() -> None:
 
 def test_every_served_api_has_a_row() -> None:
     assert NEEDS.keys() == advertised().keys()
-    asks = {key for key, needs in NEEDS.items() if not isinstance(needs, Nothing)}
+    asks = {key for key, needs in NEEDS.items() if not isinstance(needs, NoRightNeeded)}
     assert asks == ROWS.keys()
 
 

@@ -11,7 +11,7 @@ from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages import create_partitions as cp
 from pegel.protocol.messages.delete_topics import DeleteTopicsRequest, DeleteTopicsResponse
 from pegel.protocol.messages.share_group_heartbeat import ShareGroupHeartbeatResponse
-from pegel_broker.addons.queues.leader.persister import Persister, Summary
+from pegel_broker.addons.queues.leader.persister import Persister, StateSummary
 from tests.broker.handlers.test_share_fetch import hired, jobs
 from tests.broker.handlers.test_share_offsets import beat, coordinator, offsets
 
@@ -67,8 +67,8 @@ def test_a_new_group_still_begins_at_the_end_of_every_partition() -> None:
 
 
 def test_nobody_gets_an_added_partition_while_the_persister_is_away() -> None:
-    async def away(*_: object) -> Summary:
-        return Summary(ErrorCode.COORDINATOR_NOT_AVAILABLE)
+    async def away(*_: object) -> StateSummary:
+        return StateSummary(ErrorCode.COORDINATOR_NOT_AVAILABLE)
 
     async def main(node: NodeUnderTest) -> None:
         client = await joined(node)

@@ -19,12 +19,12 @@ from pegel.metrics.authenticator import AccessDeniedError, RequestCredentials
 from pegel.runtime.disk import RealDisk
 from pegel.runtime.network import RealNetwork
 from pegel.security.credentials import Scram256
-from pegel_broker.addons.page.faults.owner import Owner
-from pegel_broker.addons.page.faults.timeline import tell_story
+from pegel_broker.addons.page.faults.owner import OwnerLogin
+from pegel_broker.addons.page.faults.timeline import failure_timeline
 from pegel_broker.config.node_config import NodeConfig
 from pegel_broker.extension.cluster_page import NodeAction, NodeCommand
-from pegel_broker.local_cluster.supervisor import Child, Supervisor
-from pegel_broker.membership.removed_brokers_file import LastKnown, write_departures
+from pegel_broker.local_cluster.supervisor import ChildProcess, Supervisor
+from pegel_broker.membership.removed_brokers_file import BrokerStatus, write_departures
 from pegel_broker.node.isolation import IS_POSSIBLE, SeverableNetwork
 from pegel_broker.node.run import real_world
 from pegel_tools.addons.page.event_summaries import tell
@@ -56,7 +56,7 @@ def test_the_timeline_starts_with_the_fault_and_ends_with_the_first_write() -> N
         ]
     )
     acknowledged = [1_001, 1_019, 1_050, 1_055, 9_600]
-    steps = tell_story(1_000, 1, "try-it", news, acknowledged)
+    steps = failure_timeline(1_000, 1, "try-it", news, acknowledged)
     assert [(s["what"], s["ms"], s["node"]) for s in steps] == [
         ("pressed", 0, 1),
         ("fenced", 20, 1),
@@ -64,7 +64,9 @@ def test_the_timeline_starts_with_the_fault_and_ends_with_the_first_write() -> N
         ("written", 50, -1),
         ("returned", 8_500, 1),
     ]
-    assert [s["what"] for s in tell_story(1_000, 3, "try-it", news, acknowledged)] == ["pressed"]
+    assert [s["what"] for s in failure_timeline(1_000, 3, "try-it", news, acknowledged)] == [
+        "pressed"
+    ]
 
 
 def test_elections_are_timed_until_they_take_effect_and_recovery_is_reported() -> None:
@@ -72,7 +74,7 @@ def test_elections_are_timed_until_they_take_effect_and_recovery_is_reported() -
     back."""
     news = tell([_changed(1_023, 1, 2)], heard_ms=9_000)
     news += tell([_changed(12_000, 2, 1)], heard_ms=12_010)
-    steps = tell_story(1_000, 1, "try-it", news, [9_050])
+    steps = failure_timeline(1_000, 1, "try-it", news, [9_050])
     assert [(s["what"], s["ms"], s["node"]) for s in steps] == [
         ("pressed", 0, 1),
         ("elected", 8_000, 2),
@@ -88,11 +90,11 @@ def test_the_timeline_names_the_leader_under_load_and_not_one_of_fifty_others() 
             _changed(1_021, 1, 2),
         ]
     )
-    steps = tell_story(1_000, 1, "try-it", news, [])
+    steps = failure_timeline(1_000, 1, "try-it", news, [])
     assert [(s["what"], s["node"]) for s in steps] == [("pressed", 1), ("elected", 2)]
     # Among thousands of the same kind it cannot be named.
     many = tell([_changed(1_020, 1, 3, topic=f"t{n}") for n in range(9)])
-    assert tell_story(1_000, 1, "try-it", many, [])[1]["node"] == 3
+    assert failure_timeline(1_000, 1, "try-it", many, [])[1]["node"] == 3
 
 
 @pytest.mark.skipif(not IS_POSSIBLE, reason="sockets have no filters here")
@@ -127,7 +129,7 @@ def test_a_page_whose_password_file_is_missing_rejects_everybody_with_the_reason
     tmp_path: Path,
 ) -> None:
     file = tmp_path / "admin.password"
-    owner = Owner("admin", file)
+    owner = OwnerLogin("admin", file)
     config = NodeConfig(
         1, "", {1: ("127.0.0.1", 1)}, settings={"sasl.enabled.mechanisms": "SCRAM-SHA-256"}
     )
@@ -186,7 +188,7 @@ def test_a_killed_process_that_does_not_exit_delays_nothing(
     up = object.__new__(Supervisor)
     up._directory, up._page, up._stopping, up._log_format = tmp_path, None, False, "text"
     up._configs = {1: NodeConfig(1, "", {1: ("127.0.0.1", 1)})}
-    up._children = {1: Child(1, 4711, -1)}
+    up._children = {1: ChildProcess(1, 4711, -1)}
     for act in (NodeAction.KILL, NodeAction.START, NodeAction.TELL):
         assert up._carry_out(NodeCommand(act=act, node=1)) == {"error": "", "nodes": {"1": "dead"}}
         up._reap()
@@ -197,7 +199,7 @@ def test_a_killed_process_that_does_not_exit_delays_nothing(
     assert started == [1]
 
     (tmp_path / "node-2").mkdir()
-    write_departures(RealDisk(), str(tmp_path / "node-2"), {1: LastKnown(9, gone=True)})
+    write_departures(RealDisk(), str(tmp_path / "node-2"), {1: BrokerStatus(9, gone=True)})
     assert (
         "broker 1 was removed" in up._carry_out(NodeCommand(act=NodeAction.START, node=1))["error"]
     )

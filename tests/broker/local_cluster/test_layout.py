@@ -21,7 +21,7 @@ from pegel_broker.local_cluster.layout import (
     BOTH,
     OBSERVER,
     Layout,
-    NodePlace,
+    NodeLayout,
     load,
     load_current,
     plan,
@@ -29,9 +29,9 @@ from pegel_broker.local_cluster.layout import (
 from pegel_broker.local_cluster.supervisor import Supervisor
 from pegel_broker.membership.known_controllers import write_controllers
 from pegel_broker.membership.removed_brokers_file import (
-    LastKnown,
+    BrokerStatus,
     gone,
-    with_news,
+    updated_departures,
     write_departures,
 )
 from pegel_controller.metadata import MetadataDelta
@@ -93,14 +93,14 @@ def test_changing_the_number_of_brokers_is_rejected_with_the_alternative(
 def test_the_live_page_uses_the_port_after_those_of_the_first_nodes(tmp_path: Path) -> None:
     """Files of earlier releases contain no port for the page."""
     Layout(
-        "c", {1: NodePlace((20_000, 20_001, 9_000)), 2: NodePlace((20_002, 20_003, 20_004))}
+        "c", {1: NodeLayout((20_000, 20_001, 9_000)), 2: NodeLayout((20_002, 20_003, 20_004))}
     ).save(tmp_path)
     assert _start(tmp_path, Anywhere()) == 9_001
     assert _start(tmp_path, Anywhere(), base_port=9_000) == 9_006, "a node has that one now"
 
 
 def test_the_live_page_port_never_exceeds_the_highest_port(tmp_path: Path) -> None:
-    Layout("c", {1: NodePlace((20_000, 20_001, 65_535))}).save(tmp_path)
+    Layout("c", {1: NodeLayout((20_000, 20_001, 65_535))}).save(tmp_path)
     with Anywhere() as ports:
         assert _start(tmp_path, ports) in RANGE
 
@@ -111,7 +111,7 @@ def test_a_live_page_whose_port_is_in_use_moves_and_says_so(
     up = object.__new__(Supervisor)
     up._directory = tmp_path
     up._configs = {1: cast(NodeConfig, SimpleNamespace(tells_users_apart=False))}
-    address = up._open_page(Layout("c", {1: NodePlace((1, 2, 3))}, page=taken))
+    address = up._open_page(Layout("c", {1: NodeLayout((1, 2, 3))}, page=taken))
     assert up._page is not None
     up._page.close()
     assert address.startswith("127.0.0.1:")
@@ -123,13 +123,13 @@ def test_a_removed_broker_stays_removed_and_votes_until_its_controller_is_remove
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     disk = RealDisk()
-    places = {i: NodePlace((20_000 + i, 20_010 + i, 20_020 + i)) for i in (1, 2, 3)}
+    places = {i: NodeLayout((20_000 + i, 20_010 + i, 20_020 + i)) for i in (1, 2, 3)}
     Layout("c", places).save(tmp_path)
     for node in (1, 2, 3):
         (tmp_path / f"node-{node}" / "log").mkdir(parents=True)
     assert load_current(tmp_path) == Layout("c", places)
 
-    write_departures(disk, str(tmp_path / "node-2"), {3: LastKnown(100, gone=True)})
+    write_departures(disk, str(tmp_path / "node-2"), {3: BrokerStatus(100, gone=True)})
     found = load_current(tmp_path)
     assert found is not None
     assert [place.roles for place in found.nodes.values()] == [BOTH, BOTH, ARBITER]
@@ -155,7 +155,7 @@ def test_an_arbiter_that_was_removed_from_the_quorum_is_not_started(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     """It would never become ready, and the whole start would fail."""
-    places = {i: NodePlace((20_000 + i, 20_010 + i, 20_020 + i)) for i in (1, 2, 3)}
+    places = {i: NodeLayout((20_000 + i, 20_010 + i, 20_020 + i)) for i in (1, 2, 3)}
     places[3].roles = ARBITER
     Layout("c", places).save(tmp_path)
     for node in (1, 3):
@@ -172,7 +172,7 @@ def test_an_arbiter_that_was_removed_from_the_quorum_is_not_started(
 
 def test_an_added_node_votes_only_after_the_others_know_it(tmp_path: Path) -> None:
     """A start must not list it as a controller, which would let it vote."""
-    layout = Layout("c", {i: NodePlace((20_000 + i, 20_010 + i, 20_020 + i)) for i in (1, 2, 3)})
+    layout = Layout("c", {i: NodeLayout((20_000 + i, 20_010 + i, 20_020 + i)) for i in (1, 2, 3)})
     with Ports() as ports:
         assert [layout.add(BOTH, ports), layout.add(OBSERVER, ports)] == [4, 5]
     layout.save(tmp_path)
@@ -192,7 +192,7 @@ def test_an_arbiter_killed_before_it_joined_the_quorum_is_removed_again(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     """A later start must not list it as a controller, which would let it vote."""
-    layout = Layout("c", {i: NodePlace((20_000 + i, 20_010 + i, 20_020 + i)) for i in (1, 2)})
+    layout = Layout("c", {i: NodeLayout((20_000 + i, 20_010 + i, 20_020 + i)) for i in (1, 2)})
     with Ports() as ports:
         assert layout.add(ARBITER, ports) == 3
     layout.save(tmp_path)
@@ -223,11 +223,11 @@ def test_an_arbiter_killed_before_it_joined_the_quorum_is_removed_again(
 
 
 def test_missing_files_are_not_listed(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    Layout("c", {i: NodePlace((20_000 + i, 20_010 + i, 20_020 + i)) for i in (1, 2, 3)}).save(
+    Layout("c", {i: NodeLayout((20_000 + i, 20_010 + i, 20_020 + i)) for i in (1, 2, 3)}).save(
         tmp_path
     )
     (tmp_path / "node-1").mkdir()
-    write_departures(RealDisk(), str(tmp_path / "node-1"), {3: LastKnown(100, gone=True)})
+    write_departures(RealDisk(), str(tmp_path / "node-1"), {3: BrokerStatus(100, gone=True)})
     load_current(tmp_path)
     assert capsys.readouterr().err == (
         "pegel: broker 3 was removed. Its node only votes now, until `pegel cluster quorum remove "
@@ -240,10 +240,10 @@ def test_the_latest_state_of_a_broker_counts() -> None:
         broker = cast(BrokerState, SimpleNamespace())
         return MetadataDelta({}, {}, {3: Change(None, None if gone else broker)}, {})
 
-    assert not with_news({}, change(gone=False), 1), "a new one is no news"
-    removed = with_news({}, change(gone=True), 5)
-    back = with_news(removed, change(gone=False), 9)
+    assert not updated_departures({}, change(gone=False), 1), "a new one is no news"
+    removed = updated_departures({}, change(gone=True), 5)
+    back = updated_departures(removed, change(gone=False), 9)
     assert gone([removed, {}]) == {3}
     assert gone([back, removed]) == set()
-    assert with_news(back, change(gone=False), 10) is back
-    assert gone([removed, with_news(back, change(gone=True), 11), back]) == {3}
+    assert updated_departures(back, change(gone=False), 10) is back
+    assert gone([removed, updated_departures(back, change(gone=True), 11), back]) == {3}

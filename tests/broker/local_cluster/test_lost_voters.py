@@ -14,7 +14,7 @@ import pytest
 from click.testing import CliRunner
 
 from pegel.runtime.disk import RealDisk
-from pegel_broker.local_cluster.layout import OBSERVER, Layout, NodePlace
+from pegel_broker.local_cluster.layout import OBSERVER, Layout, NodeLayout
 from pegel_broker.local_cluster.lost_voters import require_majority
 from pegel_broker.local_cluster.recover_quorum import recover
 from pegel_controller.raft.log_view import Entry, EntryKind
@@ -32,7 +32,7 @@ def _cluster(directory: Path, nodes: int, voters: Sequence[int] = ()) -> Layout:
             entries.append(Entry(2, 1, EntryKind.MEMBERSHIP, Membership(tuple(voters)).encode()))
         log.append(None, entries, None, sync=False)
         log.close()
-    return Layout("c", {i: NodePlace((i, 100 + i, 200 + i)) for i in range(1, nodes + 1)})
+    return Layout("c", {i: NodeLayout((i, 100 + i, 200 + i)) for i in range(1, nodes + 1)})
 
 
 @pytest.mark.parametrize(("nodes", "spare"), [(1, 0), (2, 1), (3, 1), (4, 1), (5, 2)])
@@ -86,7 +86,7 @@ def test_recovery_by_another_user_is_rejected(
 
 def test_a_lost_disk_of_a_non_voter_does_not_matter(tmp_path: Path) -> None:
     layout = _cluster(tmp_path, 4, voters=[1, 2, 4])
-    layout.nodes[5] = NodePlace((5, 105, 205), OBSERVER)
+    layout.nodes[5] = NodeLayout((5, 105, 205), OBSERVER)
     for node in (3, 4):
         shutil.rmtree(tmp_path / f"node-{node}")
     require_majority(tmp_path, layout)

@@ -11,11 +11,11 @@ from pegel_broker.local_cluster.layout import (
     BOTH,
     OBSERVER,
     Layout,
-    NodePlace,
+    NodeLayout,
 )
 from pegel_broker.local_cluster.ready_message import lines, yet_to_vote
 
-LAYOUT = Layout("c", {1: NodePlace((9092, 9093, 9094))})
+LAYOUT = Layout("c", {1: NodeLayout((9092, 9093, 9094))})
 
 
 def _said(directory: Path, page: str = "127.0.0.1:9095") -> list[str]:
@@ -60,7 +60,7 @@ def test_a_cluster_with_tls_prints_the_ca_certificate(
 
 def test_a_node_that_was_added_but_does_not_vote_is_listed_with_the_command() -> None:
     roles = [BOTH, BOTH, BOTH, OBSERVER, ARBITER, BOTH]
-    places = {i: NodePlace((i, 100 + i, 200 + i), role) for i, role in enumerate(roles, 1)}
+    places = {i: NodeLayout((i, 100 + i, 200 + i), role) for i, role in enumerate(roles, 1)}
     layout = Layout("c", places, joining=[6])
     assert yet_to_vote(layout, [1, 2, 5, 6]) == [], "the vote of node 3 was removed"
     assert yet_to_vote(layout, [1, 2, 3]) == [

@@ -15,11 +15,11 @@ from pegel_broker.local_cluster.layout import (
     BOTH,
     OBSERVER,
     Layout,
-    NodePlace,
+    NodeLayout,
 )
 from pegel_broker.membership.known_controllers import write_controllers
 from pegel_broker.membership.local_nodes import as_still_known
-from pegel_broker.membership.removed_brokers_file import LastKnown, write_departures
+from pegel_broker.membership.removed_brokers_file import BrokerStatus, write_departures
 from pegel_broker.node.server_command import server
 
 
@@ -27,8 +27,8 @@ def test_a_removed_broker_only_votes_or_is_not_started(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     """It must not register again and get replicas."""
-    places = {i: NodePlace((20_000 + i, 20_010 + i, 20_020 + i), BOTH) for i in (1, 2, 3)}
-    places[4] = NodePlace((20_004, 20_014, 20_024), OBSERVER)
+    places = {i: NodeLayout((20_000 + i, 20_010 + i, 20_020 + i), BOTH) for i in (1, 2, 3)}
+    places[4] = NodeLayout((20_004, 20_014, 20_024), OBSERVER)
     layout = Layout("c", places)
     layout.save(tmp_path)
 
@@ -40,7 +40,7 @@ def test_a_removed_broker_only_votes_or_is_not_started(
 
     assert start(2) == {"broker", "controller"}
     assert start(4) == {"broker"}
-    gone = {i: LastKnown(100, gone=True) for i in (2, 4)}
+    gone = {i: BrokerStatus(100, gone=True) for i in (2, 4)}
     (tmp_path / "node-1").mkdir()
     write_departures(RealDisk(), str(tmp_path / "node-1"), gone)
     assert start(1) == {"broker", "controller"}

@@ -9,7 +9,7 @@ import pytest
 from dev.support.node import NodeUnderTest, run
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.messages.list_groups import ListGroupsRequest, ListGroupsResponse
-from pegel_broker.config.principal import ANONYMOUS, BROKER, named
+from pegel_broker.config.principal import ANONYMOUS, BROKER, principal_of_user
 from pegel_broker.handlers.context import Request
 from pegel_broker.handlers.registry import answer_here, handlers
 from tests.broker.network.test_sasl import SETTINGS, log_in
@@ -56,4 +56,4 @@ def test_authenticated_clients_have_their_user_name_and_brokers_their_own(
 
 def test_clients_never_get_the_principal_of_brokers() -> None:
     with pytest.raises(ValueError, match="reserved for brokers"):
-        named("__broker")
+        principal_of_user("__broker")

@@ -44,8 +44,8 @@ from pegel.protocol.schema import Message
 from pegel_broker.config.node_config import ListenerConfig
 from pegel_broker.handlers.context import Request
 from pegel_broker.handlers.quota_client import is_exempt
-from pegel_broker.network.accounting import Slot
-from pegel_broker.quota.clients import Wait
+from pegel_broker.network.accounting import ResponseSlot
+from pegel_broker.quota.clients import Throttle
 from pegel_broker.quota.exempt import watcher_id
 from pegel_controller.metadata.quotas import Limit
 
@@ -131,9 +131,9 @@ def test_time_muted_by_a_quota_does_not_count_as_event_loop_delay(
         broker, listener = node.node.broker, node.node.listener
         assert broker is not None
         assert listener is not None
-        waits = iter([Wait(0.05, "request_percentage", 2e9, Limit(None, None, 1e9), False)])
+        waits = iter([Throttle(0.05, "request_percentage", 2e9, Limit(None, None, 1e9), False)])
         monkeypatch.setattr(broker.quotas, "charge", lambda *_: next(waits, None))
-        finished: list[Slot] = []
+        finished: list[ResponseSlot] = []
         monkeypatch.setattr(listener.accounting, "finished", lambda slot, _: finished.append(slot))
         frame = encode_request(MetadataRequest(topics=[]), 12, 1, "greedy")
         await client.write(b"".join(frame) * 2)

@@ -48,7 +48,7 @@ from pegel_broker.security.sasl.sasl import (
     MAX_TOKEN_BYTES,
     BrokerCredentials,
     Users,
-    converse,
+    new_conversation,
 )
 from pegel_controller.metadata.image import MetadataImage, ScramCredential
 from pegel_controller.metadata.records import SecretRenewal
@@ -120,7 +120,7 @@ def test_a_salt_can_be_as_short_as_in_kafka(mechanism: Mechanism, salt: bytes) -
     keys = derive_keys(mechanism, salt_password(mechanism, "a secret", salt, MIN_ITERATIONS))
     kept = ScramCredential(mechanism, MIN_ITERATIONS, salt, keys.stored, keys.server)
     image = replace(MetadataImage(), credentials={"alice": {mechanism: kept}})
-    broker = converse(Users(lambda: image), mechanism.sasl_name)
+    broker = new_conversation(Users(lambda: image), mechanism.sasl_name)
     client = library().ScramClient([mechanism.sasl_name], "alice", "a secret")
     client.set_server_first(broker.step(client.get_client_first().encode()).decode())
     client.set_server_final(broker.step(client.get_client_final().encode()).decode())

@@ -14,7 +14,7 @@ from pegel_broker.local_cluster.layout import (
     ARBITER,
     BOTH,
     Layout,
-    NodePlace,
+    NodeLayout,
     load,
 )
 from pegel_broker.network.authentication import way_to_users
@@ -57,7 +57,7 @@ def test_a_new_topic_in_a_local_cluster_has_up_to_three_replicas(
 ) -> None:
     roles = [BOTH] * brokers + [ARBITER]
     layout = Layout(
-        "c", {i: NodePlace((3 * i, 3 * i + 1, 3 * i + 2), r) for i, r in enumerate(roles, 1)}
+        "c", {i: NodeLayout((3 * i, 3 * i + 1, 3 * i + 2), r) for i, r in enumerate(roles, 1)}
     )
 
     def written(*settings: str) -> tuple[str | None, str | None]:

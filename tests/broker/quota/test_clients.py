@@ -7,7 +7,7 @@ import tracemalloc
 import pytest
 
 from pegel_broker.quota import clients
-from pegel_broker.quota.clients import ClientQuotas, Wait
+from pegel_broker.quota.clients import ClientQuotas, Throttle
 from pegel_broker.quota.rate import Windows
 from pegel_controller.metadata.quotas import (
     CONSUMER_BYTE_RATE,
@@ -92,12 +92,12 @@ def test_the_log_mentions_a_throttled_client_once_a_minute_and_only_a_few() -> N
 
     def tell(now: float, client_id: str) -> bool:
         wait = quotas.charge(now, PRODUCER_BYTE_RATE, "", client_id, 100_000)
-        assert isinstance(wait, Wait)
+        assert isinstance(wait, Throttle)
         return wait.tell
 
     assert [tell(0, "a"), tell(1, "a"), tell(59, "a"), tell(60, "a")] == [True, False, False, True]
-    assert sum(tell(61, f"c{i}") for i in range(50)) == clients.MAX_TOLD - 1
-    assert quotas.not_told == 50 - clients.MAX_TOLD + 1
+    assert sum(tell(61, f"c{i}") for i in range(50)) == clients.MAX_LOGGED - 1
+    assert quotas.not_logged == 50 - clients.MAX_LOGGED + 1
 
 
 def test_inactive_clients_are_forgotten() -> None:

@@ -18,7 +18,7 @@ from pegel.runtime.ticks import TICK
 from pegel_broker.replication.leader import follower_fetch
 from pegel_broker.replication.leader.fetch_session import FetchSession
 from pegel_broker.replication.leader.follower_fetch import MAX_PER_FOLLOWER, Answered
-from pegel_broker.replication.leader.reading import Reader
+from pegel_broker.replication.leader.reading import FetchReader
 from pegel_broker.replication.partition import fetch_batching
 from pegel_broker.replication.partition.partition import Leader
 from pegel_broker.replication.purgatory import PromptFuture
@@ -81,9 +81,9 @@ async def leading(monkeypatch: pytest.MonkeyPatch) -> AsyncIterator[tuple[Replic
     held."""
     monkeypatch.setattr(fetch_batching, "BATCHING_SECONDS", 0.0)
     reads: list[int] = []
-    read = Reader.read
+    read = FetchReader.read
 
-    def counted(self: Reader, number: int, asked: FetchItem) -> PartitionFetchResult:
+    def counted(self: FetchReader, number: int, asked: FetchItem) -> PartitionFetchResult:
         reads.append(asked.partition)
         return read(self, number, asked)
 
@@ -92,7 +92,7 @@ async def leading(monkeypatch: pytest.MonkeyPatch) -> AsyncIterator[tuple[Replic
         replicas.tell(1)
         await replicas.kill(2)
         await replicas.kill(3)
-        monkeypatch.setattr(Reader, "read", counted)
+        monkeypatch.setattr(FetchReader, "read", counted)
         yield replicas, Follower(replicas, reads)
 
 

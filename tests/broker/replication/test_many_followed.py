@@ -10,7 +10,7 @@ import pytest
 from dev.support.replicas import TOPIC_ID, Replicas, run, turns, until
 from pegel_broker.replication.follower import fetcher, fetcher_session
 from pegel_broker.replication.leader import follower_fetch
-from pegel_broker.replication.leader.reading import Reader
+from pegel_broker.replication.leader.reading import FetchReader
 from pegel_controller.metadata import records as r
 
 MANY = 30
@@ -19,13 +19,13 @@ MANY = 30
 def counted_reads(monkeypatch: pytest.MonkeyPatch) -> list[int]:
     """The partitions that leaders read, in order."""
     reads: list[int] = []
-    read = Reader.read
+    read = FetchReader.read
 
     def count(self, number, item):  # type: ignore[no-untyped-def]
         reads.append(item.partition)
         return read(self, number, item)
 
-    monkeypatch.setattr(Reader, "read", count)
+    monkeypatch.setattr(FetchReader, "read", count)
     return reads
 
 

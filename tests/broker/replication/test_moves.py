@@ -25,10 +25,10 @@ from pegel_broker.replication.partition.throttle import (
     SLICE_SECONDS,
     SLICE_SECONDS_BESIDE_CLIENTS,
     UNLIMITED,
-    Clients,
-    Delays,
+    ClientActivity,
     RateLimit,
     ReassignmentPace,
+    ResponseDelays,
     throttled_replicas,
 )
 from pegel_controller.metadata import records as r
@@ -325,7 +325,7 @@ def test_a_move_slows_down_when_responses_take_longer_and_recovers() -> None:
 
 
 def test_a_leader_is_busy_if_responses_of_a_size_take_longer_than_its_fastest() -> None:
-    delays = Delays()
+    delays = ResponseDelays()
 
     def busy(now: float, took: float, size: int = 100_000) -> bool:
         """After so many responses, which took this long each."""
@@ -342,13 +342,13 @@ def test_a_leader_is_busy_if_responses_of_a_size_take_longer_than_its_fastest() 
 
 def test_recent_clients_count_as_present_and_followers_are_told() -> None:
     clock = HandClock()
-    leader, follower = Clients(clock), Clients(clock)
+    leader, follower = ClientActivity(clock), ClientActivity(clock)
     assert not leader.present_for()
     leader.on_records()
     clock.now += PRESENCE_SECONDS / 4
-    follower.on_told(leader.present_for())
+    follower.on_leader_has_clients(leader.present_for())
     assert follower.present_for() == pytest.approx(PRESENCE_SECONDS * 3 / 4)
-    follower.on_told(0.0)
+    follower.on_leader_has_clients(0.0)
     assert follower.present_for()
     clock.now += PRESENCE_SECONDS
     assert not follower.present_for()

@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 from pegel_broker.replication import purgatory as module
-from pegel_broker.replication.purgatory import Delayed, Purgatory
+from pegel_broker.replication.purgatory import DelayedOperation, Purgatory
 
 
 class HandTurnedLoop:
@@ -45,7 +45,7 @@ class Timer:
             self.loop.timers.remove(self)
 
 
-class Operation(Delayed):
+class Operation(DelayedOperation):
     def __init__(self, loop: HandTurnedLoop, deadline: float) -> None:
         super().__init__(deadline)
         self.loop = loop

@@ -43,7 +43,10 @@ def password_way(config: NodeConfig) -> Callable[[str, str], Credentials] | None
 
 
 class ViewersClients:
-    """``open_own`` opens the node's own client, ``open_client`` a user's or an anonymous one."""
+    """The clients with which the page acts for its viewers.
+
+    ``open_own`` opens the node's own client, ``open_client`` a user's or an anonymous one.
+    """
 
     def __init__(
         self,

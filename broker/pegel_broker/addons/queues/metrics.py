@@ -8,7 +8,7 @@ from uuid import UUID
 
 from pegel.metrics import Reading
 from pegel_broker.addons.queues.group.group import ShareGroup
-from pegel_broker.addons.queues.leader.partition import Acknowledge
+from pegel_broker.addons.queues.leader.partition import AcknowledgeType
 from pegel_broker.addons.queues.leader.persister import Persister
 from pegel_broker.addons.queues.service import Queues
 from pegel_broker.addons.queues.state.records import SharePartitionKey
@@ -64,7 +64,7 @@ def readings(node: NodeComponents) -> Iterator[Reading]:
     counters = shares.counters
     busiest = shares.in_flight().most_common(MAX_SERIES)
     yield share_in_flight, [((group,), count) for group, count in busiest]
-    acknowledged = [(kind.name.lower(), counters.acknowledged[kind]) for kind in Acknowledge]
+    acknowledged = [(kind.name.lower(), counters.acknowledged[kind]) for kind in AcknowledgeType]
     yield by_label(share_acknowledged, acknowledged)
     repeated = counters.redelivered
     delivered = zip(DELIVERIES, (counters.acquired - repeated, repeated), strict=True)

@@ -14,7 +14,7 @@ from typing import Any, Protocol
 from pegel_broker.coordinator.group.counters import GroupCounters
 from pegel_broker.coordinator.group.modern.changes import CommitOrder
 from pegel_broker.coordinator.group.modern.group import ModernGroup
-from pegel_broker.coordinator.group.modern.topics import Topics
+from pegel_broker.coordinator.group.modern.topics import TopicIndex
 from pegel_broker.coordinator.group.registry import Groups
 from pegel_broker.coordinator.group.timer_keys import TimerKey
 from pegel_broker.coordinator.runtime.effects import Effects, Moment, Record
@@ -27,7 +27,7 @@ class ShardState:
 
     groups: Groups
     order: CommitOrder
-    topics: Topics
+    topics: TopicIndex
     timers: Timers[TimerKey]
     counters: GroupCounters
 

@@ -30,7 +30,7 @@ _CHECKS_PER_DELETION = 50
 
 
 class _Topic(NamedTuple):
-    """``topic_id`` is null in records from before Kafka 4.1."""
+    """A topic that has offsets. ``topic_id`` is null in records from before Kafka 4.1."""
 
     name: str
     topic_id: UUID

@@ -17,7 +17,9 @@ _ROW = struct.Struct("=qiqq16sq")
 
 
 class CommittedOffset(NamedTuple):
-    """Times are in ms since the epoch.
+    """A group's offset in one partition.
+
+    Times are in ms since the epoch.
 
     ``expire_timestamp`` is -1 if the retention setting applies. ``reached_timestamp``: of the first
     commit of this offset in a row; consumers may commit the same one again and again.

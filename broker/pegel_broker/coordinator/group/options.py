@@ -14,7 +14,9 @@ NEW_MEMBER_JOIN_TIMEOUT = 300.0
 
 @dataclass(frozen=True, slots=True)
 class GroupOptions:
-    """Times are in seconds unless the name says ms.
+    """Limits and timeouts of all groups.
+
+    Times are in seconds unless the name says ms.
 
     Defaults are Kafka's if Kafka has the setting.
     """

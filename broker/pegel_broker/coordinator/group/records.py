@@ -39,7 +39,7 @@ class OffsetCommitKey(Struct):
 
 
 class OffsetCommitValue(Struct):
-    """``metadata`` is the client's own. Times are in ms since the epoch."""
+    """A committed offset. ``metadata`` is the client's own. Times are in ms since the epoch."""
 
     offset: int = int64("0+")
     leader_epoch: int = int32("3+", -1)
@@ -54,7 +54,7 @@ class GroupMetadataKey(Struct):
 
 
 class MemberMetadata(Struct):
-    """Timeouts are in ms."""
+    """A member of a classic group. Timeouts are in ms."""
 
     member_id: str = string("0+")
     group_instance_id: str | None = string("3+", None, nullable="3+")

@@ -46,7 +46,7 @@ def is_empty(group: Group) -> bool:
 
 
 class Groups(dict[str, Group]):
-    """By name. Counts the states of classic groups; those of others are looked up when needed."""
+    """Groups by name. Counts the states of classic groups; those of others are looked up."""
 
     def __init__(self, counters: GroupCounters, max_groups: int) -> None:
         super().__init__()

@@ -14,7 +14,7 @@ Owner = tuple[str, str]
 
 
 class Session(NamedTuple):
-    """Of a member, in seconds.
+    """The timing of a member's session, in seconds.
 
     Attributes:
         silence: since its last heartbeat.

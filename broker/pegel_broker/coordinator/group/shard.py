@@ -39,7 +39,7 @@ from pegel_broker.coordinator.group.modern.changes import (
     deletion,
 )
 from pegel_broker.coordinator.group.modern.group import ModernGroup
-from pegel_broker.coordinator.group.modern.topics import Topics
+from pegel_broker.coordinator.group.modern.topics import TopicIndex
 from pegel_broker.coordinator.group.offsets import CommittedOffset
 from pegel_broker.coordinator.group.options import GroupOptions
 from pegel_broker.coordinator.group.records import (
@@ -76,6 +76,8 @@ Kind = TypeVar("Kind", bound=AddOnGroups)
 
 @dataclass(frozen=True, slots=True)
 class OffsetToCommit:
+    """One partition of a commit."""
+
     topic: str
     partition: int
     value: OffsetCommitValue
@@ -93,7 +95,7 @@ class _Answer:
 
 
 class GroupShard:
-    """A ``StateMachine``.
+    """The ``StateMachine`` of the groups in one partition of ``__consumer_offsets``.
 
     Methods with a ``handle`` respond through the effects that they return.
 
@@ -106,7 +108,7 @@ class GroupShard:
         random: Random,
         counters: GroupCounters,
         *,
-        topics: Topics | None = None,
+        topics: TopicIndex | None = None,
         consumer_options: Callable[[str], ConsumerOptions] = lambda _group_id: ConsumerOptions(),
         offset_metadata_max_bytes: Callable[[], int] = lambda: 4_096,
         initial_rebalance_delay: Callable[[], float] = lambda: 3.0,
@@ -122,7 +124,7 @@ class GroupShard:
         self._counters = counters
         self._timers: Timers[TimerKey] = Timers()
         self._order = CommitOrder()
-        topics = topics or Topics()
+        topics = topics or TopicIndex()
         shared = ShardState(self.groups, self._order, topics, self._timers, counters)
         self._addons = {kind.group_class: kind for kind in (new(shared) for new in addon_kinds)}
         self.consumers = ConsumerGroups(

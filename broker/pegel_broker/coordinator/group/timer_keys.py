@@ -25,6 +25,8 @@ class TimerKind(Enum):
 
 
 class TimerKey(NamedTuple):
+    """Identifies a deadline of a group, or of one of its members."""
+
     kind: TimerKind
     group_id: str = ""
     member_id: str = ""

@@ -16,7 +16,7 @@ from pegel_broker.coordinator.transaction.metadata import (
 from pegel_broker.coordinator.transaction.states import State
 
 
-class Identity(NamedTuple):
+class ProducerIdResult(NamedTuple):
     """The response to a producer that begins or ends: its next producer id and epoch."""
 
     error: ErrorCode
@@ -24,14 +24,14 @@ class Identity(NamedTuple):
     producer_epoch: int = NO_EPOCH
 
 
-class Producer(NamedTuple):
+class ProducerIdAndEpoch(NamedTuple):
     """The producer id and epoch in a request."""
 
     producer_id: int
     producer_epoch: int
 
 
-def stranger(known: TransactionMetadata | None, producer: Producer) -> ErrorCode:
+def check_producer(known: TransactionMetadata | None, producer: ProducerIdAndEpoch) -> ErrorCode:
     """Why the request is not from the current producer of this transactional id, if so."""
     if known is None or known.producer_id != producer.producer_id:
         return ErrorCode.INVALID_PRODUCER_ID_MAPPING
@@ -40,7 +40,7 @@ def stranger(known: TransactionMetadata | None, producer: Producer) -> ErrorCode
     return ErrorCode.NONE
 
 
-def may_go_on(known: TransactionMetadata, expected: Producer) -> bool:
+def may_go_on(known: TransactionMetadata, expected: ProducerIdAndEpoch) -> bool:
     """Whether this may be the last producer with this transactional id.
 
     If no transaction is open, its epoch is checked later. Kafka always does that, so a producer
@@ -52,17 +52,17 @@ def may_go_on(known: TransactionMetadata, expected: Producer) -> bool:
     return expected.producer_id == known.previous_id and is_used_up(expected.producer_epoch)
 
 
-def next_identity(known: TransactionMetadata, version: int) -> Identity:
+def next_identity(known: TransactionMetadata, version: int) -> ProducerIdResult:
     if version < EPOCH_PER_TRANSACTION:
-        return Identity(ErrorCode.NONE)
-    return Identity(ErrorCode.NONE, known.producer_id, known.producer_epoch)
+        return ProducerIdResult(ErrorCode.NONE)
+    return ProducerIdResult(ErrorCode.NONE, known.producer_id, known.producer_epoch)
 
 
 def old_end_decision(
-    known: TransactionMetadata, producer: Producer, *, commit: bool
+    known: TransactionMetadata, producer: ProducerIdAndEpoch, *, commit: bool
 ) -> ErrorCode | None:
     """None: end the transaction. NONE: it has already ended this way."""
-    if error := stranger(known, producer):
+    if error := check_producer(known, producer):
         return error
     if known.state is State.ONGOING:
         return None
@@ -71,7 +71,7 @@ def old_end_decision(
 
 
 def end_decision(
-    known: TransactionMetadata, producer: Producer, *, commit: bool
+    known: TransactionMetadata, producer: ProducerIdAndEpoch, *, commit: bool
 ) -> ErrorCode | None:
     """Like ``old_end_decision``, if each transaction has its own epoch (KIP-890).
 

@@ -35,7 +35,7 @@ _DONE = {
 }
 
 
-class Ending(NamedTuple):
+class EndedTransaction(NamedTuple):
     """The decided outcome of a transaction, and the coordinator that decided it or took over."""
 
     transactional_id: str
@@ -44,23 +44,25 @@ class Ending(NamedTuple):
     coordinator_epoch: int
 
 
-Markers = Mapping[Ending, Set[TopicPartition]]
+Markers = Mapping[EndedTransaction, Set[TopicPartition]]
 
 
-class Outbox:
-    """Contains each partition of a transaction once.
+class MarkerQueue:
+    """The markers that wait to be sent. Contains each partition of a transaction once.
 
     ``leader`` returns a node id, or one of the constants above. Transactions for which
     ``is_current`` returns False no longer belong to this coordinator, and are dropped.
     """
 
     def __init__(
-        self, leader: Callable[[TopicPartition], int], is_current: Callable[[Ending], bool]
+        self,
+        leader: Callable[[TopicPartition], int],
+        is_current: Callable[[EndedTransaction], bool],
     ) -> None:
         self._leader = leader
         self._is_current = is_current
-        self._queues: dict[int, dict[Ending, set[TopicPartition]]] = {}
-        self._unsorted: dict[Ending, set[TopicPartition]] = {}
+        self._queues: dict[int, dict[EndedTransaction, set[TopicPartition]]] = {}
+        self._unsorted: dict[EndedTransaction, set[TopicPartition]] = {}
 
     @property
     def is_unsorted(self) -> bool:
@@ -76,7 +78,7 @@ class Outbox:
         """Brokers with a non-empty queue."""
         return iter(sorted(self._queues))
 
-    def add(self, ending: Ending, partitions: Iterable[TopicPartition]) -> None:
+    def add(self, ending: EndedTransaction, partitions: Iterable[TopicPartition]) -> None:
         """Add partitions that still have to be sorted."""
         self._unsorted.setdefault(ending, set()).update(partitions)
 
@@ -86,7 +88,7 @@ class Outbox:
         Returns those that need no marker.
         """
         unsorted, self._unsorted = self._unsorted, {}
-        gone: dict[Ending, set[TopicPartition]] = {}
+        gone: dict[EndedTransaction, set[TopicPartition]] = {}
         for ending, partitions in unsorted.items():
             for partition in sorted(partitions) if self._is_current(ending) else ():
                 leader = self._leader(partition)

@@ -33,7 +33,9 @@ def is_used_up(epoch: int) -> bool:
 
 
 class TransactionMetadata(NamedTuple):
-    """Times are in ms since the epoch.
+    """The producer and the current transaction of a transactional id.
+
+    Times are in ms since the epoch.
 
     Attributes:
         previous_id: the producer id before the last change.

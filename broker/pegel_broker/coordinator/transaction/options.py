@@ -11,7 +11,7 @@ from pegel_broker.coordinator.runtime.record_codec import is_too_long
 
 @dataclass(frozen=True, slots=True)
 class TransactionOptions:
-    """Times are in ms. Defaults are Kafka's."""
+    """Limits and timeouts of transactions. Times are in ms. Defaults are Kafka's."""
 
     max_timeout_ms: int = 900_000
     id_expiration_ms: int = 7 * 24 * 60 * 60_000

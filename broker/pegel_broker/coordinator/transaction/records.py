@@ -31,7 +31,7 @@ class PartitionsSchema(Struct):
 
 
 class TransactionLogValue(Struct):
-    """Times are in ms since the epoch."""
+    """The stored metadata of a transactional id. Times are in ms since the epoch."""
 
     producer_id: int = int64("0+")
     previous_producer_id: int = int64("1+", -1, tag=0)
@@ -48,7 +48,7 @@ class TransactionLogValue(Struct):
     client_transaction_version: int = int16("1+", 0, tag=2)
 
 
-class Found(NamedTuple):
+class TransactionRecord(NamedTuple):
     """The content of a record. ``known`` is None if the transactional id was deleted."""
 
     transactional_id: str
@@ -96,7 +96,7 @@ def write_record(
     return Record(key, encode(value, version, flexible=version >= FLEXIBLE_FROM))
 
 
-def read_record(record: Record) -> Found | None:
+def read_record(record: Record) -> TransactionRecord | None:
     """None for a type of record that this release does not know.
 
     Raises:
@@ -106,7 +106,7 @@ def read_record(record: Record) -> Found | None:
         return None
     key = decode(TransactionLogKey, record.key, newest=KEY_VERSION, flexible_from=KEY_VERSION + 1)
     if record.value is None:
-        return Found(key.transactional_id, None)
+        return TransactionRecord(key.transactional_id, None)
     value = decode(
         TransactionLogValue, record.value, newest=NEWEST_VERSION, flexible_from=FLEXIBLE_FROM
     )
@@ -119,7 +119,7 @@ def read_record(record: Record) -> Found | None:
         for topic in value.transaction_partitions or ()
         for partition in topic.partition_ids
     )
-    return Found(
+    return TransactionRecord(
         key.transactional_id,
         TransactionMetadata(
             producer_id=value.producer_id,

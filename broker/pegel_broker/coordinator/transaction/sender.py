@@ -18,13 +18,13 @@ from pegel.runtime.timeouts import end_tasks
 from pegel.types import TopicPartition
 from pegel_broker.coordinator.inter_broker_client import InterBrokerClient
 from pegel_broker.coordinator.runtime.runtime import CoordinatorRuntime
-from pegel_broker.coordinator.transaction.decisions import Producer
+from pegel_broker.coordinator.transaction.decisions import ProducerIdAndEpoch
 from pegel_broker.coordinator.transaction.marker_queue import (
     DELETED,
     NO_LEADER,
-    Ending,
+    EndedTransaction,
+    MarkerQueue,
     Markers,
-    Outbox,
     done,
     request_of,
 )
@@ -54,7 +54,7 @@ class MarkerSender:
         self._peers = peers
         self._image = image
         self._runtime = runtime
-        self._outbox = Outbox(self._leader, self._is_current)
+        self._outbox = MarkerQueue(self._leader, self._is_current)
         # One for each broker with a request in flight.
         self._tasks: dict[int, asyncio.Task[None]] = {}
         self._sorting: asyncio.TimerHandle | None = None
@@ -70,7 +70,7 @@ class MarkerSender:
         """Start in the next turn of the event loop, so that markers can share a request."""
         shard = self._runtime.shard(state_partition)
         assert shard is not None
-        ending = Ending(transactional_id, prepared, state_partition, shard.log.epoch)
+        ending = EndedTransaction(transactional_id, prepared, state_partition, shard.log.epoch)
         self._outbox.add(ending, prepared.partitions)
         self._sort_in(0.0)
 
@@ -92,7 +92,7 @@ class MarkerSender:
             return DELETED
         return state.leader if state.leader >= 0 else NO_LEADER
 
-    def _is_current(self, ending: Ending) -> bool:
+    def _is_current(self, ending: EndedTransaction) -> bool:
         shard = self._runtime.shard(ending.state_partition)
         return shard is not None and shard.log.epoch == ending.coordinator_epoch
 
@@ -144,15 +144,15 @@ class MarkerSender:
         assert isinstance(response, WriteTxnMarkersResponse)
         return done(markers, response)
 
-    def _try_again(self, ending: Ending, partitions: Set[TopicPartition]) -> None:
+    def _try_again(self, ending: EndedTransaction, partitions: Set[TopicPartition]) -> None:
         if partitions:
             self._outbox.add(ending, partitions)
             self._sort_in(RETRY)
 
-    def _on_marked(self, ending: Ending, partitions: Set[TopicPartition]) -> None:
+    def _on_marked(self, ending: EndedTransaction, partitions: Set[TopicPartition]) -> None:
         if not self._is_current(ending):
             return
-        producer = Producer(ending.known.producer_id, ending.known.producer_epoch)
+        producer = ProducerIdAndEpoch(ending.known.producer_id, ending.known.producer_epoch)
         error = self._runtime.call(
             ending.state_partition,
             lambda shard, now: shard.on_marked(now, ending.transactional_id, producer, partitions),

@@ -29,13 +29,13 @@ from pegel_broker.coordinator.runtime.effects import (
 )
 from pegel_broker.coordinator.runtime.timers import Timers
 from pegel_broker.coordinator.transaction.decisions import (
-    Identity,
-    Producer,
+    ProducerIdAndEpoch,
+    ProducerIdResult,
+    check_producer,
     end_decision,
     may_go_on,
     next_identity,
     old_end_decision,
-    stranger,
 )
 from pegel_broker.coordinator.transaction.metadata import EPOCH_PER_TRANSACTION, TransactionMetadata
 from pegel_broker.coordinator.transaction.options import TransactionOptions
@@ -104,13 +104,16 @@ _Refuse = Callable[[ErrorCode], object]
 class _Join(NamedTuple):
     """Partitions to add to a transaction; ``version`` as in ``TransactionMetadata``."""
 
-    producer: Producer
+    producer: ProducerIdAndEpoch
     version: int
     partitions: frozenset[TopicPartition]
 
 
 class _Waiting(NamedTuple):
-    """``join``: set if the request can be combined with others."""
+    """A request that waits until the write before it is committed.
+
+    ``join``: set if the request can be combined with others.
+    """
 
     handle: Handle
     ask: Callable[[Moment, Effects], None]
@@ -123,7 +126,9 @@ def _plain(error: ErrorCode) -> object:
 
 
 class TransactionShard:
-    """A ``StateMachine``. Methods with a ``handle`` respond through the effects that they return.
+    """The ``StateMachine`` of the transactional ids in one partition.
+
+    Methods with a ``handle`` respond through the effects that they return.
 
     ``take_id()`` returns an unused producer id, or None if none is available yet. ``level()``
     returns the cluster's ``transaction.version``.
@@ -195,7 +200,9 @@ class TransactionShard:
         context = write.context
         if isinstance(context, _Change):
             transactional_id = context.transactional_id
-            refusal = Identity(error) if isinstance(context.answer, Identity) else error
+            refusal = (
+                ProducerIdResult(error) if isinstance(context.answer, ProducerIdResult) else error
+            )
             for handle in context.handles:
                 effects.reply(handle, refusal)
             if self._state(transactional_id) in PREPARED:
@@ -258,7 +265,7 @@ class TransactionShard:
         now: Moment,
         transactional_id: str,
         timeout_ms: int,
-        expected: Producer | None,
+        expected: ProducerIdAndEpoch | None,
         handle: Handle,
     ) -> Effects:
         """Responds with an Identity.
@@ -269,16 +276,16 @@ class TransactionShard:
         def ask(now: Moment, effects: Effects) -> None:
             error = self._init(now, transactional_id, timeout_ms, expected, handle, effects)
             if error:
-                effects.reply(handle, Identity(error))
+                effects.reply(handle, ProducerIdResult(error))
 
-        return self._in_turn(now, transactional_id, _Waiting(handle, ask, Identity))
+        return self._in_turn(now, transactional_id, _Waiting(handle, ask, ProducerIdResult))
 
     def _init(
         self,
         now: Moment,
         transactional_id: str,
         timeout_ms: int,
-        expected: Producer | None,
+        expected: ProducerIdAndEpoch | None,
         handle: Handle,
         effects: Effects,
     ) -> ErrorCode:
@@ -296,7 +303,7 @@ class TransactionShard:
             ended = self._prepare(now, known, State.PREPARE_ABORT, self._level(), fence=True)
             if ended is None:
                 return ErrorCode.COORDINATOR_LOAD_IN_PROGRESS
-            answer = Identity(ErrorCode.CONCURRENT_TRANSACTIONS)
+            answer = ProducerIdResult(ErrorCode.CONCURRENT_TRANSACTIONS)
             self._write(transactional_id, ended, effects, (handle,), answer)
             return ErrorCode.NONE
         epoch = None if expected is None else expected.producer_epoch
@@ -308,7 +315,7 @@ class TransactionShard:
         begun = known.initialized(timeout_ms, epoch, fresh_id, now.wall_ms)
         if begun is None:
             return ErrorCode.PRODUCER_FENCED
-        answer = Identity(ErrorCode.NONE, begun.producer_id, begun.producer_epoch)
+        answer = ProducerIdResult(ErrorCode.NONE, begun.producer_id, begun.producer_epoch)
         self._write(transactional_id, begun, effects, (handle,), answer)
         return ErrorCode.NONE
 
@@ -316,7 +323,7 @@ class TransactionShard:
         self,
         now: Moment,
         transactional_id: str,
-        producer: Producer,
+        producer: ProducerIdAndEpoch,
         partitions: Collection[TopicPartition],
         version: int,
         handle: Handle,
@@ -341,7 +348,7 @@ class TransactionShard:
         effects: Effects,
     ) -> None:
         known = self.known.get(transactional_id)
-        error = stranger(known, join.producer)
+        error = check_producer(known, join.producer)
         if known is None or error:
             pass
         elif known.state is not State.ONGOING or not known.partitions.issuperset(join.partitions):
@@ -352,11 +359,14 @@ class TransactionShard:
             effects.reply(handle, error)
 
     def verify(
-        self, transactional_id: str, producer: Producer, partitions: Iterable[TopicPartition]
+        self,
+        transactional_id: str,
+        producer: ProducerIdAndEpoch,
+        partitions: Iterable[TopicPartition],
     ) -> Mapping[TopicPartition, ErrorCode]:
         """Whether the partitions are part of this producer's open transaction."""
         known = self.known.get(transactional_id)
-        error = stranger(known, producer)
+        error = check_producer(known, producer)
         if known is None or error:
             return dict.fromkeys(partitions, error)
         if known.state in PREPARED:
@@ -372,7 +382,7 @@ class TransactionShard:
         self,
         now: Moment,
         transactional_id: str,
-        producer: Producer,
+        producer: ProducerIdAndEpoch,
         *,
         commit: bool,
         version: int,
@@ -383,7 +393,7 @@ class TransactionShard:
         def ask(now: Moment, effects: Effects) -> None:
             known = self.known.get(transactional_id)
             if known is None:
-                effects.reply(handle, Identity(ErrorCode.INVALID_PRODUCER_ID_MAPPING))
+                effects.reply(handle, ProducerIdResult(ErrorCode.INVALID_PRODUCER_ID_MAPPING))
                 return
             decide = end_decision if version >= EPOCH_PER_TRANSACTION else old_end_decision
             error = decide(known, producer, commit=commit)
@@ -391,12 +401,12 @@ class TransactionShard:
                 state = State.PREPARE_COMMIT if commit else State.PREPARE_ABORT
                 ended = self._prepare(now, known, state, version)
                 if ended is None:
-                    effects.reply(handle, Identity(ErrorCode.COORDINATOR_LOAD_IN_PROGRESS))
+                    effects.reply(handle, ProducerIdResult(ErrorCode.COORDINATOR_LOAD_IN_PROGRESS))
                     return
                 answer = next_identity(ended.completed(now.wall_ms), version)
                 self._write(transactional_id, ended, effects, (handle,), answer)
             else:
-                answer = Identity(error) if error else next_identity(known, version)
+                answer = ProducerIdResult(error) if error else next_identity(known, version)
                 effects.reply(handle, answer)
 
         known = self.known.get(transactional_id)
@@ -404,9 +414,9 @@ class TransactionShard:
         # Older producers are told so whatever becomes of the transaction; others wait, as in Kafka.
         if version < EPOCH_PER_TRANSACTION and own and producer.producer_id not in own:
             effects = Effects()
-            effects.reply(handle, Identity(ErrorCode.INVALID_PRODUCER_ID_MAPPING))
+            effects.reply(handle, ProducerIdResult(ErrorCode.INVALID_PRODUCER_ID_MAPPING))
             return effects
-        return self._in_turn(now, transactional_id, _Waiting(handle, ask, Identity))
+        return self._in_turn(now, transactional_id, _Waiting(handle, ask, ProducerIdResult))
 
     # -- after the decision
 
@@ -414,7 +424,7 @@ class TransactionShard:
         self,
         now: Moment,
         transactional_id: str,
-        producer: Producer,
+        producer: ProducerIdAndEpoch,
         partitions: Iterable[TopicPartition],
     ) -> Effects:
         """These partitions have the marker for the outcome that was prepared with ``producer``."""

@@ -7,7 +7,7 @@ from enum import IntEnum
 
 
 class State(IntEnum):
-    """Numbered as in the records of ``__transaction_state``."""
+    """The state of a transactional id, numbered as in the records of ``__transaction_state``."""
 
     EMPTY = 0
     ONGOING = 1

@@ -24,7 +24,7 @@ from pegel.security.acl.rules import (
     Resource,
     words,
 )
-from pegel_broker.handlers.authorization.needs import ALTERNATIVELY, NEEDS, Need, Nothing
+from pegel_broker.handlers.authorization.needs import ALTERNATIVELY, NEEDS, Need, NoRightNeeded
 from pegel_broker.handlers.context import Answer, Handler, Request
 from pegel_broker.security.authorizer import BrokerAuthorizer
 from pegel_broker.security.errors import CloseConnectionError
@@ -40,7 +40,7 @@ _NAMES = ("name", "topic", "topic_name", "topic_id")
 
 
 class AuthorizedRequest:
-    """``message`` is what the handler will see."""
+    """A request while it is checked against the ACLs. ``message`` is what the handler will see."""
 
     def __init__(self, authorizer: BrokerAuthorizer, request: Request, handler: Handler) -> None:
         self.message: Any = request.message
@@ -142,20 +142,22 @@ class AuthorizedRequest:
         if self.api_key == ApiKey.PRODUCE and self.message.acks == 0:
             raise CloseConnectionError(f"a write with acks=0 was refused, {error.name}")
         self.message = kept
-        told: list[Any] = getattr(refusal(part, error, error.message), list_of(self.api_key))
-        return told
+        refusals: list[Any] = getattr(refusal(part, error, error.message), list_of(self.api_key))
+        return refusals
 
-    def partly(self, field: str, told: list[Any]) -> Answer:
-        """Handle what remains in ``field``, if anything, and add ``told`` to the response."""
-        if not told:
+    def partly(self, field: str, refusals: list[Any]) -> Answer:
+        """Handle what remains in ``field``, if anything, and add ``refusals`` to the response."""
+        if not refusals:
             return self.go_on()
         if not getattr(self.message, field):
             answer = RESPONSES[self.api_key]()
-            setattr(answer, list_of(self.api_key), told)
+            setattr(answer, list_of(self.api_key), refusals)
             return answer
 
         def add(answer: Any) -> Message:
-            setattr(answer, list_of(self.api_key), [*getattr(answer, list_of(self.api_key)), *told])
+            setattr(
+                answer, list_of(self.api_key), [*getattr(answer, list_of(self.api_key)), *refusals]
+            )
             return answer  # type: ignore[no-any-return]
 
         return after(self.go_on(), add)
@@ -167,7 +169,7 @@ class AuthorizedRequest:
         alternatives.
         """
         needs = NEEDS[self.api_key]
-        assert not isinstance(needs, Nothing)
+        assert not isinstance(needs, NoRightNeeded)
         for need, alternative in zip(needs, [*needs[1:], None], strict=True):
             if need.when == ALTERNATIVELY:
                 continue
@@ -222,6 +224,6 @@ def list_of(api_key: ApiKey) -> str:
 @cache
 def _is_declared(api_key: ApiKey, operation: int, resource: int) -> bool:
     needs = NEEDS[api_key]
-    return not isinstance(needs, Nothing) and any(
+    return not isinstance(needs, NoRightNeeded) and any(
         (need.operation, need.resource) == (operation, resource) for need in needs
     )

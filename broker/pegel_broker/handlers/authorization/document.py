@@ -10,7 +10,7 @@ from pegel_broker.handlers.authorization.needs import (
     NEEDS,
     NOT_OFFERED,
     Need,
-    Nothing,
+    NoRightNeeded,
 )
 
 _HEAD = """\
@@ -107,13 +107,13 @@ def document() -> str:
     rows = [
         f"| {APIS[key].name} | {'<br>'.join(map(_said, needs))} |\n"
         for key, needs in sorted(NEEDS.items())
-        if not isinstance(needs, Nothing)
+        if not isinstance(needs, NoRightNeeded)
     ]
     free = [APIS[key].name for key, needs in sorted(NEEDS.items()) if needs == NOT_OFFERED]
     first = [
         APIS[key].name
         for key, needs in sorted(NEEDS.items())
-        if isinstance(needs, Nothing) and needs != NOT_OFFERED
+        if isinstance(needs, NoRightNeeded) and needs != NOT_OFFERED
     ]
     return (
         f"{_HEAD}{''.join(rows)}\n{', '.join(first)} require neither rights nor authentication. "

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from pegel_broker.handlers.authorization.authorized_request import AuthorizedRequest
-from pegel_broker.handlers.authorization.needs import NEEDS, Nothing
+from pegel_broker.handlers.authorization.needs import NEEDS, NoRightNeeded
 from pegel_broker.handlers.authorization.special import SPECIAL
 from pegel_broker.handlers.context import Answer, Handler, Request
 from pegel_broker.security.authorizer import BrokerAuthorizer
@@ -14,7 +14,7 @@ def answer(authorizer: BrokerAuthorizer, handler: Handler, request: Request) -> 
     if request.principal in authorizer.super_users:
         return handler(request)
     api_key = request.message.api_key
-    if isinstance(NEEDS[api_key], Nothing):
+    if isinstance(NEEDS[api_key], NoRightNeeded):
         return handler(request)
     asking = AuthorizedRequest(authorizer, request, handler)
     special = SPECIAL.get(api_key)

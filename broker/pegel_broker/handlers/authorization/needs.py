@@ -30,15 +30,15 @@ class Need(NamedTuple):
     when: str = ""
 
 
-class Nothing(NamedTuple):
+class NoRightNeeded(NamedTuple):
     """An API that requires no authorization."""
 
     why: str
 
 
-_LOGIN = Nothing("used before authentication")
+_LOGIN = NoRightNeeded("used before authentication")
 # Everybody is told so.
-NOT_OFFERED = Nothing("not supported: always refused")
+NOT_OFFERED = NoRightNeeded("not supported: always refused")
 
 
 def _cluster(operation: Operation) -> tuple[Need, ...]:
@@ -51,7 +51,7 @@ ALTERNATIVELY = "alternatively"
 _IN_ANSWER = "to see it in the response"
 _OPERATIONS = "to see the authorized operations"
 
-NEEDS: Mapping[ApiKey, tuple[Need, ...] | Nothing] = {
+NEEDS: Mapping[ApiKey, tuple[Need, ...] | NoRightNeeded] = {
     _A.PRODUCE: (
         Need(_R.TRANSACTIONAL_ID, _O.WRITE, "transactional_id", "in a transaction"),
         Need(_R.TOPIC, _O.WRITE, "topic_data"),

@@ -40,7 +40,7 @@ def metadata(asking: AuthorizedRequest) -> Answer:
     """Omit topics that the client may not describe; requesting one reveals nothing about it."""
     message = asking.message
     wants_all = message.topics is None or (asking.version == 0 and not message.topics)
-    told: list[Any] = []
+    refusals: list[Any] = []
     if not wants_all:
         refused = {id(t): t for t in message.topics if not _may_describe(asking, t)}
         missing = [
@@ -50,8 +50,8 @@ def metadata(asking: AuthorizedRequest) -> Answer:
         ]
         if missing and _creates_topics(asking):
             refused |= {id(t): t for t in missing if not asking.may(_O.CREATE, _R.TOPIC, t.name)}
-        told = asking.without("topics", refused.values(), _TOPIC_REFUSED)
-        for topic in told:
+        refusals = asking.without("topics", refused.values(), _TOPIC_REFUSED)
+        for topic in refusals:
             topic.name = topic.name or None  # a client that used the id does not learn the name
         if asking.version == 0 and not asking.message.topics:
             # In this version, an empty list would request all topics.
@@ -66,7 +66,7 @@ def metadata(asking: AuthorizedRequest) -> Answer:
         _limit_operations(asking, answer.topics)
         if with_cluster:
             answer.cluster_authorized_operations = _of_cluster(asking)
-        answer.topics = [*answer.topics, *told]
+        answer.topics = [*answer.topics, *refusals]
         return answer  # type: ignore[no-any-return]
 
     return after(asking.go_on(), finish)
@@ -104,10 +104,10 @@ def describe_cluster(asking: AuthorizedRequest) -> Answer:
 
 
 def describe_topic_partitions(asking: AuthorizedRequest) -> Answer:
-    message, told = asking.message, []
+    message, refusals = asking.message, []
     if message.topics:
         refused = [t for t in message.topics if not _may_describe(asking, t)]
-        told = asking.without("topics", refused, _TOPIC_REFUSED)
+        refusals = asking.without("topics", refused, _TOPIC_REFUSED)
     else:
         first = "" if message.cursor is None else message.cursor.topic_name
         seen = [
@@ -119,11 +119,11 @@ def describe_topic_partitions(asking: AuthorizedRequest) -> Answer:
         if first not in seen:
             message.cursor = None  # that topic does not exist any more: continue with the next one
     if not asking.message.topics:
-        return DescribeTopicPartitionsResponse(topics=told)
+        return DescribeTopicPartitionsResponse(topics=refusals)
 
     def finish(answer: Any) -> Message:
         _limit_operations(asking, answer.topics)
-        answer.topics = [*answer.topics, *told]
+        answer.topics = [*answer.topics, *refusals]
         return answer  # type: ignore[no-any-return]
 
     return after(asking.go_on(), finish)
@@ -179,7 +179,7 @@ def describe_transactions(asking: AuthorizedRequest) -> Answer:
 
 def create_topics(asking: AuthorizedRequest) -> Answer:
     refused = [t for t in asking.message.topics if not asking.may(_O.CREATE, _R.TOPIC, t.name)]
-    told = asking.without("topics", refused, _TOPIC_REFUSED)
+    refusals = asking.without("topics", refused, _TOPIC_REFUSED)
 
     def finish(answer: Any) -> Message:
         for topic in answer.topics:
@@ -190,7 +190,7 @@ def create_topics(asking: AuthorizedRequest) -> Answer:
                 topic.configs, topic.num_partitions, topic.replication_factor = [], -1, -1
         return answer  # type: ignore[no-any-return]
 
-    return after(asking.partly("topics", told), finish)
+    return after(asking.partly("topics", refusals), finish)
 
 
 def delete_topics(asking: AuthorizedRequest) -> Answer:
@@ -198,7 +198,7 @@ def delete_topics(asking: AuthorizedRequest) -> Answer:
     if asking.may(_O.DELETE, _R.CLUSTER, quietly=True):
         return asking.go_on()
     field = "topics" if asking.version >= 6 else "topic_names"
-    told = []
+    refusals = []
     refused: dict[ErrorCode, list[Any]] = {}
     for topic in getattr(asking.message, field):
         if error := _undeletable(asking, topic):
@@ -208,8 +208,8 @@ def delete_topics(asking: AuthorizedRequest) -> Answer:
             name = asking.name_of(topic) or ""
             if topic.topic_id.int and asking.may(_O.DESCRIBE, _R.TOPIC, name, quietly=True):
                 topic.name = name
-            told.append(topic)
-    return asking.partly(field, told)
+            refusals.append(topic)
+    return asking.partly(field, refusals)
 
 
 def _undeletable(asking: AuthorizedRequest, topic: Any) -> ErrorCode:
@@ -252,7 +252,7 @@ _KINDS = {2: _R.TOPIC, 4: _R.CLUSTER, 8: _R.CLUSTER, 16: _R.CLUSTER, 32: _R.GROU
 def configs(asking: AuthorizedRequest) -> Answer:
     reads = asking.api_key == ApiKey.DESCRIBE_CONFIGS
     operation = _O.DESCRIBE_CONFIGS if reads else _O.ALTER_CONFIGS
-    told: list[Any] = []
+    refusals: list[Any] = []
     refused: dict[Resource, list[Any]] = {}
     for item in asking.message.resources:
         kind = _KINDS.get(item.resource_type)
@@ -262,8 +262,8 @@ def configs(asking: AuthorizedRequest) -> Answer:
         if not asking.may(operation, kind, *names):
             refused.setdefault(kind, []).append(item)
     for kind, items in refused.items():
-        told += asking.without("resources", items, ERRORS[kind])
-    return asking.partly("resources", told)
+        refusals += asking.without("resources", items, ERRORS[kind])
+    return asking.partly("resources", refusals)
 
 
 # -- groups and transactions
@@ -321,11 +321,11 @@ def offset_delete(asking: AuthorizedRequest) -> Answer:
     if not asking.may(_O.DELETE, _R.GROUP, asking.message.group_id):
         return OffsetDeleteResponse(error_code=ERRORS[_R.GROUP])
     refused = [t for t in asking.message.topics if not asking.may(_O.READ, _R.TOPIC, t.name)]
-    told = asking.without("topics", refused, _TOPIC_REFUSED)
+    refusals = asking.without("topics", refused, _TOPIC_REFUSED)
 
     def finish(answer: Any) -> Message:
         if not answer.error_code:
-            answer.topics = [*answer.topics, *told]
+            answer.topics = [*answer.topics, *refusals]
         return answer  # type: ignore[no-any-return]
 
     return after(asking.go_on(), finish)
@@ -346,11 +346,11 @@ def find_coordinator(asking: AuthorizedRequest) -> Answer:
     keys = message.coordinator_keys
     refused = dict.fromkeys(key for key in keys if not asking.may(_O.DESCRIBE, kind, key))
     message.coordinator_keys = [key for key in keys if key not in refused]
-    told = [
+    refusals = [
         Coordinator(key=key, node_id=-1, port=-1, error_code=error, error_message=error.message)
         for key in refused
     ]
-    return asking.partly("coordinator_keys", told)
+    return asking.partly("coordinator_keys", refusals)
 
 
 def offset_fetch(asking: AuthorizedRequest) -> Answer:
@@ -361,8 +361,8 @@ def offset_fetch(asking: AuthorizedRequest) -> Answer:
         finish = _offsets_of(asking, message)
         return after(asking.go_on(), finish)
     refused = [g for g in message.groups if not asking.may(_O.DESCRIBE, _R.GROUP, g.group_id)]
-    told = asking.without("groups", refused, ErrorCode.GROUP_AUTHORIZATION_FAILED)
-    for group in told:
+    refusals = asking.without("groups", refused, ErrorCode.GROUP_AUTHORIZATION_FAILED)
+    for group in refusals:
         group.topics = []
     each = {g.group_id: _offsets_of(asking, g) for g in asking.message.groups}
 
@@ -372,7 +372,7 @@ def offset_fetch(asking: AuthorizedRequest) -> Answer:
                 each[group.group_id](group)
         return answer  # type: ignore[no-any-return]
 
-    return after(asking.partly("groups", told), finish_groups)
+    return after(asking.partly("groups", refusals), finish_groups)
 
 
 def _offsets_of(asking: AuthorizedRequest, group: Any) -> Callable[[Any], Any]:
@@ -431,8 +431,8 @@ def add_partitions_to_txn(asking: AuthorizedRequest) -> Answer:
     refused = {t.name for t in topics if not asking.may(_O.WRITE, _R.TOPIC, t.name)}
     if not refused:
         return asking.go_on()
-    told = why_none_joins(asking.image, topics, refused | INTERNAL_TOPICS)
-    return AddPartitionsToTxnResponse(results_by_topic_v3_and_below=told)
+    refusals = why_none_joins(asking.image, topics, refused | INTERNAL_TOPICS)
+    return AddPartitionsToTxnResponse(results_by_topic_v3_and_below=refusals)
 
 
 # -- also used by brokers
@@ -469,8 +469,8 @@ def describe_share_offsets(asking: AuthorizedRequest) -> Answer:
     refused = [
         g for g in asking.message.groups if not asking.may(_O.DESCRIBE, _R.GROUP, g.group_id)
     ]
-    told = asking.without("groups", refused, ErrorCode.GROUP_AUTHORIZATION_FAILED)
-    for group in told:
+    refusals = asking.without("groups", refused, ErrorCode.GROUP_AUTHORIZATION_FAILED)
+    for group in refusals:
         group.topics = []
     named = {g.group_id for g in asking.message.groups if g.topics is not None}
 
@@ -491,7 +491,7 @@ def describe_share_offsets(asking: AuthorizedRequest) -> Answer:
             group.topics = seen
         return answer  # type: ignore[no-any-return]
 
-    return after(asking.partly("groups", told), finish)
+    return after(asking.partly("groups", refusals), finish)
 
 
 SPECIAL: Mapping[ApiKey, Special] = {

@@ -11,7 +11,7 @@ from pegel.runtime import World
 from pegel.security.acl.rules import CLUSTER_NAME, Operation, Resource
 from pegel_broker.config.node_config import NodeConfig, NodeConfigError
 from pegel_broker.monitoring.metrics.components import NodeComponents
-from pegel_broker.network.listeners import RULES, call
+from pegel_broker.network.listeners import RULES, principal_of
 from pegel_broker.security.authorizer import new_authorizer
 from pegel_broker.security.sasl.issuer import Issuer
 from pegel_broker.security.sasl.sasl import PasswordCheck, Users
@@ -75,7 +75,7 @@ def new_authenticator(
         )
 
     def called(certificate: bytes) -> str:
-        return call(str(config.value_at_start(RULES)), certificate).removeprefix("User:")
+        return principal_of(str(config.value_at_start(RULES)), certificate).removeprefix("User:")
 
     return HttpAuthenticator(
         now,

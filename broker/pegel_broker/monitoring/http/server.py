@@ -77,7 +77,10 @@ async def last_page(process_stats: ProcessStats, clock: Clock, hurried: Callable
 
 
 class _MetricsPage:
-    """Imports its libraries on the first scrape, so that the node starts faster."""
+    """The route ``/metrics``.
+
+    Imports its libraries on the first scrape, so that the node starts faster.
+    """
 
     def __init__(
         self, components: Callable[[], NodeComponents], further: Sequence[Readings]

@@ -17,7 +17,7 @@ from pegel_broker.coordinator.group.registry import state_of, type_of
 from pegel_broker.monitoring.http.access import may_show_groups
 from pegel_broker.monitoring.metrics.components import NodeComponents
 from pegel_broker.monitoring.metrics.group_lag import GroupLag
-from pegel_broker.monitoring.metrics.partitions import Columns
+from pegel_broker.monitoring.metrics.partitions import ReplicaColumns
 from pegel_broker.replication.partition.partition import Follower, Leader
 from pegel_broker.replication.partition.replica import LocalReplica
 from pegel_controller.node.node import ControllerNode
@@ -287,7 +287,7 @@ def _entries(replica: Iterable[LocalReplica]) -> Iterator[Entry]:
 
 
 def _entry(replica: LocalReplica) -> Entry:
-    found, state = Columns(), replica.core.state
+    found, state = ReplicaColumns(), replica.core.state
     found.add([replica])
     entry: Entry = {
         "topic": replica.core.topic,

@@ -82,7 +82,7 @@ class Lag(NamedTuple):
         return max(0.0, now - self.unread_since) if self.unread_since else 0.0
 
 
-class Progress(NamedTuple):
+class OffsetProgress(NamedTuple):
     """The sum of a group's offsets in a topic, and its largest lag in one known partition."""
 
     offsets: int
@@ -117,7 +117,7 @@ class GroupLag:
         further: Sequence[GroupProgress] = (),
     ) -> None:
         self.lags: dict[Key, Lag] = {}  # replaced as a whole, so readers can keep it
-        self.progress: dict[Key, Progress] = {}  # likewise, and for the same keys
+        self.progress: dict[Key, OffsetProgress] = {}  # likewise, and for the same keys
         self.members: dict[str, int] = {}  # likewise, by group
         self.dropped = 0
         self._world = world
@@ -196,7 +196,7 @@ class GroupLag:
             if lag is not None:
                 lags[key] = lag
                 lag_max = max((one.records for one in found.values()), default=0)
-                progress[key] = Progress(sum(committed[key].values()), lag_max)
+                progress[key] = OffsetProgress(sum(committed[key].values()), lag_max)
             await self._give_way(len(found))
         self.lags, self.progress = lags, progress
         included = {group for group, _ in committed}
@@ -340,21 +340,23 @@ class GroupLag:
                 if one.records and one.written_at is None:
                     asked[key, number] = RecordAt(TopicPartition(key[1], number), one.first)
             await self._give_way(len(partitions))
-        told: dict[RecordAt, float] = {}
+        timestamps: dict[RecordAt, float] = {}
         elsewhere: dict[TopicPartition, Leader] = {}
         for record in dict.fromkeys(asked.values()):
             written_at = await self._written_at(record)
             if written_at is not None:
-                told[record] = written_at
+                timestamps[record] = written_at
             elif (leader := self._leader(record.partition)) is not None:
                 elsewhere[record.partition] = leader
         if elsewhere:
-            missing = [record for record in asked.values() if record not in told]
-            told |= await self._leaders().written_at(missing, elsewhere, at_most=MAX_TIMESTAMPS)
+            missing = [record for record in asked.values() if record not in timestamps]
+            timestamps |= await self._leaders().written_at(
+                missing, elsewhere, at_most=MAX_TIMESTAMPS
+            )
         for (key, number), record in asked.items():
-            if record in told:
-                self._clock.note_timestamp(*key, number, record.offset, told[record])
-                unread[key][number] = unread[key][number]._replace(written_at=told[record])
+            if record in timestamps:
+                self._clock.note_timestamp(*key, number, record.offset, timestamps[record])
+                unread[key][number] = unread[key][number]._replace(written_at=timestamps[record])
 
     async def _written_at(self, record: RecordAt) -> float | None:
         """In Unix time in seconds, from the local replica; None if it does not have the record."""

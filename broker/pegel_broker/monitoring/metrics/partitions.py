@@ -24,7 +24,7 @@ Labels = tuple[str, str]
 
 
 @dataclass(slots=True)
-class Columns:
+class ReplicaColumns:
     """The state of replicas as columns, each read at one moment; leaders have additional columns.
 
     ``min_isr`` is at most the number of a partition's replicas. ``oldest_open_ms``: last write of
@@ -96,7 +96,7 @@ def series_dropped(replicas: ReplicaManager) -> int:
 
 
 class PartitionReadings:
-    """Creates one page after another, on one thread at a time.
+    """Reads the metrics of replicas for one page after another, on one thread at a time.
 
     ``pause`` is called before the first replica, and after every ``SLICE`` of them.
     """
@@ -116,7 +116,7 @@ class PartitionReadings:
         shown = len(local_replicas) <= d.MAX_PARTITION_SERIES_REPLICAS
         if shown:
             local_replicas = self._in_order(local_replicas)
-        columns = Columns()
+        columns = ReplicaColumns()
         self._pause()
         for begin in range(0, len(local_replicas), SLICE):
             columns.add(local_replicas[begin : begin + SLICE])
@@ -152,7 +152,7 @@ def _topics(replicas: ReplicaManager) -> Iterator[Reading]:
     )
 
 
-def _replication(replicas: ReplicaManager, columns: Columns) -> Iterator[Reading]:
+def _replication(replicas: ReplicaManager, columns: ReplicaColumns) -> Iterator[Reading]:
     led = list(zip(columns.isr_size, columns.min_isr, columns.replicas, strict=True))
     for metric, number in (
         (d.leader_partitions, len(led)),

@@ -28,7 +28,10 @@ MAX_MISSED = round(300 / TICK)
 
 
 class ProcessStats:
-    """Sampled by one timer on the event loop, from ``start`` to ``close``."""
+    """Statistics of the event loop and the disks.
+
+    Sampled by one timer on the event loop, from ``start`` to ``close``.
+    """
 
     def __init__(self, world: World) -> None:
         self.lag = Histogram(SHORT_SECONDS)

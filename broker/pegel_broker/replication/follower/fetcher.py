@@ -38,10 +38,10 @@ from pegel_broker.replication.partition.partition import Follower
 from pegel_broker.replication.partition.pending_replicas import PendingReplicas
 from pegel_broker.replication.partition.replica import LocalReplica
 from pegel_broker.replication.partition.throttle import (
-    Clients,
-    Delays,
+    ClientActivity,
     RateLimit,
     ReassignmentPace,
+    ResponseDelays,
 )
 from pegel_broker.security.sasl.sasl import BrokerCredentials
 
@@ -96,7 +96,7 @@ class ThrottledFetchers:
     limit: RateLimit
     turn: asyncio.Lock
     pace: ReassignmentPace
-    clients: Clients
+    clients: ClientActivity
     # The sum of the log end offsets being copied, the records still to be copied, and the number of
     # brokers that are receiving replicas.
     copy_progress: Callable[[], tuple[int, int, int]]
@@ -130,8 +130,8 @@ class ReplicaFetcher:
         self._stats = stats
         self._throttled = throttled
         self._has_room = has_room
-        self._has_told_no_room = False  # with the last request
-        self._delays = Delays()
+        self._reported_no_room = False  # with the last request
+        self._delays = ResponseDelays()
         self._answer_timeout = AnswerTimeout(ANSWER_TIMEOUT_MIN, ANSWER_TIMEOUT_MAX)
         self._loop = asyncio.get_running_loop()
         self._followed = FetcherSession(options.fetch_max_bytes)
@@ -217,7 +217,7 @@ class ReplicaFetcher:
 
     def on_no_room(self) -> None:
         """Tell the leader now: there is no regular fetch while all partitions wait for room."""
-        if not self._has_told_no_room:
+        if not self._reported_no_room:
             self._keep_alive()
 
     async def close(self) -> None:
@@ -405,7 +405,7 @@ class ReplicaFetcher:
             return
         self._followed.on_answered(response.session_id)
         if self._throttled is not None:
-            self._throttled.clients.on_told(response.throttle_time_ms / 1000)
+            self._throttled.clients.on_leader_has_clients(response.throttle_time_ms / 1000)
         taken = 0
         for topic in response.responses:
             for data in topic.partitions:
@@ -477,8 +477,8 @@ class ReplicaFetcher:
         return request
 
     def _request(self, session_epoch: int, max_wait_ms: int) -> FetchRequest:
-        self._has_told_no_room = not self._has_room()
-        if self._has_told_no_room:
+        self._reported_no_room = not self._has_room()
+        if self._reported_no_room:
             max_bytes = NO_ROOM_BYTES
         elif self._throttled is not None:
             max_bytes = self._throttled.pace.slice_bytes

@@ -18,7 +18,7 @@ from pegel_broker.replication.partition.metadata_cache import MetadataCache
 from pegel_broker.replication.partition.partition import Follower
 from pegel_broker.replication.partition.pending_replicas import PendingReplicas
 from pegel_broker.replication.partition.replica import LocalReplica
-from pegel_broker.replication.partition.throttle import Clients, RateLimit, ReassignmentPace
+from pegel_broker.replication.partition.throttle import ClientActivity, RateLimit, ReassignmentPace
 
 # Leader id, and whether the fetcher is throttled.
 _Key = tuple[int, bool]
@@ -36,7 +36,7 @@ class ReplicaFetchers:
         metadata: MetadataCache,
         pending_replicas: PendingReplicas,
         stats: ReplicationStats,
-        clients: Clients,
+        clients: ClientActivity,
         has_room: Callable[[], bool],
     ) -> None:
         self.limit = RateLimit()  # follower.replication.throttled.rate

@@ -40,6 +40,8 @@ _NOT_APPENDED = 2**63 - 1
 
 
 class _Waiting(NamedTuple):
+    """A batch in the queue."""
+
     records: memoryview
     acks: int
     costly: bool

@@ -5,12 +5,12 @@ from __future__ import annotations
 import asyncio
 
 from pegel_broker.replication.leader.reading import (
+    FetchReader,
     Pending,
-    Reader,
-    Source,
+    ReadContext,
     collect,
 )
-from pegel_broker.replication.partition.delayed_operations import FetchWaiter, Wake
+from pegel_broker.replication.partition.delayed_operations import FetchWaiter, WakeUrgency
 from pegel_broker.replication.partition.replica import (
     COUNTED_WITHIN,
     LocalReplica,
@@ -23,14 +23,14 @@ Results = list[PartitionFetchResult]
 
 
 def fetch(
-    source: Source, purgatory: Purgatory, plan: FetchPlan, *, is_first: bool = True
+    source: ReadContext, purgatory: Purgatory, plan: FetchPlan, *, is_first: bool = True
 ) -> Results | asyncio.Future[Results]:
     """Read every item. If there is too little data and no error, wait in the purgatory.
 
     ``is_first``: a consumer's first fetch also finds records that were acknowledged but not yet
     sent to followers.
     """
-    reader = Reader(source, plan)
+    reader = FetchReader(source, plan)
     results: Results = []
     for number, item in enumerate(plan.items):
         results.append(reader.read(number, item))
@@ -46,7 +46,7 @@ def fetch(
 
 
 async def _fetch_counted(
-    source: Source, purgatory: Purgatory, plan: FetchPlan, held: list[LocalReplica]
+    source: ReadContext, purgatory: Purgatory, plan: FetchPlan, held: list[LocalReplica]
 ) -> Results:
     """Wait briefly until followers have the records that were held back, then fetch."""
     deadline = source.clock.monotonic() + COUNTED_WITHIN
@@ -80,7 +80,7 @@ class DelayedFetch(FetchWaiter):
     )  # fmt: skip
 
     def __init__(
-        self, source: Source, purgatory: Purgatory, plan: FetchPlan, results: Results
+        self, source: ReadContext, purgatory: Purgatory, plan: FetchPlan, results: Results
     ) -> None:
         super().__init__(source.clock.monotonic() + plan.max_wait_ms / 1000, plan.replica_id)
         self._source = source
@@ -104,14 +104,14 @@ class DelayedFetch(FetchWaiter):
                 if self.waits_for_appends and replica.log.log_end_offset > item.fetch_offset:
                     # Appended during the read. The fetch itself can cause this, by acknowledging
                     # earlier records.
-                    self.signal(number, Wake.NOW)
+                    self.signal(number, WakeUrgency.NOW)
         purgatory.add(self)
 
-    def signal(self, item: int, wake: Wake) -> None:
+    def signal(self, item: int, wake: WakeUrgency) -> None:
         if item not in self._changed:
             self._changed.add(item)
             self._kept_bytes -= self._results[item].size
-        self._at_once |= wake is Wake.ANYWAY
+        self._at_once |= wake is WakeUrgency.ANYWAY
         if wake and not self._scheduled and not self.done:
             # Respond after this turn of the event loop, so that one response covers all of its
             # changes.
@@ -130,7 +130,7 @@ class DelayedFetch(FetchWaiter):
         """Read the changed items. Respond if there is enough data or the time is up."""
         if self.future.done():
             return
-        reader = Reader(self._source, self._plan, self._kept_bytes)
+        reader = FetchReader(self._source, self._plan, self._kept_bytes)
         fresh = {
             number: reader.read(number, self._plan.items[number])
             for number in sorted(self._changed)

@@ -70,7 +70,10 @@ class SessionPartition:
 
 @dataclass(slots=True)
 class FetchSession:
-    """``epoch`` is the one expected in the next request."""
+    """The partitions that one client or follower fetches.
+
+    ``epoch`` is the one expected in the next request.
+    """
 
     session_id: int
     epoch: int
@@ -152,7 +155,7 @@ class SessionRequest(NamedTuple):
 
 
 class FetchSessionCache:
-    """At most ``max_sessions``.
+    """The fetch sessions of a broker, at most ``max_sessions``.
 
     A new session evicts one that was unused for ``STALE_AFTER`` seconds.
 

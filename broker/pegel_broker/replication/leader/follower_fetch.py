@@ -29,11 +29,11 @@ from pegel.runtime.log_events import Event
 from pegel.runtime.ticks import last_tick
 from pegel_broker.log.stats import ReplicationStats
 from pegel_broker.replication.leader.fetch_session import FetchSession, SessionRequest
-from pegel_broker.replication.leader.reading import Reader, Source, collect
-from pegel_broker.replication.partition.delayed_operations import FetchWaiter, Wake
+from pegel_broker.replication.leader.reading import FetchReader, ReadContext, collect
+from pegel_broker.replication.partition.delayed_operations import FetchWaiter, WakeUrgency
 from pegel_broker.replication.partition.fetch_batching import ENOUGH_BYTES, FetchBatching
 from pegel_broker.replication.partition.replica import LocalReplica
-from pegel_broker.replication.purgatory import Delayed, PromptFuture, Purgatory
+from pegel_broker.replication.purgatory import DelayedOperation, PromptFuture, Purgatory
 from pegel_broker.replication.results import FetchItem, FetchPlan, PartitionFetchResult
 
 _log = logging.getLogger("pegel.broker")
@@ -57,7 +57,7 @@ class FollowerFetches:
     without one, so a client cannot use up memory by inventing replica ids.
     """
 
-    def __init__(self, source: Source, purgatory: Purgatory, stats: ReplicationStats) -> None:
+    def __init__(self, source: ReadContext, purgatory: Purgatory, stats: ReplicationStats) -> None:
         self._source = source
         self._purgatory = purgatory
         self._stats = stats
@@ -129,7 +129,7 @@ class FollowerFetches:
         self._by_follower.clear()
 
 
-class _Wait(Delayed, Generic[T]):
+class _Wait(DelayedOperation, Generic[T]):
     """A waiting request; ``future`` is its response.
 
     The future is dropped once it is complete: the purgatory keeps this object until the deadline,
@@ -205,7 +205,7 @@ class FollowerFetch(FetchWaiter):
 
     def __init__(
         self,
-        source: Source,
+        source: ReadContext,
         purgatory: Purgatory,
         session: FetchSession,
         follower: int,
@@ -313,12 +313,12 @@ class FollowerFetch(FetchWaiter):
     def on_answered(self) -> None:
         self.heard_at = self._source.clock.monotonic()
 
-    def signal(self, item: int, wake: Wake) -> None:
+    def signal(self, item: int, wake: WakeUrgency) -> None:
         self._changed[item] = None
         if self._unmarked:
             self._unmarked.discard(item)
-        self._at_once |= wake is Wake.ANYWAY
-        if wake is Wake.SOON and self._may_wait(item) and self._batching.hold(self._try):
+        self._at_once |= wake is WakeUrgency.ANYWAY
+        if wake is WakeUrgency.SOON and self._may_wait(item) and self._batching.hold(self._try):
             return
         if wake:
             self._woken = True
@@ -354,7 +354,7 @@ class FollowerFetch(FetchWaiter):
         self, plan: FetchPlan, *, at_once: bool
     ) -> Answered | asyncio.Future[Answered] | None:
         """The response, if there is enough data or the time is up."""
-        reader = Reader(self._source, plan)
+        reader = FetchReader(self._source, plan)
         fresh: dict[int, PartitionFetchResult] = {}
         # Keep the marks that are set from now on. Reading can cause some: a fetch that acknowledges
         # records may make a coordinator append the next one.
@@ -438,7 +438,7 @@ class FollowerFetch(FetchWaiter):
         return not (replica.is_awaited or replica.core.is_outside(self.follower))
 
     async def _read_devices(
-        self, results: dict[int, PartitionFetchResult], reader: Reader
+        self, results: dict[int, PartitionFetchResult], reader: FetchReader
     ) -> Answered:
         await collect(results, reader.pending)
         return self._answer(results)

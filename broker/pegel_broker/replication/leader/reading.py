@@ -29,8 +29,8 @@ Numbered = TypeVar("Numbered", list[PartitionFetchResult], dict[int, PartitionFe
 
 
 @dataclass(frozen=True, slots=True)
-class Source:
-    """What every ``Reader`` on this broker needs.
+class ReadContext:
+    """What every ``FetchReader`` on this broker needs.
 
     ``limit`` is leader.replication.throttled.rate (KIP-73).
     """
@@ -43,10 +43,10 @@ class Source:
     sending: SendMemory
 
 
-class Reader:
+class FetchReader:
     """Reads the items of one plan in order, within its ``max_bytes``."""
 
-    def __init__(self, source: Source, plan: FetchPlan, size: int = 0) -> None:
+    def __init__(self, source: ReadContext, plan: FetchPlan, size: int = 0) -> None:
         """``size``: bytes that the response already has."""
         self._source = source
         self.plan = plan

@@ -41,7 +41,7 @@ ELSEWHERE = PartitionProduceResult(
 
 
 @dataclass(slots=True)
-class _First:
+class _RejectedBatch:
     """The first rejected batch of a producer.
 
     ``left`` later batches may still be rejected because of it.
@@ -54,12 +54,12 @@ class _First:
 
 
 class RetriedBatches:
-    """By partition and producer id. Usually empty, and then false."""
+    """Rejected batches by partition and producer id. Usually empty, and then false."""
 
     __slots__ = ("_first",)
 
     def __init__(self) -> None:
-        self._first: dict[tuple[Place, int], _First] = {}
+        self._first: dict[tuple[Place, int], _RejectedBatch] = {}
 
     def __len__(self) -> int:
         return len(self._first)
@@ -77,7 +77,9 @@ class RetriedBatches:
             self._first.pop(key, None)
             if len(self._first) >= REMEMBERED_MAX:
                 del self._first[next(iter(self._first))]
-            self._first[key] = _First(header.producer_epoch, header.base_sequence, result.error)
+            self._first[key] = _RejectedBatch(
+                header.producer_epoch, header.base_sequence, result.error
+            )
         return result
 
     def refusal(self, place: Place, header: BatchHeader) -> PartitionProduceResult | None:
@@ -110,7 +112,7 @@ def idempotent_header(records: memoryview | CheckedBatch) -> BatchHeader | None:
     return header if header.has_producer_id and header.base_sequence >= 0 else None
 
 
-def _is_behind(header: BatchHeader, first: _First) -> bool:
+def _is_behind(header: BatchHeader, first: _RejectedBatch) -> bool:
     """Sequence numbers wrap around: a distance of more than half their range means earlier."""
     distance = (header.base_sequence - first.sequence) & MAX_SEQUENCE
     return header.producer_epoch == first.epoch and 0 < distance <= MAX_SEQUENCE // 2

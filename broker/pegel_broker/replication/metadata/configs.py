@@ -12,7 +12,10 @@ from pegel_controller.metadata.image import RESOURCE_BROKER, RESOURCE_TOPIC
 
 
 class TopicConfigs:
-    """``leader_limit`` throttles what this broker sends to followers (KIP-73)."""
+    """Passes configs on to logs and fetchers.
+
+    ``leader_limit`` throttles what this broker sends to followers (KIP-73).
+    """
 
     def __init__(
         self,

@@ -7,11 +7,11 @@ from collections.abc import Callable
 from enum import IntEnum
 
 from pegel.protocol.errors import ErrorCode
-from pegel_broker.replication.purgatory import Delayed
+from pegel_broker.replication.purgatory import DelayedOperation
 from pegel_broker.replication.results import DeleteRecordsResult, PartitionProduceResult
 
 
-class Wake(IntEnum):
+class WakeUrgency(IntEnum):
     """How urgently a waiting fetch should respond to a change in one of its partitions."""
 
     NO = 0  # the next response includes it
@@ -20,7 +20,7 @@ class Wake(IntEnum):
     ANYWAY = 3  # respond even without records
 
 
-class DelayedProduce(Delayed):
+class DelayedProduce(DelayedOperation):
     """An appended batch that is acknowledged when ``required_offset`` is reached.
 
     ``on_done`` is called once with ``result``, in the same turn of the event loop that completes
@@ -52,7 +52,7 @@ class DelayedProduce(Delayed):
         self.complete(ErrorCode.REQUEST_TIMED_OUT)
 
 
-class DelayedListOffsets(Delayed):
+class DelayedListOffsets(DelayedOperation):
     """A request for the log end that waits until followers have everything below ``end``.
 
     ``future`` completes then or at the deadline. Until then the operation is in the list
@@ -77,7 +77,7 @@ class DelayedListOffsets(Delayed):
         self.finish()
 
 
-class DelayedDeleteRecords(Delayed):
+class DelayedDeleteRecords(DelayedOperation):
     """Waits until no live replica has any records below ``offset``."""
 
     __slots__ = ("future", "low_watermark", "offset")
@@ -100,7 +100,7 @@ class DelayedDeleteRecords(Delayed):
         self.complete(ErrorCode.REQUEST_TIMED_OUT)
 
 
-class FetchWaiter(Delayed):
+class FetchWaiter(DelayedOperation):
     """A fetch that waits for data. ``signal`` tells it which of its items has changed.
 
     ``follower`` is the id of the fetching replica, or -1 for a consumer.
@@ -113,7 +113,7 @@ class FetchWaiter(Delayed):
         super().__init__(deadline)
         self.follower = follower
 
-    def signal(self, item: int, wake: Wake) -> None:
+    def signal(self, item: int, wake: WakeUrgency) -> None:
         raise NotImplementedError
 
     @property

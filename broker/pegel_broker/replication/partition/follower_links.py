@@ -26,6 +26,8 @@ NO_ROOM_BYTES = 0
 
 @dataclass(slots=True)
 class _Link:
+    """What the leader knows about its link to one follower."""
+
     silent: bool = False
     given_up: bool = False  # a partition has removed it from the ISR since it fell silent
     failures: int = 0

@@ -9,7 +9,9 @@ from pegel_broker.replication.partition.partition import Leader, Partition, Stat
 
 
 class Lease:
-    """Times are monotonic, in seconds.
+    """This broker's permission to accept writes.
+
+    Times are monotonic, in seconds.
 
     Invariant: while ``may_write`` returns True, no other broker has been elected leader of the
     partition. The controller elects another one only after the lease has expired, or once this

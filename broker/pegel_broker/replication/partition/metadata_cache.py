@@ -15,7 +15,9 @@ from pegel_controller.metadata.image import RESOURCE_TOPIC
 
 
 class MetadataCache:
-    """``image`` is immutable. Only ``ReplicaManager`` replaces it.
+    """The metadata as the replicas see it.
+
+    ``image`` is immutable. Only ``ReplicaManager`` replaces it.
 
     ``broker_epoch`` returns the epoch of the current registration. ``static_configs`` come from the
     node's own configuration.

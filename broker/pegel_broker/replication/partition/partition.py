@@ -24,7 +24,10 @@ NEW_SECONDS = 30.0
 
 @dataclass(slots=True)
 class Leader:
-    """Invariant: ``isr`` is the latest committed ISR; ``proposed`` is in flight."""
+    """The state of a replica that leads.
+
+    Invariant: ``isr`` is the latest committed ISR; ``proposed`` is in flight.
+    """
 
     epoch: int
     partition_epoch: int
@@ -39,7 +42,7 @@ class Leader:
     # The partition epoch in the latest metadata. An AlterPartition response may be ahead of it.
     # Until the metadata catches up, this leader may not know about earlier changes, such as another
     # min.insync.replicas or replication factor.
-    told_partition_epoch: int = -1
+    reported_partition_epoch: int = -1
     # Another replica is to lead: accept no more writes in this epoch, whatever the lease says.
     resigned: bool = False
     # When each replica last left the ISR: a request that waited at that time had been waiting for
@@ -58,6 +61,8 @@ class Leader:
 
 @dataclass(slots=True)
 class Follower:
+    """The state of a replica that follows ``leader_id``."""
+
     leader_id: int
     epoch: int
 
@@ -112,10 +117,10 @@ class Partition:
             return False  # older than a response from the controller that was already applied
         if metadata.leader == self.node_id:
             if isinstance(state, Leader) and state.epoch == epoch:
-                told = metadata.partition_epoch
-                state.told_partition_epoch = max(state.told_partition_epoch, told)
-                if told > state.partition_epoch:
-                    self._commit_isr(now, state, metadata.isr, told)
+                reported = metadata.partition_epoch
+                state.reported_partition_epoch = max(state.reported_partition_epoch, reported)
+                if reported > state.partition_epoch:
+                    self._commit_isr(now, state, metadata.isr, reported)
                 state.replicas = metadata.replicas
                 state.replication_factor = metadata.replication_factor
                 self._track_followers(now, state)
@@ -128,7 +133,7 @@ class Partition:
                 metadata.replicas,
                 metadata.isr,
                 replication_factor=metadata.replication_factor,
-                told_partition_epoch=metadata.partition_epoch,
+                reported_partition_epoch=metadata.partition_epoch,
             )
             if isinstance(state, Leader):  # requests that waited in the old epoch keep waiting
                 leader.left_isr_at = state.left_isr_at
@@ -333,7 +338,7 @@ class Partition:
         state = self.state
         if not isinstance(state, Leader) or state.proposed is not None:
             return None
-        if state.told_partition_epoch < state.partition_epoch:
+        if state.reported_partition_epoch < state.partition_epoch:
             return None
         wanted, gone = {self.node_id}, set()
         for replica, progress in state.followers.items():
@@ -375,17 +380,17 @@ class Partition:
         """For the log: how far behind the replicas are that ``isr`` removes."""
         state = self.state
         assert isinstance(state, Leader)
-        told = []
+        reported = []
         for replica in state.isr:
             progress = state.followers.get(replica)
             if replica not in isr and progress is not None:
                 records = leader_end - max(progress.log_end_offset, 0)
                 seconds = now - progress.caught_up_at
-                told.append(
+                reported.append(
                     f"{replica} was {counted(records, 'record')} and {seconds:.1f} s behind"
                     + (" with a full disk" if replica in full else "")
                 )
-        return ", ".join(told)
+        return ", ".join(reported)
 
     def _may_join(self, state: Leader, replica: int, progress: ReplicaProgress) -> bool:
         return progress.may_join(

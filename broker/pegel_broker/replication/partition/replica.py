@@ -18,7 +18,7 @@ from pegel_broker.replication.partition.delayed_operations import (
     DelayedListOffsets,
     DelayedProduce,
     FetchWaiter,
-    Wake,
+    WakeUrgency,
 )
 from pegel_broker.replication.partition.fetch_batching import ENOUGH_BYTES
 from pegel_broker.replication.partition.partition import (
@@ -188,7 +188,7 @@ class LocalReplica:
         now, high_watermark = self.purgatory.loop.time(), self.core.high_watermark
         is_first = now >= self._awaited_until
         if is_first and high_watermark < self.log.state.log_end_offset:
-            self._tell_followers(Wake.NOW)  # some records may be held back
+            self._tell_followers(WakeUrgency.NOW)  # some records may be held back
         self._awaited_until = max(self._awaited_until, now + seconds + LOOKS_AGAIN_SECONDS)
         return is_first and high_watermark < self.alone_until
 
@@ -209,10 +209,10 @@ class LocalReplica:
         waiting = DelayedListOffsets(deadline, end, self.delayed_list_offsets)
         self.delayed_list_offsets.append(waiting)
         self.purgatory.add(waiting)
-        self._tell_followers(Wake.NOW)
+        self._tell_followers(WakeUrgency.NOW)
         return waiting.future
 
-    def _tell_followers(self, wake: Wake) -> None:
+    def _tell_followers(self, wake: WakeUrgency) -> None:
         for waiter, item in list(self.watchers.items()):
             if waiter.waits_for_appends:
                 waiter.signal(item, wake)
@@ -231,7 +231,9 @@ class LocalReplica:
         """
         if not awaited:
             self.alone_until = self.log.state.log_end_offset
-        self._tell_followers(Wake.NOW if awaited or size >= ENOUGH_BYTES else Wake.SOON)
+        self._tell_followers(
+            WakeUrgency.NOW if awaited or size >= ENOUGH_BYTES else WakeUrgency.SOON
+        )
 
     def on_stable(self) -> None:
         """More of the leader's log is on disk: complete acks=1, advance the high watermark."""
@@ -296,9 +298,9 @@ class LocalReplica:
             self.on_committed()
         for waiter, item in list(self.watchers.items()):
             if not waiter.waits_for_appends:
-                waiter.signal(item, Wake.NOW)
+                waiter.signal(item, WakeUrgency.NOW)
             else:
-                waiter.signal(item, Wake.ANYWAY if elsewhere else Wake.NO)
+                waiter.signal(item, WakeUrgency.ANYWAY if elsewhere else WakeUrgency.NO)
 
     def _complete_list_offsets(self, reached: float = float("inf")) -> None:
         for operation in [each for each in self.delayed_list_offsets if each.end <= reached]:
@@ -330,12 +332,12 @@ class LocalReplica:
         """
         for waiter, item in list(self.watchers.items()):
             if waiter is not but_for and waiter.follower == follower:
-                waiter.signal(item, Wake.NOW)
+                waiter.signal(item, WakeUrgency.NOW)
 
     def wake_readers(self) -> None:
         """The leader or the epoch is new: every waiting fetch has to check again."""
         for waiter, item in list(self.watchers.items()):
-            waiter.signal(item, Wake.NOW)
+            waiter.signal(item, WakeUrgency.NOW)
 
     # -- the low watermark
 
@@ -346,11 +348,11 @@ class LocalReplica:
 
     def on_log_start(self) -> None:
         """The log start offset has moved: followers learn it with the next response."""
-        self._tell_followers(Wake.NO)
+        self._tell_followers(WakeUrgency.NO)
 
     def hurry_log_start(self) -> None:
         """A client waits for followers to delete records too: tell them immediately."""
-        self._tell_followers(Wake.ANYWAY)
+        self._tell_followers(WakeUrgency.ANYWAY)
 
     def on_low_watermark(self, low_watermark: int) -> None:
         """No live replica has records below ``low_watermark``: complete the waiting requests."""

@@ -12,7 +12,9 @@ from pegel_broker.replication.results import FetchItem
 
 
 class LocalReplicas:
-    """Both indexes always have the same replicas.
+    """The replicas of this broker, in two indexes.
+
+    Both indexes always have the same replicas.
 
     Attributes:
         offline: reasons why logs failed, by topic id and partition.

@@ -76,7 +76,7 @@ class RateLimit:
         self._updated_at = now
 
 
-class Clients:
+class ClientActivity:
     """Whether clients are writing to or reading from this broker."""
 
     __slots__ = ("_clock", "_present_until")
@@ -89,7 +89,7 @@ class Clients:
         """A client has sent or is being sent records."""
         self._present_until = self._clock.monotonic() + PRESENCE_SECONDS
 
-    def on_told(self, seconds: float) -> None:
+    def on_leader_has_clients(self, seconds: float) -> None:
         """The leader being copied from has clients, who count as present for ``seconds``."""
         if seconds > 0:
             self._present_until = max(
@@ -169,7 +169,7 @@ class ReassignmentPace:
         self._reviewed, self._reviewed_at = (position, lag), now
 
 
-class Delays:
+class ResponseDelays:
     """Compares a leader's response times with its fastest recent one.
 
     Only responses of about the same size are compared. The fastest is taken from the current time

@@ -6,7 +6,7 @@ import re
 from dataclasses import dataclass, field
 
 from pegel_broker.security.sasl.sasl import AuthenticationFailedError
-from pegel_broker.security.sasl.tokens import Proven
+from pegel_broker.security.sasl.tokens import VerifiedToken
 
 OAUTHBEARER = "OAUTHBEARER"
 # Tokens of identity providers that include a list of groups have a few kilobytes.
@@ -28,7 +28,7 @@ class BearerToken:
 
 
 class BearerConversation:
-    """Ignores extensions in the message, like Apache Kafka."""
+    """The server's side of OAUTHBEARER. Ignores extensions in the message, like Apache Kafka."""
 
     def __init__(self) -> None:
         self.user: str | None = None
@@ -49,7 +49,7 @@ class BearerConversation:
         self._asked_for = asked.replace("=2C", ",").replace("=3D", "=")
         return BearerToken(bearer[1].decode("ascii"))
 
-    def on_proven(self, proven: Proven) -> bytes:
+    def on_proven(self, proven: VerifiedToken) -> bytes:
         """Raises AuthenticationFailedError."""
         if self._asked_for not in ("", proven.user):
             raise AuthenticationFailedError(

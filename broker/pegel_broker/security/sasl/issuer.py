@@ -13,9 +13,9 @@ from pegel.runtime.web import WebError
 from pegel_broker.security.sasl.tokens import (
     IssuerKey,
     KeySetError,
-    Proven,
     TokenRules,
     UnknownKeyError,
+    VerifiedToken,
     prove,
     read_key_set,
 )
@@ -29,7 +29,10 @@ UNKNOWN_KEY_INTERVAL = 10.0
 
 
 class Issuer:
-    """``load`` returns the key set as bytes; it blocks. Times in seconds."""
+    """Verifies tokens with the current keys of one issuer.
+
+    ``load`` returns the key set as bytes; it blocks. Times in seconds.
+    """
 
     def __init__(
         self,
@@ -63,7 +66,7 @@ class Issuer:
             await asyncio.sleep(pause if problem else self.refresh)
             pause = min(2 * pause, self.retry_max) if problem else self.retry
 
-    async def prove(self, token: str) -> Proven:
+    async def prove(self, token: str) -> VerifiedToken:
         """Verify a token.
 
         Raises:
@@ -81,7 +84,7 @@ class Issuer:
                 await self._renewed()
         return self._proven(token)
 
-    def _proven(self, token: str) -> Proven:
+    def _proven(self, token: str) -> VerifiedToken:
         return prove(token, self._keys, self.rules, self._clock.wall_ms() / 1000)
 
     async def _renewed(self) -> str:

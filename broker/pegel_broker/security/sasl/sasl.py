@@ -35,7 +35,10 @@ MAX_TOKEN_BYTES = 4096
 
 
 class AuthenticationFailedError(Exception):
-    """The text is for the client; ``user`` and ``reason`` are for the log."""
+    """A client is not who it claims to be.
+
+    The text is for the client; ``user`` and ``reason`` are for the log.
+    """
 
     def __init__(self, message: str, user: str, reason: str) -> None:
         super().__init__(message)
@@ -44,7 +47,7 @@ class AuthenticationFailedError(Exception):
 
 
 class BrokerCredentials(PasswordCredentials):
-    """With which a broker authenticates to another one, if that requires it."""
+    """The credentials with which a broker authenticates to others that require it."""
 
     __slots__ = ()
     mechanism = BROKER_MECHANISM
@@ -58,11 +61,11 @@ class BrokerCredentials(PasswordCredentials):
         if not secret:
             return None
         # While there are two secrets, the user name says which one is used.
-        user = name_by(secret) if image.secret_renewal.other else BROKER_USER
+        user = user_for_secret(secret) if image.secret_renewal.other else BROKER_USER
         return cls(user, secret.hex())
 
 
-def name_by(secret: bytes) -> str:
+def user_for_secret(secret: bytes) -> str:
     """The user name for one of several secrets."""
     return f"{BROKER_USER}-{sha256(b'name' + secret).hexdigest()[:16]}"
 
@@ -96,7 +99,7 @@ class Users:
     def broker(self, name: str = BROKER_USER) -> ScramCredential | None:
         """The credential of another broker with this user name; None if there is no such secret."""
         for secret in self._secrets():
-            if name in (BROKER_USER, name_by(secret)):
+            if name in (BROKER_USER, user_for_secret(secret)):
                 return self._of_broker(secret)
         return None
 
@@ -263,5 +266,5 @@ class ScramConversation:
 Conversation = PlainConversation | ScramConversation
 
 
-def converse(users: Users, mechanism: str) -> Conversation:
+def new_conversation(users: Users, mechanism: str) -> Conversation:
     return PlainConversation(users) if mechanism == PLAIN else ScramConversation(users, mechanism)

@@ -22,7 +22,7 @@ from pegel.protocol.messages.sasl_handshake import SaslHandshakeResponse
 from pegel.runtime.log_events import Event, LogLimit
 from pegel.security.password_hashing import HashingLimiter
 from pegel.security.scram import Mechanism
-from pegel_broker.config.principal import ANONYMOUS, BROKER, named
+from pegel_broker.config.principal import ANONYMOUS, BROKER, principal_of_user
 from pegel_broker.security.errors import CloseConnectionError
 from pegel_broker.security.sasl.bearer import (
     MAX_MESSAGE_BYTES,
@@ -39,9 +39,9 @@ from pegel_broker.security.sasl.sasl import (
     Conversation,
     PasswordCheck,
     Users,
-    converse,
+    new_conversation,
 )
-from pegel_broker.security.sasl.tokens import Proven, TokenRefusedError
+from pegel_broker.security.sasl.tokens import TokenRefusedError, VerifiedToken
 
 _log = logging.getLogger("pegel.broker")
 
@@ -93,7 +93,7 @@ class SaslServer:
     async def fits(self, check: PasswordCheck) -> bool:
         return await self._hashing.run(check.run)
 
-    async def prove(self, token: BearerToken) -> Proven:
+    async def prove(self, token: BearerToken) -> VerifiedToken:
         """Raises AuthenticationFailedError."""
         assert self._issuer is not None  # otherwise this mechanism would not be available
         try:
@@ -165,7 +165,7 @@ class SaslSession:
         self._conversation = (
             BearerConversation()
             if mechanism == OAUTHBEARER
-            else converse(sasl_server.users, mechanism)
+            else new_conversation(sasl_server.users, mechanism)
         )
         self.raw = version == 0
         return SaslHandshakeResponse(mechanisms=list(sasl_server.mechanisms))
@@ -233,7 +233,9 @@ class SaslSession:
                 "Cannot change principals during re-authentication", user, "another user"
             )
         try:
-            self.principal = BROKER if self._mechanism == BROKER_MECHANISM else named(user)
+            self.principal = (
+                BROKER if self._mechanism == BROKER_MECHANISM else principal_of_user(user)
+            )
         except ValueError as error:
             raise AuthenticationFailedError(
                 str(error), user, "a name reserved for brokers"

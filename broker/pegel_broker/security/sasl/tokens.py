@@ -14,7 +14,7 @@ from dataclasses import dataclass
 from types import ModuleType
 from typing import Any, NamedTuple
 
-from pegel_broker.config.principal import named
+from pegel_broker.config.principal import principal_of_user
 
 MAX_KEYS = 100
 # What Java's ``String.trim`` removes at both ends.
@@ -36,7 +36,7 @@ class KeySetError(ValueError):
 
 
 class TokenRefusedError(Exception):
-    """The text gives the reason, and nothing from the token."""
+    """A token is not accepted. The text gives the reason, and nothing from the token."""
 
 
 class UnknownKeyError(TokenRefusedError):
@@ -45,7 +45,10 @@ class UnknownKeyError(TokenRefusedError):
 
 @dataclass(frozen=True, slots=True)
 class TokenRules:
-    """``clock_skew``: seconds allowed between the issuer's clock and this one."""
+    """The claims that a token must have.
+
+    ``clock_skew``: seconds allowed between the issuer's clock and this one.
+    """
 
     audiences: tuple[str, ...] = ()
     issuer: str = ""
@@ -54,15 +57,15 @@ class TokenRules:
     clock_skew: float = 30.0
 
 
-class Proven(NamedTuple):
-    """``lifetime``: seconds until the token is no longer accepted."""
+class VerifiedToken(NamedTuple):
+    """The user of a valid token. ``lifetime``: seconds until the token is no longer accepted."""
 
     user: str
     lifetime: float
 
 
 class IssuerKey(NamedTuple):
-    """``key`` in the library's own form."""
+    """One public key of an issuer; ``key`` is in the form that the library uses."""
 
     key_id: str | None
     key: Any
@@ -91,8 +94,8 @@ def read_key_set(data: bytes) -> tuple[IssuerKey, ...]:
     for entry in entries[:MAX_KEYS]:
         curve = "" if entry.get("kty") == "RSA" else str(entry.get("crv", ""))
         allowed = _ALGORITHMS.get((str(entry.get("kty")), curve), ())
-        if (named := entry.get("alg")) is not None:
-            allowed = tuple(name for name in allowed if name == named)
+        if (algorithm := entry.get("alg")) is not None:
+            allowed = tuple(name for name in allowed if name == algorithm)
         if not allowed or entry.get("use", "sig") != "sig":
             continue
         try:
@@ -106,7 +109,7 @@ def read_key_set(data: bytes) -> tuple[IssuerKey, ...]:
     return tuple(found)
 
 
-def prove(token: str, keys: Sequence[IssuerKey], rules: TokenRules, now: float) -> Proven:
+def prove(token: str, keys: Sequence[IssuerKey], rules: TokenRules, now: float) -> VerifiedToken:
     """Verify a token; ``now`` in seconds since the epoch.
 
     Raises:
@@ -122,11 +125,11 @@ def prove(token: str, keys: Sequence[IssuerKey], rules: TokenRules, now: float) 
         raise TokenRefusedError("it is not signed")
     if not keys:
         raise UnknownKeyError("the keys of its issuer are not known yet")
-    named = [key for key in keys if key_id is None or key.key_id in (key_id, None)]
-    if not named:
+    candidates = [key for key in keys if key_id is None or key.key_id in (key_id, None)]
+    if not candidates:
         raise UnknownKeyError("it is signed with a key that its issuer does not list")
     claims: Mapping[str, object] | None = None
-    for key in named:
+    for key in candidates:
         if algorithm in key.algorithms:
             claims = _verified(token, key, rules)
         if claims is not None:
@@ -169,7 +172,7 @@ def _verified(token: str, key: IssuerKey, rules: TokenRules) -> Mapping[str, obj
     return claims
 
 
-def _bearer(claims: Mapping[str, object], rules: TokenRules, now: float) -> Proven:
+def _bearer(claims: Mapping[str, object], rules: TokenRules, now: float) -> VerifiedToken:
     """Interprets claims like Apache Kafka and its library, which allow a future issue time."""
     expires, issued = _time(claims, "exp"), _time(claims, "iat")
     begins = None if claims.get("nbf") is None else _time(claims, "nbf")
@@ -185,10 +188,10 @@ def _bearer(claims: Mapping[str, object], rules: TokenRules, now: float) -> Prov
     if not user:
         raise TokenRefusedError(f"its claim {rules.user_claim} contains no name")
     try:
-        named(user)
+        principal_of_user(user)
     except ValueError as error:
         raise TokenRefusedError(str(error)) from None
-    return Proven(user, expires + rules.clock_skew - now)
+    return VerifiedToken(user, expires + rules.clock_skew - now)
 
 
 def _time(claims: Mapping[str, object], name: str) -> int:

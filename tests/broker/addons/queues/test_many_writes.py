@@ -9,7 +9,7 @@ from pegel.errors import ConnectionFailedError
 from pegel.protocol.codec import decode_request, encode_request, read_request_header
 from pegel.protocol.errors import ErrorCode, ProtocolError
 from pegel.protocol.messages import write_share_group_state as w
-from pegel_broker.addons.queues.leader.partition import Changes
+from pegel_broker.addons.queues.leader.partition import StateChanges
 from pegel_broker.addons.queues.leader.persister import Persister
 from pegel_broker.addons.queues.state.records import SharePartitionKey
 from pegel_broker.addons.queues.state.runs import StateBatch
@@ -39,7 +39,7 @@ class Brokers:
 def written(partitions: int, batches: int) -> int:
     """All of these are written in one turn of the event loop. Returns the number of requests."""
     brokers = Brokers()
-    changes = Changes(0, tuple(StateBatch(n, n, 2 * (n % 2), 1) for n in range(batches)), 0)
+    changes = StateChanges(0, tuple(StateBatch(n, n, 2 * (n % 2), 1) for n in range(batches)), 0)
 
     async def main() -> None:
         persister = Persister(brokers, brokers)  # type: ignore[arg-type]

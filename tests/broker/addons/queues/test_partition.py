@@ -10,20 +10,20 @@ import pytest
 from dev.support.seeds import quick_first
 from pegel.protocol.errors import ErrorCode
 from pegel_broker.addons.queues.leader.partition import (
-    Acknowledge,
     AcknowledgeError,
     Acknowledgement,
+    AcknowledgeType,
     Acquired,
     Failures,
     ShareLimits,
     SharePartition,
 )
-from pegel_broker.addons.queues.state.runs import State, StateBatch
+from pegel_broker.addons.queues.state.runs import DeliveryState, StateBatch
 
 LIMITS = ShareLimits(max_deliveries=3, lock_seconds=10.0, max_locks=20)
 
 
-def said(first: int, last: int, *kinds: Acknowledge) -> list[Acknowledgement]:
+def said(first: int, last: int, *kinds: AcknowledgeType) -> list[Acknowledgement]:
     return [Acknowledgement(first, last, kinds)]
 
 
@@ -41,9 +41,9 @@ def test_what_takes_long_and_what_fails() -> None:
     take(partition, "a", 9, 2, now=3)
     assert partition.held() == {"a": (3, 0, 1)}
     assert partition.acquired_at == 3
-    partition.acknowledge("a", said(0, 0, Acknowledge.RENEW), 4)
+    partition.acknowledge("a", said(0, 0, AcknowledgeType.RENEW), 4)
     assert partition.held() == {"a": (3, 0, 1)}
-    partition.acknowledge("a", said(1, 1, Acknowledge.RELEASE), 5)
+    partition.acknowledge("a", said(1, 1, AcknowledgeType.RELEASE), 5)
     assert partition.most_failed() == (1, 1)
     take(partition, "b", 9, 1, now=6)
     assert partition.most_failed() == (1, 1)
@@ -54,11 +54,11 @@ def test_a_delivery_does_not_count_if_the_record_only_waited() -> None:
     partition = SharePartition(LIMITS, 0)
     take(partition, "a", 3)
     waiting = [
-        Acknowledgement(1, 1, [Acknowledge.RELEASE], is_waiting=True),
-        Acknowledgement(2, 3, [Acknowledge.RENEW], is_waiting=True),
+        Acknowledgement(1, 1, [AcknowledgeType.RELEASE], is_waiting=True),
+        Acknowledgement(2, 3, [AcknowledgeType.RENEW], is_waiting=True),
     ]
     partition.acknowledge("a", waiting, 1)
-    partition.acknowledge("a", said(3, 3, Acknowledge.RENEW), 2)  # it begins this one
+    partition.acknowledge("a", said(3, 3, AcknowledgeType.RENEW), 2)  # it begins this one
     partition.release_all("a")
     assert take(partition, "b", 3) == [(0, 0, 2), (1, 2, 1), (3, 3, 2)]
 
@@ -70,7 +70,9 @@ def test_a_record_that_no_member_begins_is_never_given_up() -> None:
         assert acquired == [(0, 0, min(life + 1, 2))]
         partition.let_wait("a", acquired, from_delivery=2)
         if life == 1:  # what the next leader would know
-            assert partition.take_changes().batches == (StateBatch(0, 0, State.AVAILABLE, 1),)
+            assert partition.take_changes().batches == (
+                StateBatch(0, 0, DeliveryState.AVAILABLE, 1),
+            )
         partition.on_time(100 * life + LIMITS.lock_seconds)
     assert partition.failures.given_up == 0
 
@@ -88,16 +90,21 @@ def test_members_get_different_records() -> None:
 def test_what_is_accepted_moves_the_start() -> None:
     partition = SharePartition(LIMITS, 0)
     take(partition, "a", 9)
-    partition.acknowledge("a", said(2, 4, Acknowledge.ACCEPT), 1.0)
+    partition.acknowledge("a", said(2, 4, AcknowledgeType.ACCEPT), 1.0)
     assert (partition.start, partition.completed) == (0, 3)
-    partition.acknowledge("a", said(0, 1, Acknowledge.ACCEPT), 1.0)
+    partition.acknowledge("a", said(0, 1, AcknowledgeType.ACCEPT), 1.0)
     assert (partition.start, partition.completed) == (5, 0)
 
 
 def test_types_may_differ_from_record_to_record() -> None:
     partition = SharePartition(LIMITS, 0)
     take(partition, "a", 3)
-    kinds = [Acknowledge.ACCEPT, Acknowledge.RELEASE, Acknowledge.REJECT, Acknowledge.RELEASE]
+    kinds = [
+        AcknowledgeType.ACCEPT,
+        AcknowledgeType.RELEASE,
+        AcknowledgeType.REJECT,
+        AcknowledgeType.RELEASE,
+    ]
     partition.acknowledge("a", said(0, 3, *kinds), 1.0)
     assert take(partition, "b", 3) == [(1, 1, 2), (3, 3, 2)]
     assert partition.start == 1
@@ -106,7 +113,7 @@ def test_types_may_differ_from_record_to_record() -> None:
 def test_a_lock_runs_out_unless_it_is_renewed() -> None:
     partition = SharePartition(LIMITS, 0)
     take(partition, "a", 1)
-    partition.acknowledge("a", said(1, 1, Acknowledge.RENEW), 5.0)
+    partition.acknowledge("a", said(1, 1, AcknowledgeType.RENEW), 5.0)
     partition.on_time(9.9)
     assert partition.next_offset() == 2
     partition.on_time(10.0)
@@ -115,7 +122,7 @@ def test_a_lock_runs_out_unless_it_is_renewed() -> None:
     assert partition.next_offset() == 1
     assert partition.failures.lock_timeouts == 2
     with pytest.raises(AcknowledgeError) as refused:
-        partition.acknowledge("a", said(0, 1, Acknowledge.ACCEPT), 16.0)
+        partition.acknowledge("a", said(0, 1, AcknowledgeType.ACCEPT), 16.0)
     assert refused.value.code is ErrorCode.INVALID_RECORD_STATE
 
 
@@ -123,7 +130,7 @@ def test_a_record_is_given_up_after_its_last_delivery() -> None:
     partition = SharePartition(LIMITS, 0)
     for attempt in (1, 2, 3):
         assert take(partition, "a", 0) == [(0, 0, attempt)]
-        partition.acknowledge("a", said(0, 0, Acknowledge.RELEASE), 0.0)
+        partition.acknowledge("a", said(0, 0, AcknowledgeType.RELEASE), 0.0)
     assert partition.next_offset() == 1
     assert (partition.start, partition.counters.exhausted) == (1, 1)
     assert partition.failures == Failures(given_up=1, last_given_up=0, redelivered=2)
@@ -148,7 +155,7 @@ def test_a_slow_job_does_not_hold_up_the_others() -> None:
     take(partition, "slow", 1_000, 1)
     for _ in range(100):
         ((first, last, _),) = take(partition, "a", 1_000, 10)
-        partition.acknowledge("a", said(first, last, Acknowledge.ACCEPT), 0.0)
+        partition.acknowledge("a", said(first, last, AcknowledgeType.ACCEPT), 0.0)
     assert (partition.start, partition.end, partition.in_flight) == (0, 1_001, 1)
 
 
@@ -157,7 +164,7 @@ def test_no_more_than_the_limit_are_in_flight() -> None:
     assert partition.acquire("a", [(0, 99)], 100, 5, 0.0, whole=True) == [(0, 19, 1)]
     assert partition.next_offset() is None
     assert take(partition, "b", 99) == []
-    partition.acknowledge("a", said(3, 3, Acknowledge.RELEASE), 0.0)
+    partition.acknowledge("a", said(3, 3, AcknowledgeType.RELEASE), 0.0)
     assert take(partition, "b", 99) == [(3, 3, 2)]
 
 
@@ -172,8 +179,8 @@ def test_offsets_without_records_are_skipped() -> None:
     partition = SharePartition(LIMITS, 0)
     assert partition.acquire("a", [(2, 3), (6, 6)], 9, 100, 0.0) == [(2, 3, 1), (6, 6, 1)]
     assert (partition.start, partition.end) == (2, 9)
-    partition.acknowledge("a", said(2, 3, Acknowledge.ACCEPT), 0.0)
-    partition.acknowledge("a", said(6, 6, Acknowledge.GAP), 0.0)
+    partition.acknowledge("a", said(2, 3, AcknowledgeType.ACCEPT), 0.0)
+    partition.acknowledge("a", said(6, 6, AcknowledgeType.GAP), 0.0)
     assert partition.start == 9
 
 
@@ -182,7 +189,7 @@ def test_deleted_records_are_complete() -> None:
     take(partition, "a", 9)
     partition.on_log_start(5)
     assert partition.start == 5
-    partition.acknowledge("a", said(0, 9, Acknowledge.ACCEPT), 0.0)
+    partition.acknowledge("a", said(0, 9, AcknowledgeType.ACCEPT), 0.0)
     assert partition.start == 10
     partition.on_log_start(50)
     assert partition.next_offset() == 50
@@ -210,7 +217,7 @@ def test_wrong_acknowledgements_change_nothing(
         partition.acknowledge("a", acknowledgements, 0.0)
     assert refused.value.code is code
     assert not partition.has_changes
-    partition.acknowledge("a", said(0, 3, Acknowledge.ACCEPT), 0.0)
+    partition.acknowledge("a", said(0, 3, AcknowledgeType.ACCEPT), 0.0)
 
 
 def test_where_a_group_begins_is_written_at_once() -> None:
@@ -221,7 +228,10 @@ def test_where_a_group_begins_is_written_at_once() -> None:
 
 
 def test_records_that_nobody_has_spoken_of_are_available_to_the_next_leader() -> None:
-    persisted = [StateBatch(5, 6, State.AVAILABLE, 2), StateBatch(9, 9, State.COMPLETE, 1)]
+    persisted = [
+        StateBatch(5, 6, DeliveryState.AVAILABLE, 2),
+        StateBatch(9, 9, DeliveryState.COMPLETE, 1),
+    ]
     partition = SharePartition(LIMITS, 3, persisted)
     assert take(partition, "a", 11) == [(3, 4, 1)]
     assert take(partition, "a", 11) == [(5, 5, 3)]
@@ -309,13 +319,13 @@ class History:
         chosen = self.random.sample(held, self.random.randint(1, len(held)))
         acknowledgements = []
         for offset in sorted(chosen):
-            kind = self.random.choice(list(Acknowledge)[1:])
+            kind = self.random.choice(list(AcknowledgeType)[1:])
             acknowledgements.append(Acknowledgement(offset, offset, [kind]))
-            if kind is Acknowledge.RENEW:
+            if kind is AcknowledgeType.RENEW:
                 self.held[member][offset] = self.now + self.limits.lock_seconds
                 continue
             del self.held[member][offset]
-            if kind is not Acknowledge.RELEASE:
+            if kind is not AcknowledgeType.RELEASE:
                 self.accepted.add(offset)
         self.partition.acknowledge(member, acknowledgements, self.now)
 

@@ -17,8 +17,8 @@ from pegel_broker.addons.queues.state.records import (
     ShareUpdateValue,
     encoded_batches,
 )
-from pegel_broker.addons.queues.state.runs import State, StateBatch
-from pegel_broker.addons.queues.state.shard import Answer, ShareStateShard
+from pegel_broker.addons.queues.state.runs import DeliveryState, StateBatch
+from pegel_broker.addons.queues.state.shard import ShareStateShard, StateResult
 from pegel_broker.coordinator.runtime import steps
 from pegel_broker.coordinator.runtime.effects import Effects, Moment, Record, Write
 
@@ -40,7 +40,7 @@ class Log:
         """The next coordinator: writes that nobody has committed are committed now."""
         self.shard = ShareStateShard(lambda: self.updates_per_snapshot)
         self.waiting: deque[tuple[int, Write]] = deque()
-        self.answers: dict[object, Answer] = {}
+        self.answers: dict[object, StateResult] = {}
         for offset, record in sorted(self.records.items()):
             self.shard.replay_at(offset, record)
         self.perform(self.shard.on_loaded(NOW))
@@ -65,7 +65,7 @@ class Log:
         while self.waiting:
             self.commit()
 
-    def read(self, leader_epoch: int, key: SharePartitionKey = KEY) -> Answer:
+    def read(self, leader_epoch: int, key: SharePartitionKey = KEY) -> StateResult:
         self.perform(self.shard.read(NOW, key, leader_epoch, "read"))
         self.commit_all()
         return self.answers["read"]
@@ -88,10 +88,15 @@ class Log:
 def test_the_next_leader_reads_what_was_written() -> None:
     log = Log()
     assert log.read(3).stored == (0, 3, -1, -1, ())
-    log.write(3, 5, StateBatch(7, 8, State.COMPLETE, 1), StateBatch(9, 9, State.AVAILABLE, 2))
+    log.write(
+        3,
+        5,
+        StateBatch(7, 8, DeliveryState.COMPLETE, 1),
+        StateBatch(9, 9, DeliveryState.AVAILABLE, 2),
+    )
     log.commit_all()
     assert log.answers["write"] == (ErrorCode.NONE, None), "it need not read what it wrote"
-    log.write(3, 5, StateBatch(5, 6, State.AVAILABLE, 1))
+    log.write(3, 5, StateBatch(5, 6, DeliveryState.AVAILABLE, 1))
     log.load()
     stored = log.read(4).stored
     assert stored is not None
@@ -191,17 +196,17 @@ def test_snapshots_and_updates_say_the_same(seed: int, monkeypatch: pytest.Monke
     log = Log(updates_per_snapshot=4)
     keys = [KEY._replace(partition=number) for number in range(4)]
     starts = dict.fromkeys(keys, 0)
-    known: dict[SharePartitionKey, dict[int, tuple[State, int]]] = {key: {} for key in keys}
+    known: dict[SharePartitionKey, dict[int, tuple[DeliveryState, int]]] = {key: {} for key in keys}
     for key in keys:
         log.read(1, key)
     for number in range(200):
         key = rng.choice(keys[: rng.choice((1, 4))])
         starts[key] += rng.randrange(3)
-        said = rng.choice([(State.COMPLETE, 0), (State.AVAILABLE, number + 1)])
+        said = rng.choice([(DeliveryState.COMPLETE, 0), (DeliveryState.AVAILABLE, number + 1)])
         changed = {
             at: said
             for at in range(starts[key], starts[key] + rng.randrange(1, 5))
-            if known[key].get(at, said)[0] is not State.COMPLETE
+            if known[key].get(at, said)[0] is not DeliveryState.COMPLETE
         }
         log.write(1, starts[key], *(StateBatch(at, at, *said) for at in changed), key=key)
         known[key] |= changed

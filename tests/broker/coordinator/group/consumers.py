@@ -13,7 +13,7 @@ from pegel.protocol.messages.consumer_group_heartbeat import (
     TopicPartitions,
 )
 from pegel_broker.coordinator.group.caller import Caller
-from pegel_broker.coordinator.group.modern.topics import Topics
+from pegel_broker.coordinator.group.modern.topics import TopicIndex
 from pegel_controller.metadata import MetadataDelta, MetadataImage
 from pegel_controller.metadata.image import PartitionState, TopicState
 from tests.broker.coordinator.group.harness import GROUP, Call, Coordinator
@@ -45,7 +45,7 @@ class Cluster(Coordinator):
     image: MetadataImage = field(default_factory=lambda: image_of(1, topic=4))
 
     def __post_init__(self) -> None:
-        self.topics = Topics(self.image)
+        self.topics = TopicIndex(self.image)
         super().__post_init__()
 
     def set_topics(self, **counts: int) -> None:

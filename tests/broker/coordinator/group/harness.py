@@ -28,7 +28,7 @@ from pegel_broker.addons.queues.group.options import ShareGroupOptions
 from pegel_broker.coordinator.group.caller import Caller
 from pegel_broker.coordinator.group.consumer.options import ConsumerOptions
 from pegel_broker.coordinator.group.counters import GroupCounters
-from pegel_broker.coordinator.group.modern.topics import Topics
+from pegel_broker.coordinator.group.modern.topics import TopicIndex
 from pegel_broker.coordinator.group.options import GroupOptions
 from pegel_broker.coordinator.group.records import NO_EXPIRY, OffsetCommitValue
 from pegel_broker.coordinator.group.registry import state_of
@@ -72,7 +72,7 @@ class Coordinator:
     log: list[tuple[Record | bool, int]] = field(default_factory=list)
     held: list[Write] = field(default_factory=list)
     counters: GroupCounters = field(default_factory=GroupCounters)
-    topics: Topics = field(default_factory=Topics)
+    topics: TopicIndex = field(default_factory=TopicIndex)
     consumers: ConsumerOptions = field(default_factory=ConsumerOptions)
     initial_rebalance_delay: float = 0.0
 

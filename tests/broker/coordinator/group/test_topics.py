@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 from uuid import UUID
 
-from pegel_broker.coordinator.group.modern.topics import Topics
+from pegel_broker.coordinator.group.modern.topics import TopicIndex
 from pegel_controller.metadata import MetadataDelta, MetadataImage
 from pegel_controller.metadata.image import BrokerState, PartitionState, TopicState
 from tests.broker.coordinator.group.consumers import image_of
@@ -29,11 +29,13 @@ def test_the_hash_changes_only_with_partitions_and_racks() -> None:
             topics_by_id={topic.topic_id: topic},
             brokers={**brokers, 3: replace(brokers[3], rack=rack)},
         )
-        topics = Topics(image)
+        topics = TopicIndex(image)
         topics.hash_of(["orders"])
         topics.follow(MetadataDelta.between(image, changed), changed)
         found = topics.hash_of(["orders", "missing"])
-        assert found == Topics(changed).hash_of(["orders"]), "another coordinator computes the same"
+        assert found == TopicIndex(changed).hash_of(["orders"]), (
+            "another coordinator computes the same"
+        )
         return found
 
     same = 8_075_499_640_923_652_566
@@ -43,12 +45,12 @@ def test_the_hash_changes_only_with_partitions_and_racks() -> None:
     grown = replace(topic, partitions=(*partitions, partitions[0]))
     again = replace(topic, topic_id=UUID(int=1))
     assert len({same, hash_with(grown), hash_with(again), hash_with(rack="c")}) == 4
-    assert Topics(image).hash_of(["missing"]) == 0
+    assert TopicIndex(image).hash_of(["missing"]) == 0
 
 
 def test_regex_subscriptions_follow_topics() -> None:
     first = image_of(1, ab=1, b=1)
-    topics = Topics(first)
+    topics = TopicIndex(first)
     everybody = lambda _topic: True  # noqa: E731
     assert topics.matching("a.*", everybody) == {"ab"}
     second = image_of(2, b=1, ac=1, ad=1)

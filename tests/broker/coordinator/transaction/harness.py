@@ -14,7 +14,7 @@ from pegel_broker.coordinator.runtime.effects import (
     Record,
     Write,
 )
-from pegel_broker.coordinator.transaction.decisions import Identity, Producer
+from pegel_broker.coordinator.transaction.decisions import ProducerIdAndEpoch, ProducerIdResult
 from pegel_broker.coordinator.transaction.metadata import TransactionMetadata
 from pegel_broker.coordinator.transaction.options import TransactionOptions
 from pegel_broker.coordinator.transaction.shard import TransactionShard
@@ -112,7 +112,7 @@ class Coordinator:
     def mark_some(
         self, transactional_id: str, known: TransactionMetadata, done: Iterable[TopicPartition]
     ) -> None:
-        producer = Producer(known.producer_id, known.producer_epoch)
+        producer = ProducerIdAndEpoch(known.producer_id, known.producer_epoch)
         self.perform(self.shard.on_marked(self.moment, transactional_id, producer, done))
 
     def advance(self, seconds: float) -> None:
@@ -144,13 +144,15 @@ class Coordinator:
     # -- requests
 
     def init(
-        self, name: str = "t", expected: Producer | None = None, timeout_ms: int = 60_000
+        self, name: str = "t", expected: ProducerIdAndEpoch | None = None, timeout_ms: int = 60_000
     ) -> Call:
         call = Call()
         self.perform(self.shard.init_producer_id(self.moment, name, timeout_ms, expected, call))
         return call
 
-    def add(self, producer: Producer, *names: str, name: str = "t", version: int = 2) -> Call:
+    def add(
+        self, producer: ProducerIdAndEpoch, *names: str, name: str = "t", version: int = 2
+    ) -> Call:
         call = Call()
         self.perform(
             self.shard.add_partitions(self.moment, name, producer, partitions(names), version, call)
@@ -158,7 +160,12 @@ class Coordinator:
         return call
 
     def end(
-        self, producer: Producer, *, commit: bool = True, name: str = "t", version: int = 2
+        self,
+        producer: ProducerIdAndEpoch,
+        *,
+        commit: bool = True,
+        name: str = "t",
+        version: int = 2,
     ) -> Call:
         call = Call()
         self.perform(
@@ -166,14 +173,14 @@ class Coordinator:
         )
         return call
 
-    def begin(self, *names: str, name: str = "t", version: int = 2) -> Producer:
+    def begin(self, *names: str, name: str = "t", version: int = 2) -> ProducerIdAndEpoch:
         """A producer with an open transaction."""
         producer = self.producer(name)
         assert self.add(producer, *names, name=name, version=version).answer == ErrorCode.NONE
         return producer
 
-    def producer(self, name: str = "t") -> Producer:
+    def producer(self, name: str = "t") -> ProducerIdAndEpoch:
         answer = self.init(name).answer
-        assert isinstance(answer, Identity)
+        assert isinstance(answer, ProducerIdResult)
         assert not answer.error, answer
-        return Producer(answer.producer_id, answer.producer_epoch)
+        return ProducerIdAndEpoch(answer.producer_id, answer.producer_epoch)

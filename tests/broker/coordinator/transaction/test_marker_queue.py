@@ -14,8 +14,8 @@ from pegel_broker.coordinator.transaction import marker_queue as module
 from pegel_broker.coordinator.transaction.marker_queue import (
     DELETED,
     NO_LEADER,
-    Ending,
-    Outbox,
+    EndedTransaction,
+    MarkerQueue,
     done,
     request_of,
 )
@@ -26,14 +26,14 @@ from tests.broker.coordinator.transaction.harness import partitions
 A0, A1, B0, C0 = sorted(partitions(["a0", "a1", "b0", "c0"]))
 
 
-def ending(number: int, *, epoch: int = 3) -> Ending:
+def ending(number: int, *, epoch: int = 3) -> EndedTransaction:
     known = TransactionMetadata(number, 1, State.PREPARE_COMMIT, version=2)
-    return Ending(f"t{number}", known, 0, epoch)
+    return EndedTransaction(f"t{number}", known, 0, epoch)
 
 
 def test_markers_are_grouped_by_leader() -> None:
     leaders = {A0: 1, A1: 2, B0: 1, C0: DELETED}
-    outbox = Outbox(leaders.__getitem__, lambda _: True)
+    outbox = MarkerQueue(leaders.__getitem__, lambda _: True)
     outbox.add(ending(7), [A0, A1, C0])
     outbox.add(ending(8), [A0, B0])
     assert outbox.sort() == {ending(7): {C0}}
@@ -45,7 +45,7 @@ def test_markers_are_grouped_by_leader() -> None:
 
 def test_a_marker_waits_until_its_partition_has_a_leader() -> None:
     leaders = {A0: NO_LEADER}
-    outbox = Outbox(leaders.__getitem__, lambda _: True)
+    outbox = MarkerQueue(leaders.__getitem__, lambda _: True)
     outbox.add(ending(7), [A0])
     assert outbox.sort() == {}
     assert outbox.is_unsorted
@@ -57,7 +57,7 @@ def test_a_marker_waits_until_its_partition_has_a_leader() -> None:
 
 def test_markers_are_dropped_when_the_coordinator_moves() -> None:
     current = 3
-    outbox = Outbox(lambda _: 1, lambda e: e.coordinator_epoch == current)
+    outbox = MarkerQueue(lambda _: 1, lambda e: e.coordinator_epoch == current)
     outbox.add(ending(7), [A0])
     outbox.sort()
     outbox.add(ending(8), [A0])
@@ -69,7 +69,7 @@ def test_markers_are_dropped_when_the_coordinator_moves() -> None:
 
 
 def test_the_markers_in_a_request_are_limited() -> None:
-    outbox = Outbox(lambda _: 1, lambda _: True)
+    outbox = MarkerQueue(lambda _: 1, lambda _: True)
     count = module.MAX_MARKERS + 1
     for number in range(count):
         outbox.add(ending(number), [A0])

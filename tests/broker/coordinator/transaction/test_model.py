@@ -13,7 +13,7 @@ import pytest
 
 from pegel.protocol.errors import ErrorCode
 from pegel.types import TopicPartition
-from pegel_broker.coordinator.transaction.decisions import Producer
+from pegel_broker.coordinator.transaction.decisions import ProducerIdAndEpoch
 from pegel_broker.coordinator.transaction.states import IDLE, State
 from tests.broker.coordinator.transaction.harness import Call, Coordinator
 
@@ -40,7 +40,7 @@ class Partition:
     aborted: list[int] = field(default_factory=list)
     epochs: dict[int, int] = field(default_factory=dict)
 
-    def write(self, producer: Producer, number: int) -> bool:
+    def write(self, producer: ProducerIdAndEpoch, number: int) -> bool:
         """Returns whether the write was accepted; ``number`` identifies the transaction."""
         producer_id, epoch = producer
         if epoch < self.epochs.get(producer_id, 0):
@@ -64,7 +64,7 @@ class Client:
 
     def __init__(self, world: World, name: str) -> None:
         self.world, self.name = world, name
-        self.producer: Producer | None = None
+        self.producer: ProducerIdAndEpoch | None = None
         self.call: Call | None = None
         self.asked = ""
         self.number = 0
@@ -127,9 +127,9 @@ class Client:
             (self.world.told_committed if self.commit else self.world.told_aborted).add(self.number)
             self.number, self.joined, self.asked = 0, set(), ""
             if answer.producer_id >= 0:  # type: ignore[attr-defined]
-                self.producer = Producer(answer.producer_id, answer.producer_epoch)  # type: ignore[attr-defined]
+                self.producer = ProducerIdAndEpoch(answer.producer_id, answer.producer_epoch)  # type: ignore[attr-defined]
         else:
-            self.producer = Producer(answer.producer_id, answer.producer_epoch)  # type: ignore[attr-defined]
+            self.producer = ProducerIdAndEpoch(answer.producer_id, answer.producer_epoch)  # type: ignore[attr-defined]
 
 
 class World:

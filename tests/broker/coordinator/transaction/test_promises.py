@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from pegel.protocol.errors import ErrorCode
-from pegel_broker.coordinator.transaction.decisions import Producer
+from pegel_broker.coordinator.transaction.decisions import ProducerIdAndEpoch
 from pegel_broker.coordinator.transaction.states import State
 from tests.broker.coordinator.transaction.harness import Coordinator, partitions
 
@@ -67,7 +67,7 @@ def test_a_producer_is_fenced_when_its_transaction_times_out() -> None:
     coordinator.advance(61.0)
     known = coordinator.shard.known["t"]
     assert known.state is State.COMPLETE_ABORT
-    assert Producer(known.producer_id, known.producer_epoch) != producer
+    assert ProducerIdAndEpoch(known.producer_id, known.producer_epoch) != producer
     assert coordinator.add(producer, "a0", version=0).answer == ErrorCode.PRODUCER_FENCED
 
 

@@ -117,13 +117,13 @@ def watch(monkeypatch: pytest.MonkeyPatch) -> Watch:
     monkeypatch.setattr(
         NodeCollector, "readings", lambda collector: made.readings(readings(collector))
     )
-    add = partitions.Columns.add
+    add = partitions.ReplicaColumns.add
 
-    def counted(columns: partitions.Columns, local_replicas: Sequence[LocalReplica]) -> None:
+    def counted(columns: partitions.ReplicaColumns, local_replicas: Sequence[LocalReplica]) -> None:
         made.slices[-1].replicas += len(local_replicas)
         add(columns, local_replicas)
 
-    monkeypatch.setattr(partitions.Columns, "add", counted)
+    monkeypatch.setattr(partitions.ReplicaColumns, "add", counted)
     entry = views._entry
 
     def one(local_replicas: LocalReplica) -> views.Entry:

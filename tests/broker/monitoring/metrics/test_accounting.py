@@ -24,7 +24,7 @@ from pegel_broker.handlers.context import Broker
 from pegel_broker.handlers.registry import advertised
 from pegel_broker.log.stats import ApiStats
 from pegel_broker.network import accounting as module
-from pegel_broker.network.accounting import Accounting, Slot
+from pegel_broker.network.accounting import Accounting, ResponseSlot
 from pegel_broker.network.error_codes import NO_FAILURES, count_errors, finder
 from pegel_broker.replication.partition.isr import ReplicaProgress
 from pegel_broker.replication.partition.partition import Leader, Partition
@@ -39,9 +39,9 @@ def _accounting(slow_after: float = 1.0, replica: object = None) -> Accounting:
     return Accounting(cast(Broker, broker))
 
 
-def _slot(stats: ApiStats, *times: float, allowed_wait: float = 0.0) -> Slot:
+def _slot(stats: ApiStats, *times: float, allowed_wait: float = 0.0) -> ResponseSlot:
     arrived, started, returned, ready = times
-    slot = Slot(1, 9, stats, arrived, started)
+    slot = ResponseSlot(1, 9, stats, arrived, started)
     slot.returned, slot.ready, slot.allowed_wait = returned, ready, allowed_wait
     return slot
 

@@ -16,13 +16,13 @@ from dev.support.replicas import TOPIC, TOPIC_ID, WALL_MS, LoopClock, Member, Re
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.record_batch import encode_batch
 from pegel_broker.addons.queues.group.group import ShareGroup
-from pegel_broker.addons.queues.leader.persister import Persister, Summary
+from pegel_broker.addons.queues.leader.persister import Persister, StateSummary
 from pegel_broker.addons.queues.metrics import ShareGroupProgress
 from pegel_broker.addons.queues.state.records import SharePartitionKey
 from pegel_broker.coordinator.group.offsets import CommittedOffset, OffsetTable
 from pegel_broker.coordinator.manager import CoordinatorManager
 from pegel_broker.monitoring.metrics import group_lag
-from pegel_broker.monitoring.metrics.group_lag import INTERVAL, GroupLag, Lag, Progress
+from pegel_broker.monitoring.metrics.group_lag import INTERVAL, GroupLag, Lag, OffsetProgress
 from pegel_broker.replication.results import PartitionProduceResult
 from pegel_controller.metadata import records as r
 from pegel_controller.rpc import messages as m
@@ -41,7 +41,7 @@ class LaterClock(LoopClock):
 async def _coordinator(
     member: Member,
     committed: Mapping[str, Mapping[int, int]],
-    shared: Mapping[int, Summary] | None = None,
+    shared: Mapping[int, StateSummary] | None = None,
 ) -> AsyncIterator[GroupLag]:
     """``member`` coordinates groups with these offsets in ``TOPIC``, by partition.
 
@@ -60,7 +60,7 @@ async def _coordinator(
         workers = groups["workers"] = ShareGroup("workers", OffsetTable())
         workers.state_partitions = {TOPIC_ID: (TOPIC, frozenset(shared))}
 
-        async def summary(key: SharePartitionKey) -> Summary:
+        async def summary(key: SharePartitionKey) -> StateSummary:
             return shared[key.partition]
 
         persister.summary = summary
@@ -105,7 +105,7 @@ def test_lag_does_not_depend_on_the_replicas_of_the_coordinator() -> None:
                     assert lag.lags["behind", TOPIC] == Lag(7, WRITTEN, None)
                     assert lag.lags["behind", TOPIC].seconds(WRITTEN + LATER) == LATER
                     assert lag.lags["level", TOPIC] == Lag(0, 0.0, 0.0)
-                    assert lag.progress["behind", TOPIC] == Progress(offsets=2, lag_max=7)
+                    assert lag.progress["behind", TOPIC] == OffsetProgress(offsets=2, lag_max=7)
                     assert lag.members == {"behind": 1, "level": 1}
 
     run(main)
@@ -118,11 +118,15 @@ def test_the_lag_of_a_share_group_is_what_it_has_not_completed() -> None:
             for _ in range(9):
                 await replicas.produce(2, b"x", partition=1)
             ok = ErrorCode.NONE
-            done = {0: Summary(ok, start=0), 1: Summary(ok, start=2, completed=3), 2: Summary(ok)}
+            done = {
+                0: StateSummary(ok, start=0),
+                1: StateSummary(ok, start=2, completed=3),
+                2: StateSummary(ok),
+            }
             async with _coordinator(replicas.members[1], {}, done) as lag:
                 await lag.look()
                 assert lag.lags["workers", TOPIC] == Lag(4, WRITTEN, None)
-            done[0] = Summary(ErrorCode.COORDINATOR_NOT_AVAILABLE)
+            done[0] = StateSummary(ErrorCode.COORDINATOR_NOT_AVAILABLE)
             async with _coordinator(replicas.members[1], {}, done) as lag:
                 await lag.look()
                 assert not lag.lags, "unknown is not zero"

@@ -164,7 +164,7 @@ def test_the_high_watermark_never_exceeds_the_log_end_offset() -> None:
     writer.start()
     try:
         for _ in range(20_000):
-            found = partitions.Columns()
+            found = partitions.ReplicaColumns()
             found.add([replica])
             assert found.log_start <= found.high_watermark <= found.log_end
     finally:

@@ -9,7 +9,7 @@ from pegel.metrics.http_types import HttpRequest, Page, json_page
 from pegel.metrics.site import SiteRequest, Stream
 from pegel.runtime.timeouts import end_tasks
 from pegel_broker.addons.locks.etcd.errors import Code, EtcdError
-from pegel_broker.config.principal import ANONYMOUS, named
+from pegel_broker.config.principal import ANONYMOUS, principal_of_user
 from pegel_broker.network.listener import ClientListener
 
 ROOT, VERSION_PATH = "/v3/", "/version"
@@ -70,7 +70,7 @@ class EtcdGateway:
         if listener is None or not listener.serving:
             raise EtcdError(Code.UNAVAILABLE, "this node is not a broker, or is still starting")
         try:
-            principal = ANONYMOUS if user is None else named(user)
+            principal = ANONYMOUS if user is None else principal_of_user(user)
         except ValueError as error:
             raise EtcdError(Code.PERMISSION_DENIED, str(error)) from None
         metering = listener.shared.metering

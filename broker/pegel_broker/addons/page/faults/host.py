@@ -124,11 +124,11 @@ class PageHost:
 
 def new_cluster_page(cluster: ClusterContext) -> PageHost:
     def serve(listening: socket.socket, commands: socket.socket) -> None:
-        from pegel_broker.addons.page.faults.owner import Owner
+        from pegel_broker.addons.page.faults.owner import OwnerLogin
         from pegel_broker.addons.page.faults.process import run_page
 
         cluster.after_fork()
-        owner = None if cluster.login is None else Owner(*cluster.login)
+        owner = None if cluster.login is None else OwnerLogin(*cluster.login)
         run_page(cluster.bootstrap, cluster.config, owner, listening, commands)
 
     return PageHost(cluster.port, cluster.carry_out, serve)

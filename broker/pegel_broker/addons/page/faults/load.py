@@ -37,16 +37,19 @@ UNSEEN_MAX = 600.0
 ACKS: dict[str, Acks] = {"0": 0, "1": 1, "all": "all"}
 
 
-class Count(TypedDict):
-    """``lost``: acknowledged records that no longer exist."""
+class LoadCounts(TypedDict):
+    """The records of the test load. ``lost``: acknowledged records that no longer exist."""
 
     acknowledged: int
     found: int
     lost: int
 
 
-class Load:
-    """``open_client`` is called when the load is first started. Raises PegelError."""
+class ProbeLoad:
+    """Writes records steadily, and counts how many of them can be read back.
+
+    ``open_client`` is called when the load is first started. Raises PegelError.
+    """
 
     def __init__(self, open_client: Callable[[], AsyncClient], clock: Clock) -> None:
         self._open_client, self._clock = open_client, clock
@@ -111,7 +114,7 @@ class Load:
         if task is not None:
             await end_tasks([task])
 
-    async def count(self) -> Count:
+    async def count(self) -> LoadCounts:
         """Read all records, and check whether the acknowledged ones are among them."""
         run, acknowledged = self._run_name, bytes(self._marks)
         found = bytearray(len(acknowledged))
@@ -127,7 +130,7 @@ class Load:
                             if name == run and int(number) < len(found):
                                 found[int(number)] = 1
         marks, there = int.from_bytes(acknowledged), int.from_bytes(found)
-        return Count(
+        return LoadCounts(
             acknowledged=marks.bit_count(),
             found=(marks & there).bit_count(),
             lost=(marks & ~there).bit_count(),

@@ -22,8 +22,8 @@ from pegel_broker.config.node_config import NodeConfig
 _LOOK_INTERVAL = 1.0
 
 
-class Owner:
-    """``file`` contains the password, and can be replaced."""
+class OwnerLogin:
+    """The one user who may open the page. ``file`` contains the password, and can be replaced."""
 
     def __init__(self, user: str, file: Path) -> None:
         self._user, self._file = user, file

@@ -19,9 +19,9 @@ from pegel.runtime import World
 from pegel.runtime.clock import RealClock
 from pegel.runtime.disk import RealDisk, ThreadDiskQueue
 from pegel.runtime.network import Listener, RealNetwork, accept_at
-from pegel_broker.addons.page.faults.load import ACKS, TOPIC, Load
-from pegel_broker.addons.page.faults.owner import Owner
-from pegel_broker.addons.page.faults.timeline import tell_story
+from pegel_broker.addons.page.faults.load import ACKS, TOPIC, ProbeLoad
+from pegel_broker.addons.page.faults.owner import OwnerLogin
+from pegel_broker.addons.page.faults.timeline import failure_timeline
 from pegel_broker.addons.page.routes import schemas_of
 from pegel_broker.config.node_config import NodeConfig
 from pegel_broker.extension.cluster_page import CommandResult, NodeAction, NodeCommand
@@ -76,7 +76,7 @@ class NodeControl:
 class FaultPage:
     """The additional requests of a page that can break nodes."""
 
-    def __init__(self, foreman: NodeControl, load: Load, live: Live, clock: RealClock) -> None:
+    def __init__(self, foreman: NodeControl, load: ProbeLoad, live: Live, clock: RealClock) -> None:
         self._foreman, self._load, self._live, self._clock = foreman, load, live, clock
         self._pressed: tuple[int, int, str] | None = None  # time, node, action
 
@@ -97,7 +97,7 @@ class FaultPage:
             at, node, act = self._pressed
             # With acks=0, writes continue whatever happens.
             heard = [] if self._load.acks == "0" else self._load.acknowledged_ms
-            steps = tell_story(at, node, TOPIC, self._live.news, heard)
+            steps = failure_timeline(at, node, TOPIC, self._live.news, heard)
             story = {"at_ms": at, "node": node, "act": act, "steps": steps}
         since = given.number("since", 0)
         return {
@@ -149,7 +149,7 @@ class FaultPage:
 async def _serve(
     bootstrap: str,
     config: NodeConfig,
-    owner: Owner | None,
+    owner: OwnerLogin | None,
     listening: socket.socket,
     orders: socket.socket,
 ) -> None:
@@ -183,7 +183,7 @@ async def _serve(
 
     reader, writer = await asyncio.open_connection(sock=orders)
     live = Live(open_client, clock, shows_groups=True)
-    load = Load(open_client, clock)
+    load = ProbeLoad(open_client, clock)
     foreman = NodeControl(reader, writer)
     workshop = FaultPage(foreman, load, live, clock)
     site = PageSite(
@@ -220,7 +220,7 @@ async def _serve(
 def run_page(
     bootstrap: str,
     config: NodeConfig,
-    owner: Owner | None,
+    owner: OwnerLogin | None,
     listening: socket.socket,
     orders: socket.socket,
 ) -> None:

@@ -9,8 +9,11 @@ from pegel.admin.events import BROKER_FENCED, PARTITION_CHANGED
 from pegel_tools.addons.page.event_summaries import INTERNAL, EventSummary
 
 
-class Step(TypedDict):
-    """``what`` is pressed, fenced, elected, written or returned; ``ms`` counts from the action."""
+class TimelineStep(TypedDict):
+    """One event in the timeline.
+
+    ``what`` is pressed, fenced, elected, written or returned; ``ms`` counts from the action.
+    """
 
     what: str
     ms: int
@@ -27,22 +30,22 @@ def _effective_ms(item: EventSummary) -> int:
     return item["heard_ms"] if late else item["at_ms"]
 
 
-def tell_story(
+def failure_timeline(
     pressed_ms: int,
     node: int,
     topic: str,
     news: Iterable[EventSummary],
     acknowledged_ms: Sequence[int],
-) -> list[Step]:
+) -> list[TimelineStep]:
     """The effects of an action on ``node``, as far as they are known yet.
 
     ``acknowledged_ms``: the times of writes since then, earliest first.
     """
-    steps = [Step(what="pressed", ms=0, node=node)]
+    steps = [TimelineStep(what="pressed", ms=0, node=node)]
     since = [item for item in news if item["at_ms"] >= pressed_ms]
     fenced = next((i for i in since if i["kind"] == BROKER_FENCED and i["broker"] == node), None)
     if fenced is not None:
-        steps.append(Step(what="fenced", ms=_effective_ms(fenced) - pressed_ms, node=node))
+        steps.append(TimelineStep(what="fenced", ms=_effective_ms(fenced) - pressed_ms, node=node))
     elected = [
         item
         for item in since
@@ -55,13 +58,15 @@ def tell_story(
     )
     if ours is not None:
         elected_ms = _effective_ms(ours)
-        steps.append(Step(what="elected", ms=elected_ms - pressed_ms, node=ours["leader"]))
+        steps.append(TimelineStep(what="elected", ms=elected_ms - pressed_ms, node=ours["leader"]))
         written = next((at for at in acknowledged_ms if at >= elected_ms), None)
         if written is not None:
-            steps.append(Step(what="written", ms=written - pressed_ms, node=-1))
+            steps.append(TimelineStep(what="written", ms=written - pressed_ms, node=-1))
         back = next((item for item in since if _returns(item, node, topic, ours)), None)
         if back is not None:
-            steps.append(Step(what="returned", ms=_effective_ms(back) - pressed_ms, node=node))
+            steps.append(
+                TimelineStep(what="returned", ms=_effective_ms(back) - pressed_ms, node=node)
+            )
     return sorted(steps, key=lambda step: step["ms"])
 
 

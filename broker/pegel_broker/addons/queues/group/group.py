@@ -22,7 +22,10 @@ States = dict[UUID, tuple[str, frozenset[int]]]
 
 @dataclass(frozen=True, slots=True)
 class ShareMember(ModernMember):
-    """``assigned``: the partitions that it works on, together with others."""
+    """A member of a share group.
+
+    ``assigned``: the partitions that it works on, together with others.
+    """
 
     assigned: Partitions = field(default_factory=dict)
 
@@ -68,7 +71,10 @@ class ShareMember(ModernMember):
 
 
 class ShareGroup(ModernGroup[ShareMember]):
-    """``state_partitions``: those that members have worked on, whose state the persister has."""
+    """The members, epochs and assignment of one share group.
+
+    ``state_partitions``: those that members have worked on, whose state the persister has.
+    """
 
     group_type = "share"
     protocol_type = "share"

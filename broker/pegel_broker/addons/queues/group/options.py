@@ -7,7 +7,7 @@ from dataclasses import dataclass
 
 @dataclass(frozen=True, slots=True)
 class ShareGroupOptions:
-    """Times are in ms. Defaults are Kafka's."""
+    """Timeouts and size of a share group. Times are in ms. Defaults are Kafka's."""
 
     session_timeout_ms: int = 45_000
     heartbeat_interval_ms: int = 5_000

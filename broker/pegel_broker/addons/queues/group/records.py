@@ -7,8 +7,8 @@ from collections.abc import Mapping
 
 from pegel.protocol.schema import Struct, array, int8, int32, int64, string, uuid_
 from pegel_broker.coordinator.group.modern.records import (
-    Format,
-    Kinds,
+    RecordFormat,
+    RecordTypes,
     TargetAssignmentValue,
     TopicPartitions,
 )
@@ -34,7 +34,7 @@ class GroupValue(Struct):
 
 
 class TargetMetadataValue(Struct):
-    """The time (ms) is when the target was computed."""
+    """The epoch of the target assignment, and when it was computed (ms)."""
 
     assignment_epoch: int = int32("0+")
     assignment_timestamp: int = int64("0+", 0, tag=0)
@@ -66,12 +66,12 @@ class StatePartitionsValue(Struct):
     deleting_topics: list[DeletedTopic] = array(DeletedTopic, "0+")
 
 
-KINDS = Kinds(GROUP, MEMBER, TARGET_METADATA, TARGET, CURRENT_ASSIGNMENT)
-FORMATS: Mapping[int, Format] = {
-    MEMBER: Format(MemberValue, has_part=True),
-    GROUP: Format(GroupValue),
-    TARGET_METADATA: Format(TargetMetadataValue),
-    TARGET: Format(TargetAssignmentValue, has_part=True),
-    CURRENT_ASSIGNMENT: Format(CurrentAssignmentValue, has_part=True),
-    STATE_PARTITIONS: Format(StatePartitionsValue),
+KINDS = RecordTypes(GROUP, MEMBER, TARGET_METADATA, TARGET, CURRENT_ASSIGNMENT)
+FORMATS: Mapping[int, RecordFormat] = {
+    MEMBER: RecordFormat(MemberValue, has_part=True),
+    GROUP: RecordFormat(GroupValue),
+    TARGET_METADATA: RecordFormat(TargetMetadataValue),
+    TARGET: RecordFormat(TargetAssignmentValue, has_part=True),
+    CURRENT_ASSIGNMENT: RecordFormat(CurrentAssignmentValue, has_part=True),
+    STATE_PARTITIONS: RecordFormat(StatePartitionsValue),
 }

@@ -18,9 +18,9 @@ from pegel_broker.addons.queues.feature import share_groups_offered
 from pegel_broker.addons.queues.handlers.share_groups import NOT_OFFERED, prepare_persister
 from pegel_broker.addons.queues.leader.fetch import Delivery
 from pegel_broker.addons.queues.leader.partition import (
-    Acknowledge,
     AcknowledgeError,
     Acknowledgement,
+    AcknowledgeType,
 )
 from pegel_broker.addons.queues.leader.sessions import FINAL, FIRST, Owner, Place, ShareSessionError
 from pegel_broker.addons.queues.service import Queues
@@ -35,13 +35,15 @@ _OFF = ErrorCode.UNSUPPORTED_VERSION
 _MOVED = (ErrorCode.NOT_LEADER_OR_FOLLOWER, ErrorCode.FENCED_LEADER_EPOCH)
 
 
-class _Outcome(NamedTuple):
+class _AcknowledgeResult(NamedTuple):
+    """What became of the acknowledgements for one partition."""
+
     error: ErrorCode
     message: str | None = None
 
 
-_DONE = _Outcome(ErrorCode.NONE)
-Outcomes = dict[Place, _Outcome]
+_DONE = _AcknowledgeResult(ErrorCode.NONE)
+AcknowledgeResults = dict[Place, _AcknowledgeResult]
 
 
 @handles(ApiKey.SHARE_FETCH)
@@ -190,16 +192,18 @@ def _said(topics: Iterable[Any]) -> dict[Place, list[Acknowledgement]]:
 
 def _acknowledge(
     request: Request, owner: Owner, topics: Iterable[Any]
-) -> dict[Place, _Outcome | asyncio.Future[ErrorCode]]:
-    found: dict[Place, _Outcome | asyncio.Future[ErrorCode]] = {}
+) -> dict[Place, _AcknowledgeResult | asyncio.Future[ErrorCode]]:
+    found: dict[Place, _AcknowledgeResult | asyncio.Future[ErrorCode]] = {}
     message: Any = request.message
     said = _said(topics)
     allowed, refused = _readable(request, said)
-    found.update({place: _Outcome(error, error.message) for place, error in refused.items()})
+    found.update(
+        {place: _AcknowledgeResult(error, error.message) for place, error in refused.items()}
+    )
     for place in allowed:
-        renews = any(Acknowledge.RENEW in each.kinds for each in said[place])
+        renews = any(AcknowledgeType.RENEW in each.kinds for each in said[place])
         if renews and not message.is_renew_ack:
-            found[place] = _Outcome(
+            found[place] = _AcknowledgeResult(
                 ErrorCode.INVALID_REQUEST, "the request does not allow renewals"
             )
             continue
@@ -208,18 +212,20 @@ def _acknowledge(
                 SharePartitionKey(owner[0], *place), owner[1], said[place]
             )
         except AcknowledgeError as error:
-            found[place] = _Outcome(error.code, str(error))
+            found[place] = _AcknowledgeResult(error.code, str(error))
     return found
 
 
-async def _settled(found: Mapping[Place, _Outcome | asyncio.Future[ErrorCode]]) -> Outcomes:
+async def _settled(
+    found: Mapping[Place, _AcknowledgeResult | asyncio.Future[ErrorCode]],
+) -> AcknowledgeResults:
     outcomes = {}
     for place, outcome in found.items():
-        if isinstance(outcome, _Outcome):
+        if isinstance(outcome, _AcknowledgeResult):
             outcomes[place] = outcome
         else:
             error = await outcome
-            outcomes[place] = _Outcome(error, error.message) if error else _DONE
+            outcomes[place] = _AcknowledgeResult(error, error.message) if error else _DONE
     return outcomes
 
 
@@ -245,7 +251,7 @@ def _fetched(
     owner: Owner,
     deliveries: Mapping[SharePartitionKey, Delivery],
     errors: Mapping[Place, ErrorCode],
-    outcomes: Outcomes,
+    outcomes: AcknowledgeResults,
 ) -> f.ShareFetchResponse:
     found = {key[1:]: delivery for key, delivery in deliveries.items()}
     found |= {place: Delivery(error) for place, error in errors.items()}

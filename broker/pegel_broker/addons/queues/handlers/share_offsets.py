@@ -21,7 +21,7 @@ from pegel_broker.addons.queues.feature import share_groups_offered
 from pegel_broker.addons.queues.group.group import ShareGroup
 from pegel_broker.addons.queues.group.groups import ShareGroupMembers
 from pegel_broker.addons.queues.handlers.share_groups import NOT_OFFERED, prepare_persister
-from pegel_broker.addons.queues.leader.persister import Summary
+from pegel_broker.addons.queues.leader.persister import StateSummary
 from pegel_broker.addons.queues.service import Queues
 from pegel_broker.addons.queues.state.records import SharePartitionKey
 from pegel_broker.coordinator.group.shard import GroupShard
@@ -60,13 +60,13 @@ async def describe_offsets(request: Request) -> s.DescribeShareGroupOffsetsRespo
 async def _described(
     broker: Broker, asked: s.DescribeShareGroupOffsetsRequestGroup
 ) -> s.DescribeShareGroupOffsetsResponseGroup:
-    told = s.DescribeShareGroupOffsetsResponseGroup(group_id=asked.group_id)
+    entry = s.DescribeShareGroupOffsetsResponseGroup(group_id=asked.group_id)
     group = _group(broker, asked.group_id)
     if not isinstance(group, ShareGroup):
         # Like Kafka: it has no offsets.
         if group[0] not in (ErrorCode.GROUP_ID_NOT_FOUND, ErrorCode.INVALID_GROUP_ID):
-            told.error_code, told.error_message = group
-        return told
+            entry.error_code, entry.error_message = group
+        return entry
     await prepare_persister(broker)
     if asked.topics is None:
         topics = [
@@ -76,36 +76,36 @@ async def _described(
         ]
     else:
         topics = [(topic.topic_name, topic.partitions) for topic in asked.topics]
-    told.topics = await _all(_topic(broker, asked.group_id, *topic) for topic in sorted(topics))
-    return told
+    entry.topics = await _all(_topic(broker, asked.group_id, *topic) for topic in sorted(topics))
+    return entry
 
 
 async def _topic(
     broker: Broker, group_id: str, name: str, numbers: Sequence[int]
 ) -> s.DescribeShareGroupOffsetsResponseTopic:
-    told = s.DescribeShareGroupOffsetsResponseTopic(topic_name=name)
+    entry = s.DescribeShareGroupOffsetsResponseTopic(topic_name=name)
     topic = broker.image.topics_by_name.get(name)
     if topic is None:
-        told.partitions = [
+        entry.partitions = [
             s.DescribeShareGroupOffsetsResponsePartition(partition_index=number, start_offset=-1)
             for number in numbers
         ]
-        return told
-    told.topic_id = topic.topic_id
+        return entry
+    entry.topic_id = topic.topic_id
     persister = broker.service(Queues).groups.persister
     summaries = await _all(
         persister.summary(SharePartitionKey(group_id, topic.topic_id, number)) for number in numbers
     )
     ends = await _all(_end(broker, name, number) for number in numbers)
-    told.partitions = [
+    entry.partitions = [
         _partition(number, summary, end)
         for number, summary, end in zip(numbers, summaries, ends, strict=True)
     ]
-    return told
+    return entry
 
 
 def _partition(
-    number: int, summary: Summary, end: int
+    number: int, summary: StateSummary, end: int
 ) -> s.DescribeShareGroupOffsetsResponsePartition:
     """The lag is what has not been completed; -1 if that is not known."""
     error, _, leader_epoch, start, completed = summary
@@ -231,11 +231,11 @@ async def _alter(
         )
 
     for topic in message.topics:
-        told = a.AlterShareGroupOffsetsResponseTopic(topic_name=topic.topic_name)
+        entry = a.AlterShareGroupOffsetsResponseTopic(topic_name=topic.topic_name)
         if (known := image.topics_by_name.get(topic.topic_name)) is not None:
-            told.topic_id = known.topic_id
-        told.partitions = await _all(alter(topic.topic_name, p) for p in topic.partitions)
-        response.responses.append(told)
+            entry.topic_id = known.topic_id
+        entry.partitions = await _all(alter(topic.topic_name, p) for p in topic.partitions)
+        response.responses.append(entry)
     return ErrorCode.NONE
 
 
@@ -262,20 +262,20 @@ async def _delete(
         return group[0]
     deleted = []
     for name in dict.fromkeys(topic.topic_name for topic in message.topics):
-        told = d.DeleteShareGroupOffsetsResponseTopic(topic_name=name)
+        entry = d.DeleteShareGroupOffsetsResponseTopic(topic_name=name)
         topic = broker.image.topics_by_name.get(name)
         failed = ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
-        told.error_message = failed.message
+        entry.error_message = failed.message
         if topic is not None and topic.topic_id not in group.state_partitions:
-            told.error_message = "There is no offset information to delete."
+            entry.error_message = "There is no offset information to delete."
         elif topic is not None:
-            told.topic_id = topic.topic_id
+            entry.topic_id = topic.topic_id
             failed = await _delete_states(broker, group, topic.topic_id)
-            told.error_message = failed.message if failed else None
+            entry.error_message = failed.message if failed else None
             if not failed:
                 deleted.append(topic.topic_id)
-        told.error_code = failed
-        response.responses.append(told)
+        entry.error_code = failed
+        response.responses.append(entry)
     return await _ask(
         broker,
         group_id,

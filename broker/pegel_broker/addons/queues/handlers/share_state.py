@@ -24,7 +24,7 @@ from pegel_broker.addons.queues.state.records import (
     ShareStateBatch,
     ShareUpdateValue,
 )
-from pegel_broker.addons.queues.state.shard import Answer, ShareStateShard
+from pegel_broker.addons.queues.state.shard import ShareStateShard, StateResult
 from pegel_broker.coordinator.runtime.effects import Effects, Moment
 from pegel_broker.coordinator.runtime.kinds import SHARE_STATES
 from pegel_broker.handlers.context import Broker, Request
@@ -38,7 +38,7 @@ async def _each(
     request: Request,
     operation: Operation,
     topic_result: Callable[..., Any],
-    partition_result: Callable[[Any, Answer], Any],
+    partition_result: Callable[[Any, StateResult], Any],
 ) -> list[Any]:
     """Run the operation for every partition of the request, and collect the results in order."""
     message: Any = request.message
@@ -52,7 +52,7 @@ async def _each(
             *(_ask(request.broker, key, operation, p) for _, p, key in asked)
         )
     else:
-        answers = [Answer(ErrorCode.CLUSTER_AUTHORIZATION_FAILED)] * len(asked)
+        answers = [StateResult(ErrorCode.CLUSTER_AUTHORIZATION_FAILED)] * len(asked)
     return [
         topic_result(topic_id=topic_id, partitions=[partition_result(p, answer)])
         for (topic_id, p, _), answer in zip(asked, answers, strict=True)
@@ -61,20 +61,20 @@ async def _each(
 
 def _ask(
     broker: Broker, key: SharePartitionKey, operation: Operation, asked: Any
-) -> asyncio.Future[Answer]:
+) -> asyncio.Future[StateResult]:
     coordinators = broker.coordinators
-    handle: asyncio.Future[Answer] = asyncio.get_running_loop().create_future()
+    handle: asyncio.Future[StateResult] = asyncio.get_running_loop().create_future()
     error = broker.service(Queues).states.call(
         coordinators.partition_of(SHARE_STATES, key.name),
         lambda shard, now: operation(shard, now, key, asked, handle),
     )
     if error:
-        handle.set_result(Answer(error))
+        handle.set_result(StateResult(error))
     return handle
 
 
-def _result(cls: Callable[..., Any]) -> Callable[[Any, Answer], Any]:
-    def result(asked: Any, answer: Answer) -> Any:
+def _result(cls: Callable[..., Any]) -> Callable[[Any, StateResult], Any]:
+    def result(asked: Any, answer: StateResult) -> Any:
         return cls(
             partition=asked.partition,
             error_code=answer.error,
@@ -86,12 +86,12 @@ def _result(cls: Callable[..., Any]) -> Callable[[Any, Answer], Any]:
 
 @handles(ApiKey.READ_SHARE_GROUP_STATE)
 async def read_state(request: Request) -> Message:
-    def result(asked: r.PartitionData, answer: Answer) -> r.PartitionResult:
-        told: r.PartitionResult = _result(r.PartitionResult)(asked, answer)
+    def result(asked: r.PartitionData, answer: StateResult) -> r.PartitionResult:
+        entry: r.PartitionResult = _result(r.PartitionResult)(asked, answer)
         if answer.stored is not None:
-            told.state_epoch = answer.stored.state_epoch
-            told.start_offset = answer.stored.start
-            told.state_batches = [
+            entry.state_epoch = answer.stored.state_epoch
+            entry.start_offset = answer.stored.start
+            entry.state_batches = [
                 r.StateBatch(
                     first_offset=b.first,
                     last_offset=b.last,
@@ -100,7 +100,7 @@ async def read_state(request: Request) -> Message:
                 )
                 for b in answer.stored.batches
             ]
-        return told
+        return entry
 
     return r.ReadShareGroupStateResponse(
         results=await _each(
@@ -170,15 +170,15 @@ async def delete_state(request: Request) -> Message:
 
 @handles(ApiKey.READ_SHARE_GROUP_STATE_SUMMARY)
 async def read_summary(request: Request) -> Message:
-    def result(asked: s.PartitionData, answer: Answer) -> s.PartitionResult:
-        told: s.PartitionResult = _result(s.PartitionResult)(asked, answer)
-        told.start_offset = -1
+    def result(asked: s.PartitionData, answer: StateResult) -> s.PartitionResult:
+        entry: s.PartitionResult = _result(s.PartitionResult)(asked, answer)
+        entry.start_offset = -1
         if answer.stored is not None:
-            told.state_epoch = answer.stored.state_epoch
-            told.leader_epoch = answer.stored.leader_epoch
-            told.start_offset = answer.stored.start
-            told.delivery_complete_count = answer.stored.completed
-        return told
+            entry.state_epoch = answer.stored.state_epoch
+            entry.leader_epoch = answer.stored.leader_epoch
+            entry.start_offset = answer.stored.start
+            entry.delivery_complete_count = answer.stored.completed
+        return entry
 
     def summary(
         shard: ShareStateShard, _now: Moment, key: SharePartitionKey, _p: object, handle: object

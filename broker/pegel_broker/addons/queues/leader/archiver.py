@@ -14,7 +14,7 @@ from collections.abc import Awaitable, Callable, Sequence
 
 from pegel.protocol.errors import ErrorCode
 from pegel_broker.addons.queues.leader.dead_letters import DeadLetterError
-from pegel_broker.addons.queues.leader.partition import GivenUp, SharePartition
+from pegel_broker.addons.queues.leader.partition import GivenUpRecord, SharePartition
 
 _log = logging.getLogger("pegel.broker")
 
@@ -25,7 +25,7 @@ RETRY_MIN, RETRY_MAX = 0.1, 2.0
 
 
 class Archiver:
-    """Works for the leader of the share partition ``name``.
+    """Has the dead letters of the share partition ``name`` written, and completes their records.
 
     Args:
         persisted: completes when the persister has all changes so far, or with an error.
@@ -40,7 +40,7 @@ class Archiver:
         self,
         name: str,
         persisted: Callable[[], Awaitable[ErrorCode]],
-        write: Callable[[Sequence[GivenUp]], Awaitable[Sequence[GivenUp]]],
+        write: Callable[[Sequence[GivenUpRecord]], Awaitable[Sequence[GivenUpRecord]]],
         on_change: Callable[[], None],
     ) -> None:
         self.problem = ""

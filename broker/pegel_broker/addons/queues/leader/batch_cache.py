@@ -19,8 +19,8 @@ _DIVIDED_FROM = 1_024
 _DIVIDED_MAX = 16 << 20
 
 
-class Batch(NamedTuple):
-    """``data`` is the whole batch."""
+class CachedBatch(NamedTuple):
+    """A record batch from the log. ``data`` is the whole batch."""
 
     first: int
     last: int
@@ -28,7 +28,7 @@ class Batch(NamedTuple):
     header: BatchHeader
 
 
-class Aborted:
+class AbortedBatches:
     """Says which batches belong to aborted transactions; ask in the order of the log.
 
     ``transactions`` are producer ids with the first offset of their aborted transaction.
@@ -47,12 +47,12 @@ class Aborted:
         return header.is_transactional and header.producer_id in self._open
 
 
-class Stock:
+class BatchCache:
     """What the log has from ``start`` up to ``end`` (exclusive); offsets in no batch are empty."""
 
     __slots__ = ("_divided", "_lasts", "_parts", "batches", "end", "start")
 
-    def __init__(self, start: int, end: int, batches: Sequence[Batch] = ()) -> None:
+    def __init__(self, start: int, end: int, batches: Sequence[CachedBatch] = ()) -> None:
         self.start = start
         self.end = end
         self.batches = batches
@@ -65,7 +65,9 @@ class Stock:
     def covers(self, offset: int) -> bool:
         return self.start <= offset < self.end
 
-    def take(self, offset: int, max_records: int, max_bytes: int) -> tuple[Sequence[Batch], int]:
+    def take(
+        self, offset: int, max_records: int, max_bytes: int
+    ) -> tuple[Sequence[CachedBatch], int]:
         """Batches from ``offset`` on, at least one if there is any, and the offset after them."""
         begin = at = bisect_left(self._lasts, offset)
         records = size = 0
@@ -78,7 +80,7 @@ class Stock:
             at += 1
         return self.batches[begin:], self.end
 
-    def part(self, batch: Batch, first: int, last: int) -> memoryview:
+    def part(self, batch: CachedBatch, first: int, last: int) -> memoryview:
         """What a member needs of the batch that got the records from ``first`` to ``last``."""
         first, last = max(first, batch.first), min(last, batch.last)
         if len(batch.data) < _DIVIDED_FROM or 2 * (last - first + 1) > batch.last - batch.first:
@@ -93,15 +95,15 @@ class Stock:
             return batch.data
 
 
-def stocked(
+def cache_of(
     offset: int, end: int, pieces: Iterable[memoryview], aborted: Iterable[tuple[int, int]]
-) -> Stock:
+) -> BatchCache:
     """From what was read at ``offset``: without markers and aborted transactions."""
     batches = []
-    is_aborted = Aborted(aborted).has
+    is_aborted = AbortedBatches(aborted).has
     for piece in pieces:
         for position, header in iter_batches(piece):
             if not is_aborted(header) and not header.is_control:
                 data = piece[position : position + header.size]
-                batches.append(Batch(header.base_offset, header.last_offset, data, header))
-    return Stock(offset, end, batches)
+                batches.append(CachedBatch(header.base_offset, header.last_offset, data, header))
+    return BatchCache(offset, end, batches)

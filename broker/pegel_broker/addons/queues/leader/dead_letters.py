@@ -19,10 +19,10 @@ from pegel.protocol.messages.produce import (
     ProduceResponse,
     TopicProduceData,
 )
-from pegel_broker.addons.queues.leader.batch_cache import stocked
-from pegel_broker.addons.queues.leader.letters import Copy, Origin, copies_in, letters_of
+from pegel_broker.addons.queues.leader.batch_cache import cache_of
+from pegel_broker.addons.queues.leader.letters import JobCopy, JobOrigin, copies_in, letters_of
 from pegel_broker.addons.queues.leader.options import DeadLetterOptions
-from pegel_broker.addons.queues.leader.partition import GivenUp
+from pegel_broker.addons.queues.leader.partition import GivenUpRecord
 from pegel_broker.coordinator.inter_broker_client import InterBrokerClient
 from pegel_broker.log.errors import LogError
 from pegel_broker.log.partition_log import PartitionLog
@@ -54,7 +54,7 @@ class DeadLetterError(Exception):
 
 
 class DeadLetterWriter:
-    """One for all share partitions of a broker. ``static``: this node's properties."""
+    """Writes the dead letters of all share partitions of a broker. ``static``: its properties."""
 
     def __init__(
         self,
@@ -71,15 +71,19 @@ class DeadLetterWriter:
         self._call_controller = call_controller
 
     async def write(
-        self, options: DeadLetterOptions, origin: Origin, log: PartitionLog, jobs: Sequence[GivenUp]
-    ) -> Sequence[GivenUp]:
+        self,
+        options: DeadLetterOptions,
+        origin: JobOrigin,
+        log: PartitionLog,
+        jobs: Sequence[GivenUpRecord],
+    ) -> Sequence[GivenUpRecord]:
         """Write the letters of the first jobs, as one batch. Returns these jobs, at least one.
 
         Raises:
             DeadLetterError: it is not certain that all in-sync replicas have any of the letters.
         """
         topic, max_bytes = await self._topic(options.topic)
-        copies: Mapping[int, Copy] = {}
+        copies: Mapping[int, JobCopy] = {}
         if options.copies_records:
             jobs, copies = await _read_copies(log, jobs, max_bytes)
         while True:
@@ -164,8 +168,8 @@ class DeadLetterWriter:
 
 
 async def _read_copies(
-    log: PartitionLog, jobs: Sequence[GivenUp], max_bytes: int
-) -> tuple[Sequence[GivenUp], Mapping[int, Copy]]:
+    log: PartitionLog, jobs: Sequence[GivenUpRecord], max_bytes: int
+) -> tuple[Sequence[GivenUpRecord], Mapping[int, JobCopy]]:
     """The first jobs, at least one, and the copies of those that the log still has.
 
     Raises:
@@ -180,7 +184,7 @@ async def _read_copies(
         read = await reading if isinstance(reading, asyncio.Future) else reading
     except LogError as error:
         raise DeadLetterError(f"the record at offset {first} cannot be read: {error}") from None
-    stock = stocked(first, read.next_offset, map(memoryview, read.records), ())
+    stock = cache_of(first, read.next_offset, map(memoryview, read.records), ())
     copies = copies_in(stock.batches, [job.offset for job in jobs], max_bytes)
     last = max(copies, default=first)
     return [job for job in jobs if job.offset <= last], copies

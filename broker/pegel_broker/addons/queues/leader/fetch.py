@@ -9,25 +9,27 @@ from typing import NamedTuple, Protocol
 from pegel.protocol.errors import ErrorCode
 from pegel_broker.addons.queues.leader.partition import Acquired
 from pegel_broker.addons.queues.state.records import SharePartitionKey
-from pegel_broker.replication.purgatory import Delayed, Purgatory
+from pegel_broker.replication.purgatory import DelayedOperation, Purgatory
 
 
 class Delivery(NamedTuple):
-    """From one partition: acquired records, and batches that contain them. Or an error."""
+    """What a fetch gets from one partition: acquired records and their batches, or an error."""
 
     error: ErrorCode
     acquired: Sequence[Acquired] = ()
     batches: Sequence[memoryview] = ()
 
 
-class Queue(Protocol):
-    """Where a fetch waits for its turn."""
+class FetchQueue(Protocol):
+    """A share partition, as the place where a fetch waits for its turn."""
 
     def leave(self, fetch: ShareFetch) -> None: ...
 
 
-class ShareFetch(Delayed):
-    """Partitions call ``deliver`` or ``refuse``; ``future`` has what they gave, by partition.
+class ShareFetch(DelayedOperation):
+    """One waiting request.
+
+    Partitions call ``deliver`` or ``refuse``; ``future`` has what they gave, by partition.
 
     It takes from all partitions that have something when it is ``started``. If there are none, it
     takes from the first that has.
@@ -58,7 +60,7 @@ class ShareFetch(Delayed):
         self.waiting_from = waiting_from
         self.is_waiting = False
         self._purgatory = purgatory
-        self._queues: list[Queue] = []
+        self._queues: list[FetchQueue] = []
         self._found: dict[SharePartitionKey, Delivery] = {}
         self.future: asyncio.Future[dict[SharePartitionKey, Delivery]] = (
             purgatory.loop.create_future()
@@ -72,7 +74,7 @@ class ShareFetch(Delayed):
     def has_records(self) -> bool:
         return any(delivery.acquired for delivery in self._found.values())
 
-    def join(self, queue: Queue) -> None:
+    def join(self, queue: FetchQueue) -> None:
         self._queues.append(queue)
 
     def deliver(self, key: SharePartitionKey, delivery: Delivery) -> None:

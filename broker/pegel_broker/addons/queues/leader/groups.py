@@ -18,12 +18,12 @@ from pegel_broker.addons.queues.leader.partition import (
     AcknowledgeError,
     Acknowledgement,
     Failures,
-    Holding,
+    HeldRecords,
     ShareCounters,
     ShareLimits,
 )
 from pegel_broker.addons.queues.leader.persister import Persister
-from pegel_broker.addons.queues.leader.sessions import Ended, Place, ShareSessions
+from pegel_broker.addons.queues.leader.sessions import ClosedSession, Place, ShareSessions
 from pegel_broker.addons.queues.state.records import SharePartitionKey
 from pegel_broker.replication.manager import ReplicaManager
 from pegel_broker.replication.partition.partition import Leader
@@ -37,7 +37,7 @@ _FAILURES_MAX = 1_000
 _NOTHING = 0, Failures()
 
 
-class Progress(NamedTuple):
+class PartitionProgress(NamedTuple):
     """What the members of a group do in one partition.
 
     ``in_flight`` records were delivered and are not complete; ``limits`` has how many may be.
@@ -54,7 +54,7 @@ class Progress(NamedTuple):
     failures: Failures
     held_back: int
     in_flight: int = 0
-    held: Mapping[str, Holding] = {}
+    held: Mapping[str, HeldRecords] = {}
     acquired_at: float | None = None
     most_failed: tuple[int, int] = (-1, 0)
     archiving: int = 0
@@ -62,7 +62,10 @@ class Progress(NamedTuple):
 
 
 class ShareGroups:
-    """``configs(group_id)`` returns the current values of the group's configs."""
+    """The share sessions and share partitions of one broker.
+
+    ``configs(group_id)`` returns the current values of the group's configs.
+    """
 
     def __init__(
         self,
@@ -106,10 +109,10 @@ class ShareGroups:
         """Records that wait for their dead letters."""
         return sum(core.archiving for leader in self.leaders() if (core := leader.core) is not None)
 
-    def progress(self, key: SharePartitionKey) -> Progress:
+    def progress(self, key: SharePartitionKey) -> PartitionProgress:
         leader = self._leaders.get(key)
         core = None if leader is None else leader.core
-        found = Progress(
+        found = PartitionProgress(
             self.options(key.group_id).limits, self._failures_in(key, leader), self._held_back(key)
         )
         if leader is None or core is None:
@@ -272,7 +275,7 @@ class ShareGroups:
 
     # -- the end of sessions
 
-    def release(self, ended: Ended) -> None:
+    def release(self, ended: ClosedSession) -> None:
         """What the member holds is available to others."""
         (group_id, member), places = ended
         for place in places:

@@ -14,26 +14,26 @@ from typing import Protocol
 
 from pegel.protocol.errors import ErrorCode
 from pegel_broker.addons.queues.leader.archiver import Archiver
-from pegel_broker.addons.queues.leader.batch_cache import Stock, stocked
+from pegel_broker.addons.queues.leader.batch_cache import BatchCache, cache_of
 from pegel_broker.addons.queues.leader.dead_letters import DeadLetterWriter
 from pegel_broker.addons.queues.leader.fetch import Delivery, ShareFetch
-from pegel_broker.addons.queues.leader.letters import Origin
+from pegel_broker.addons.queues.leader.letters import JobOrigin
 from pegel_broker.addons.queues.leader.options import EARLIEST, LATEST, ShareOptions
 from pegel_broker.addons.queues.leader.partition import (
     AcknowledgeError,
     Acknowledgement,
-    Changes,
     Failures,
-    GivenUp,
+    GivenUpRecord,
     ShareCounters,
     SharePartition,
+    StateChanges,
 )
-from pegel_broker.addons.queues.leader.persister import Persisted
+from pegel_broker.addons.queues.leader.persister import PersistedState
 from pegel_broker.addons.queues.state.records import SharePartitionKey
 from pegel_broker.log.errors import LogError
 from pegel_broker.log.results import FindAborted, ReadResult
 from pegel_broker.replication.manager import ReplicaManager
-from pegel_broker.replication.partition.delayed_operations import FetchWaiter, Wake
+from pegel_broker.replication.partition.delayed_operations import FetchWaiter, WakeUrgency
 from pegel_broker.replication.partition.partition import Leader
 from pegel_broker.replication.partition.replica import LocalReplica
 
@@ -46,16 +46,18 @@ RETRY = 0.1
 GIVE_UP = 10.0
 # How long followers are kept up to date for members that wait, in seconds.
 LONGEST_LOOK = 60.0
-_EMPTY = Stock(0, 0)
+_EMPTY = BatchCache(0, 0)
 # Somebody else leads, or the group was made to begin elsewhere.
 _FENCED = (ErrorCode.FENCED_LEADER_EPOCH, ErrorCode.FENCED_STATE_EPOCH)
 
 
 class StatePersister(Protocol):
-    async def read(self, key: SharePartitionKey, leader_epoch: int) -> Persisted: ...
+    """What a leader needs of the ``Persister``."""
+
+    async def read(self, key: SharePartitionKey, leader_epoch: int) -> PersistedState: ...
 
     def write(
-        self, key: SharePartitionKey, state_epoch: int, leader_epoch: int, changes: Changes
+        self, key: SharePartitionKey, state_epoch: int, leader_epoch: int, changes: StateChanges
     ) -> asyncio.Future[ErrorCode]: ...
 
     async def initialize(self, key: SharePartitionKey, start: int) -> ErrorCode: ...
@@ -70,7 +72,7 @@ class _Watcher(FetchWaiter):
         super().__init__(float("inf"), -1)
         self._on_change = on_change
 
-    def signal(self, item: int, wake: Wake) -> None:
+    def signal(self, item: int, wake: WakeUrgency) -> None:
         self._on_change()
 
 
@@ -120,7 +122,7 @@ class ShareLeader:
         self._timer: asyncio.TimerHandle | None = None
         self._timer_at = float("inf")
         self._is_gone = False
-        self._origin = Origin(key.group_id, *replica.key)
+        self._origin = JobOrigin(key.group_id, *replica.key)
         self.archiver = Archiver(
             f"share group {key.group_id!r} in {self._origin.topic}-{key.partition}",
             self._persisted,
@@ -167,7 +169,7 @@ class ShareLeader:
             await asyncio.sleep(RETRY)
         self.end(ErrorCode.NOT_LEADER_OR_FOLLOWER)
 
-    def _begin(self, persisted: Persisted, start: int) -> None:
+    def _begin(self, persisted: PersistedState, start: int) -> None:
         end = self._replica.log.log_end_offset
         if start > end or any(batch.last >= end for batch in persisted.batches):
             # Records were lost, and others will get their offsets: those are not complete.
@@ -333,7 +335,7 @@ class ShareLeader:
     def _put(self, offset: int, read: ReadResult, aborted: FindAborted | None) -> None:
         pieces = [memoryview(piece) for piece in read.records]
         end = read.next_offset
-        self._stock = stocked(offset, end, pieces, aborted(end) if aborted else ())
+        self._stock = cache_of(offset, end, pieces, aborted(end) if aborted else ())
 
     def _on_read_error(self, error: LogError) -> None:
         for fetch in list(self._queue):
@@ -388,7 +390,7 @@ class ShareLeader:
 
     # -- dead letters
 
-    async def _write_letters(self, jobs: Sequence[GivenUp]) -> Sequence[GivenUp]:
+    async def _write_letters(self, jobs: Sequence[GivenUpRecord]) -> Sequence[GivenUpRecord]:
         options = self._options().dead_letters
         if not options.topic:
             return jobs

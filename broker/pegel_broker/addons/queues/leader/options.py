@@ -16,7 +16,10 @@ LATEST, EARLIEST = -1, -2
 
 @dataclass(frozen=True, slots=True)
 class DeadLetterOptions:
-    """``topic`` is "" if the group has no dead letters. They may have each job's key and value."""
+    """Where dead letters go.
+
+    ``topic`` is "" if the group has no dead letters. They may have each job's key and value.
+    """
 
     topic: str = ""
     copies_records: bool = False

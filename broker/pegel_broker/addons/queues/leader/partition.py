@@ -23,11 +23,11 @@ from itertools import islice
 from typing import NamedTuple
 
 from pegel.protocol.errors import ErrorCode
-from pegel_broker.addons.queues.state.runs import Run, Runs, State, StateBatch
+from pegel_broker.addons.queues.state.runs import DeliveryState, Run, Runs, StateBatch
 from pegel_broker.coordinator.runtime.timers import Timers
 
 
-class Acknowledge(IntEnum):
+class AcknowledgeType(IntEnum):
     """What a member says about a record. GAP: there is no record at this offset."""
 
     GAP = 0
@@ -38,7 +38,9 @@ class Acknowledge(IntEnum):
 
 
 class Acknowledgement(NamedTuple):
-    """``kinds`` has one entry for all records, or one for each.
+    """What a member says about the records from ``first`` to ``last``.
+
+    ``kinds`` has one entry for all records, or one for each.
 
     ``is_waiting``: the member does not work on the records that it renews or releases.
     """
@@ -57,7 +59,7 @@ class Acquired(NamedTuple):
     deliveries: int
 
 
-class Holding(NamedTuple):
+class HeldRecords(NamedTuple):
     """What a member works on: how many records, and which one since when, longer than others."""
 
     records: int
@@ -65,7 +67,7 @@ class Holding(NamedTuple):
     since: float
 
 
-class GivenUp(NamedTuple):
+class GivenUpRecord(NamedTuple):
     """A record that waits for its dead letter: it was rejected, or its last delivery has failed."""
 
     offset: int
@@ -73,7 +75,7 @@ class GivenUp(NamedTuple):
     is_rejected: bool
 
 
-class Changes(NamedTuple):
+class StateChanges(NamedTuple):
     """What to write to the persister. Everything before ``start`` is complete.
 
     ``completed`` is the number of complete records from there on.
@@ -124,7 +126,9 @@ class AcknowledgeError(Exception):
 
 @dataclass(frozen=True, slots=True)
 class ShareLimits:
-    """``lock_seconds``: how long a member may work on a record without renewing its lock.
+    """Limits of deliveries and locks.
+
+    ``lock_seconds``: how long a member may work on a record without renewing its lock.
 
     ``max_locks``: how many records may be delivered and not complete. Records that have been
     completed do not count, so one slow job does not hold up the others. Those that wait for their
@@ -148,11 +152,13 @@ class ShareCounters:
     # Given up after the last delivery.
     exhausted: int = 0
     dead_letters: int = 0
-    acknowledged: Counter[Acknowledge] = field(default_factory=Counter)
+    acknowledged: Counter[AcknowledgeType] = field(default_factory=Counter)
 
 
 class SharePartition:
-    """Call everything with the time in seconds, which never goes back.
+    """The delivery state of one partition for one share group. Pure.
+
+    Call everything with the time in seconds, which never goes back.
 
     ``start`` and ``batches`` are the persisted state; ``is_new``: there is none yet, and ``start``
     is where the group begins. That has to be written too: the end of the log would be elsewhere for
@@ -176,18 +182,18 @@ class SharePartition:
         self._runs = Runs(start)
         self._runs.apply(start, batches)
         # The first offsets of available runs, in order.
-        self._available = [run.first for run in self._runs if run.state is State.AVAILABLE]
+        self._available = [run.first for run in self._runs if run.state is DeliveryState.AVAILABLE]
         # By the first offset of an acquired run: when its lock runs out.
         self._locks: Timers[int] = Timers()
         # Records that wait for their dead letters.
-        self.archiving = sum(run.size for run in self._runs if run.state is State.ARCHIVING)
+        self.archiving = sum(run.size for run in self._runs if run.state is DeliveryState.ARCHIVING)
         self._log_start = 0
         self._written_start = -1 if is_new else start
         self._changed: list[tuple[int, int]] = []
         for run in list(self._runs):  # one may have been on its last delivery when the leader died
-            if run.state is State.AVAILABLE and run.deliveries >= limits.max_deliveries:
+            if run.state is DeliveryState.AVAILABLE and run.deliveries >= limits.max_deliveries:
                 self._release(run)
-            elif run.state is State.ARCHIVING and run.deliveries < limits.max_deliveries:
+            elif run.state is DeliveryState.ARCHIVING and run.deliveries < limits.max_deliveries:
                 self._put(run._replace(is_rejected=True))
         self._runs.drop_complete()
 
@@ -218,24 +224,24 @@ class SharePartition:
         """Whether any member works on a record."""
         return len(self._locks) > 0
 
-    def held(self) -> dict[str, Holding]:
+    def held(self) -> dict[str, HeldRecords]:
         """By member."""
-        found: dict[str, Holding] = {}
+        found: dict[str, HeldRecords] = {}
         for run in self._runs:
-            if run.state is State.ACQUIRED:
+            if run.state is DeliveryState.ACQUIRED:
                 records, first, since = found.get(run.member, (0, run.first, run.since))
                 if run.since < since:
                     first, since = run.first, run.since
-                found[run.member] = Holding(records + run.size, first, since)
+                found[run.member] = HeldRecords(records + run.size, first, since)
         return found
 
     def most_failed(self) -> tuple[int, int]:
         """The record in flight that was delivered in vain most often, and how often; -1 if none."""
         failed, first = max(
             (
-                (run.deliveries - (run.state is State.ACQUIRED), -run.first)
+                (run.deliveries - (run.state is DeliveryState.ACQUIRED), -run.first)
                 for run in self._runs
-                if run.state is not State.ARCHIVING
+                if run.state is not DeliveryState.ARCHIVING
             ),
             default=(0, 1),
         )
@@ -304,7 +310,7 @@ class SharePartition:
             free = self.limits.max_locks - self._runs.open_count
             count = min(last - self.end + 1, most, free)
             if count > 0:
-                fresh = Run(self.end, self.end + count - 1, State.AVAILABLE)
+                fresh = Run(self.end, self.end + count - 1, DeliveryState.AVAILABLE)
                 self._lock(fresh, count, member, deadline, found)
         return last < self.end
 
@@ -327,7 +333,7 @@ class SharePartition:
             Run(
                 first=run.first,
                 last=last,
-                state=State.ACQUIRED,
+                state=DeliveryState.ACQUIRED,
                 deliveries=deliveries,
                 member=member,
                 deadline=deadline,
@@ -388,7 +394,7 @@ class SharePartition:
             _validate(each, before)
             before = each.last
             for first, last, kind in _pieces(each):
-                if kind is Acknowledge.RENEW and not self.limits.may_renew:
+                if kind is AcknowledgeType.RENEW and not self.limits.may_renew:
                     raise AcknowledgeError(
                         ErrorCode.INVALID_RECORD_STATE,
                         "Renewing acquisition locks is not enabled for the group.",
@@ -402,7 +408,7 @@ class SharePartition:
             for run in held:
                 self._apply(run, kind, now)
                 self.counters.acknowledged[kind] += run.size
-                if kind is Acknowledge.REJECT:
+                if kind is AcknowledgeType.REJECT:
                     self.failures = self.failures.plus(Failures(rejected=run.size))
         self._runs.drop_complete()
 
@@ -416,7 +422,7 @@ class SharePartition:
                 ErrorCode.INVALID_RECORD_STATE, f"offset {last} has not been delivered"
             )
         for run in runs:
-            if run.state is not State.ACQUIRED or run.member != member:
+            if run.state is not DeliveryState.ACQUIRED or run.member != member:
                 raise AcknowledgeError(
                     ErrorCode.INVALID_RECORD_STATE,
                     f"the member does not hold offset {run.first}: its lock has run out, or it is "
@@ -424,15 +430,15 @@ class SharePartition:
                 )
         return runs
 
-    def _apply(self, run: Run, kind: Acknowledge, now: float) -> None:
+    def _apply(self, run: Run, kind: AcknowledgeType, now: float) -> None:
         match kind:
-            case Acknowledge.ACCEPT | Acknowledge.GAP:
+            case AcknowledgeType.ACCEPT | AcknowledgeType.GAP:
                 self._complete(run.first, run.last)
-            case Acknowledge.REJECT:
+            case AcknowledgeType.REJECT:
                 self._give_up(run, is_rejected=True)
-            case Acknowledge.RELEASE:
+            case AcknowledgeType.RELEASE:
                 self._release(run)
-            case Acknowledge.RENEW:
+            case AcknowledgeType.RENEW:
                 self._put(run._replace(deadline=now + self.limits.lock_seconds))
 
     def release_all(self, member: str) -> int:
@@ -467,7 +473,7 @@ class SharePartition:
             return
         self._log_start = log_start
         for run in self._runs.within(self.start, log_start - 1):
-            if run.state is not State.ARCHIVING:
+            if run.state is not DeliveryState.ARCHIVING:
                 self._complete(run.first, run.last)
         if log_start > self.end:
             self._complete(self.end, log_start - 1)
@@ -475,17 +481,17 @@ class SharePartition:
 
     # -- dead letters
 
-    def given_up(self, most: int) -> list[GivenUp]:
+    def given_up(self, most: int) -> list[GivenUpRecord]:
         """The first records that wait for their dead letters."""
         found = (
-            GivenUp(offset, run.deliveries, run.is_rejected)
+            GivenUpRecord(offset, run.deliveries, run.is_rejected)
             for run in self._runs
-            if run.state is State.ARCHIVING
+            if run.state is DeliveryState.ARCHIVING
             for offset in range(run.first, run.last + 1)
         )
         return list(islice(found, most))
 
-    def on_archived(self, records: Iterable[GivenUp]) -> None:
+    def on_archived(self, records: Iterable[GivenUpRecord]) -> None:
         """Their dead letters are written, or the group wants none any more."""
         for first, last in _united([(record.offset, record.offset) for record in records]):
             self._complete(first, last)
@@ -497,7 +503,7 @@ class SharePartition:
     def has_changes(self) -> bool:
         return bool(self._changed) or self.start != self._written_start
 
-    def take_changes(self) -> Changes:
+    def take_changes(self) -> StateChanges:
         """Everything that changed since the last call, as it is now."""
         batches: list[StateBatch] = []
         for first, last in _united(self._changed):
@@ -505,13 +511,15 @@ class SharePartition:
                 continue
             for run in self._runs.within(max(first, self.start), last):
                 # To the next leader, a record that is being worked on is available.
-                state = State.AVAILABLE if run.state is State.ACQUIRED else run.state
+                state = (
+                    DeliveryState.AVAILABLE if run.state is DeliveryState.ACQUIRED else run.state
+                )
                 batches.append(StateBatch(run.first, run.last, state, run.counted))
         self._changed = []
         self._written_start = self.start
-        return Changes(self.start, tuple(batches), self.completed)
+        return StateChanges(self.start, tuple(batches), self.completed)
 
-    def put_back(self, changes: Changes) -> None:
+    def put_back(self, changes: StateChanges) -> None:
         """These could not be written: ``take_changes`` returns them again."""
         self._changed += [(batch.first, batch.last) for batch in changes.batches]
         self._written_start = -1
@@ -519,7 +527,7 @@ class SharePartition:
     # -- changes
 
     def _complete(self, first: int, last: int) -> None:
-        self._put(Run(first, last, State.COMPLETE))
+        self._put(Run(first, last, DeliveryState.COMPLETE))
         self._changed.append((first, last))
 
     def _release(self, run: Run) -> None:
@@ -529,7 +537,7 @@ class SharePartition:
             self.failures = self.failures.plus(Failures(run.size, run.last))
             self._give_up(run, is_rejected=False)
             return
-        self._put(Run(run.first, run.last, State.AVAILABLE, run.deliveries))
+        self._put(Run(run.first, run.last, DeliveryState.AVAILABLE, run.deliveries))
         self._changed.append((run.first, run.last))
 
     def _give_up(self, run: Run, *, is_rejected: bool) -> None:
@@ -537,7 +545,13 @@ class SharePartition:
             self._complete(run.first, run.last)
             return
         self._put(
-            Run(run.first, run.last, State.ARCHIVING, run.deliveries, is_rejected=is_rejected)
+            Run(
+                run.first,
+                run.last,
+                DeliveryState.ARCHIVING,
+                run.deliveries,
+                is_rejected=is_rejected,
+            )
         )
         self._changed.append((run.first, run.last))
 
@@ -546,19 +560,19 @@ class SharePartition:
         for run in gone:
             self._forget(run)
         for run in fresh:
-            if run.state is State.ACQUIRED:
+            if run.state is DeliveryState.ACQUIRED:
                 self._locks.set(run.first, run.deadline)
-            elif run.state is State.AVAILABLE:
+            elif run.state is DeliveryState.AVAILABLE:
                 insort(self._available, run.first)
-            elif run.state is State.ARCHIVING:
+            elif run.state is DeliveryState.ARCHIVING:
                 self.archiving += run.size
 
     def _forget(self, run: Run) -> None:
-        if run.state is State.ACQUIRED:
+        if run.state is DeliveryState.ACQUIRED:
             self._locks.cancel(run.first)
-        elif run.state is State.AVAILABLE:
+        elif run.state is DeliveryState.AVAILABLE:
             del self._available[bisect_left(self._available, run.first)]
-        elif run.state is State.ARCHIVING:
+        elif run.state is DeliveryState.ARCHIVING:
             self.archiving -= run.size
 
 
@@ -568,7 +582,7 @@ def _validate(each: Acknowledgement, before: int | None) -> None:
         (before is None or before < each.first)
         and each.first <= each.last
         and len(each.kinds) in (1, count)
-        and all(0 <= kind <= Acknowledge.RENEW for kind in each.kinds)
+        and all(0 <= kind <= AcknowledgeType.RENEW for kind in each.kinds)
     ):
         raise AcknowledgeError(
             ErrorCode.INVALID_REQUEST,
@@ -576,16 +590,16 @@ def _validate(each: Acknowledgement, before: int | None) -> None:
         )
 
 
-def _pieces(each: Acknowledgement) -> list[tuple[int, int, Acknowledge]]:
+def _pieces(each: Acknowledgement) -> list[tuple[int, int, AcknowledgeType]]:
     """Neighbouring records with the same type, together."""
     if len(each.kinds) == 1:
-        return [(each.first, each.last, Acknowledge(each.kinds[0]))]
-    found: list[tuple[int, int, Acknowledge]] = []
+        return [(each.first, each.last, AcknowledgeType(each.kinds[0]))]
+    found: list[tuple[int, int, AcknowledgeType]] = []
     for offset, kind in enumerate(each.kinds, each.first):
         if found and found[-1][2] == kind:
             found[-1] = (found[-1][0], offset, found[-1][2])
         else:
-            found.append((offset, offset, Acknowledge(kind)))
+            found.append((offset, offset, AcknowledgeType(kind)))
     return found
 
 

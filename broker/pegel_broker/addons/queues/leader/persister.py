@@ -26,7 +26,7 @@ from pegel.protocol.messages.read_share_group_state import (
 )
 from pegel.protocol.schema import Message
 from pegel.runtime.timeouts import end_tasks
-from pegel_broker.addons.queues.leader.partition import Changes
+from pegel_broker.addons.queues.leader.partition import StateChanges
 from pegel_broker.addons.queues.state.records import SharePartitionKey
 from pegel_broker.addons.queues.state.runs import StateBatch
 from pegel_broker.coordinator.inter_broker_client import InterBrokerClient
@@ -39,8 +39,8 @@ _log = logging.getLogger("pegel.broker")
 TIMEOUT = 5.0
 
 
-class Persisted(NamedTuple):
-    """``start`` is -1 if the group has not begun."""
+class PersistedState(NamedTuple):
+    """The stored state of a share partition. ``start`` is -1 if the group has not begun."""
 
     error: ErrorCode
     state_epoch: int = 0
@@ -48,7 +48,7 @@ class Persisted(NamedTuple):
     batches: tuple[StateBatch, ...] = ()
 
 
-class Summary(NamedTuple):
+class StateSummary(NamedTuple):
     """How far a group is in a partition; ``start`` is -1 if it has not begun."""
 
     error: ErrorCode
@@ -59,6 +59,8 @@ class Summary(NamedTuple):
 
 
 class _Write(NamedTuple):
+    """A write that waits to be sent with others."""
+
     key: SharePartitionKey
     data: w.PartitionData
     done: asyncio.Future[ErrorCode]
@@ -79,6 +81,8 @@ def _portions(writes: Iterable[_Write]) -> Iterator[list[_Write]]:
 
 
 class Persister:
+    """This broker's client of the coordinators of ``__share_group_state``."""
+
     def __init__(self, coordinators: CoordinatorManager, peers: InterBrokerClient) -> None:
         self._coordinators = coordinators
         self._peers = peers
@@ -86,7 +90,7 @@ class Persister:
         self._tasks: set[asyncio.Task[None]] = set()
         self._initializing: dict[SharePartitionKey, asyncio.Task[ErrorCode]] = {}
 
-    async def read(self, key: SharePartitionKey, leader_epoch: int) -> Persisted:
+    async def read(self, key: SharePartitionKey, leader_epoch: int) -> PersistedState:
         asked = PartitionData(partition=key.partition, leader_epoch=leader_epoch)
         request = ReadShareGroupStateRequest(
             group_id=key.group_id,
@@ -94,10 +98,10 @@ class Persister:
         )
         response = await self._ask(key, request)
         if isinstance(response, ErrorCode):
-            return Persisted(response)
+            return PersistedState(response)
         assert isinstance(response, ReadShareGroupStateResponse)
         found = response.results[0].partitions[0]
-        return Persisted(
+        return PersistedState(
             ErrorCode(found.error_code),
             found.state_epoch,
             found.start_offset,
@@ -109,7 +113,7 @@ class Persister:
 
     # -- for coordinators of groups
 
-    async def summary(self, key: SharePartitionKey) -> Summary:
+    async def summary(self, key: SharePartitionKey) -> StateSummary:
         asked = s.PartitionData(partition=key.partition, leader_epoch=-1)
         request = s.ReadShareGroupStateSummaryRequest(
             group_id=key.group_id,
@@ -117,10 +121,10 @@ class Persister:
         )
         response = await self._ask(key, request)
         if isinstance(response, ErrorCode):
-            return Summary(response)
+            return StateSummary(response)
         assert isinstance(response, s.ReadShareGroupStateSummaryResponse)
         found = response.results[0].partitions[0]
-        return Summary(
+        return StateSummary(
             ErrorCode(found.error_code),
             found.state_epoch,
             found.leader_epoch,
@@ -191,7 +195,7 @@ class Persister:
             return ErrorCode.COORDINATOR_NOT_AVAILABLE
 
     def write(
-        self, key: SharePartitionKey, state_epoch: int, leader_epoch: int, changes: Changes
+        self, key: SharePartitionKey, state_epoch: int, leader_epoch: int, changes: StateChanges
     ) -> asyncio.Future[ErrorCode]:
         loop = asyncio.get_running_loop()
         data = w.PartitionData(

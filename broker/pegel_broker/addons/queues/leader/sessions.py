@@ -21,13 +21,17 @@ Owner = tuple[str, str]
 
 
 class ShareSessionError(Exception):
+    """A request does not fit the member's share session."""
+
     def __init__(self, code: ErrorCode) -> None:
         super().__init__(code.message)
         self.code = code
 
 
 class ShareSession:
-    """``peer`` is the connection that it belongs to; ``next_epoch`` that of the next request.
+    """The partitions that one member fetches from this broker.
+
+    ``peer`` is the connection that it belongs to; ``next_epoch`` that of the next request.
 
     ``used`` has all ``places`` since it began: the member may still hold records of any.
     """
@@ -41,7 +45,7 @@ class ShareSession:
         self.used: dict[Place, None] = {}
 
 
-class Ended(NamedTuple):
+class ClosedSession(NamedTuple):
     """A session that is over: what the member has acquired there is to be released."""
 
     owner: Owner
@@ -58,7 +62,7 @@ class ShareSessions:
     def __len__(self) -> int:
         return len(self._sessions)
 
-    def open(self, owner: Owner, peer: str, most: int) -> Ended | None:
+    def open(self, owner: Owner, peer: str, most: int) -> ClosedSession | None:
         """A request with epoch 0. Returns the member's earlier session, if there is one.
 
         Raises:
@@ -104,7 +108,7 @@ class ShareSessions:
         begin = (session.next_epoch - 1) % max(1, len(places))
         return places[begin:] + places[:begin]
 
-    def close(self, owner: Owner) -> Ended | None:
+    def close(self, owner: Owner) -> ClosedSession | None:
         session = self._sessions.pop(owner, None)
         if session is None:
             return None
@@ -112,9 +116,9 @@ class ShareSessions:
         owners.discard(owner)
         if not owners:
             del self._by_peer[session.peer]
-        return Ended(owner, tuple(session.used))
+        return ClosedSession(owner, tuple(session.used))
 
-    def on_disconnected(self, peer: str) -> list[Ended]:
+    def on_disconnected(self, peer: str) -> list[ClosedSession]:
         """The client is gone, and its sessions with it."""
         owners = sorted(self._by_peer.get(peer, ()))
         return [ended for owner in owners if (ended := self.close(owner)) is not None]

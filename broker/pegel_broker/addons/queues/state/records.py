@@ -36,7 +36,7 @@ class SharePartitionKey(NamedTuple):
 
 
 class ShareStateKey(Struct):
-    """Of both kinds of records."""
+    """The key of both snapshot and update records."""
 
     group_id: str = string("0+")
     topic_id: uuid.UUID = uuid_("0+")
@@ -51,7 +51,7 @@ class ShareStateBatch(Struct):
 
 
 class ShareSnapshotValue(Struct):
-    """Times are in ms since the epoch."""
+    """The whole state of a share partition. Times are in ms since the epoch."""
 
     snapshot_epoch: int = int32("0+")
     state_epoch: int = int32("0+")

@@ -13,7 +13,7 @@ from enum import IntEnum
 from typing import NamedTuple
 
 
-class State(IntEnum):
+class DeliveryState(IntEnum):
     """Delivery states, with the numbers that Kafka writes.
 
     Kafka has another number (4) for records that are complete without having been accepted. What
@@ -39,7 +39,7 @@ class Run(NamedTuple):
 
     first: int
     last: int
-    state: State
+    state: DeliveryState
     deliveries: int = 0
     member: str = ""
     deadline: float = 0.0
@@ -147,29 +147,29 @@ class Runs:
 
     def drop_complete(self) -> None:
         """Move the start past complete records."""
-        if self._runs and self._runs[0].state is State.COMPLETE:
+        if self._runs and self._runs[0].state is DeliveryState.COMPLETE:
             self.start = self._runs[0].last + 1
             del self._runs[0], self._firsts[0]
 
     def apply(self, start: int, batches: Iterable[StateBatch]) -> None:
         """Apply persisted changes. Of what they leave out, nobody has said anything."""
         if start > self.start:
-            self.put(Run(self.start, start - 1, State.COMPLETE))
+            self.put(Run(self.start, start - 1, DeliveryState.COMPLETE))
         self.drop_complete()
         for batch in sorted(batches):
             if batch.first > self.end:
-                self.put(Run(self.end, batch.first - 1, State.AVAILABLE))
+                self.put(Run(self.end, batch.first - 1, DeliveryState.AVAILABLE))
             first = max(batch.first, self.start)
             if first > batch.last:
                 continue
-            if batch.state in (State.AVAILABLE, State.ARCHIVING):
-                self.put(Run(first, batch.last, State(batch.state), batch.deliveries))
+            if batch.state in (DeliveryState.AVAILABLE, DeliveryState.ARCHIVING):
+                self.put(Run(first, batch.last, DeliveryState(batch.state), batch.deliveries))
             else:
-                self.put(Run(first, batch.last, State.COMPLETE))
+                self.put(Run(first, batch.last, DeliveryState.COMPLETE))
 
 
 def _open_count(runs: list[Run]) -> int:
-    return sum(run.last - run.first + 1 for run in runs if run.state is not State.COMPLETE)
+    return sum(run.last - run.first + 1 for run in runs if run.state is not DeliveryState.COMPLETE)
 
 
 def _merged(runs: list[Run]) -> list[Run]:

@@ -31,7 +31,7 @@ from pegel_broker.addons.queues.state.records import (
     snapshot_record,
     update_record,
 )
-from pegel_broker.addons.queues.state.runs import Runs, State, StateBatch
+from pegel_broker.addons.queues.state.runs import DeliveryState, Runs, StateBatch
 from pegel_broker.coordinator.runtime import steps
 from pegel_broker.coordinator.runtime.effects import Effects, Handle, Moment, Record, Write
 from pegel_broker.coordinator.runtime.topic_index import TopicIndex
@@ -42,7 +42,7 @@ STALE_AFTER = 20_000
 _LEFTOVERS = object()
 
 
-class Stored(NamedTuple):
+class StoredState(NamedTuple):
     """The state of a share partition, as a leader needs it. ``start`` is -1 if none was set."""
 
     state_epoch: int
@@ -52,15 +52,15 @@ class Stored(NamedTuple):
     batches: tuple[StateBatch, ...]
 
 
-class Answer(NamedTuple):
+class StateResult(NamedTuple):
     """The reply to every operation; ``stored`` if it reads, and there is something."""
 
     error: ErrorCode
-    stored: Stored | None = None
+    stored: StoredState | None = None
 
 
 @dataclass(slots=True)
-class _Known:
+class _LoggedState:
     """What the log says about a share partition. ``updates``: how many since its snapshot."""
 
     snapshot_epoch: int
@@ -72,8 +72,11 @@ class _Known:
     updates: int = 0
 
 
-class _Asked(NamedTuple):
-    """``reads``: the reply has what is stored then, which may be thousands of runs."""
+class _PendingRequest(NamedTuple):
+    """A request that waits for a write.
+
+    ``reads``: the reply has what is stored then, which may be thousands of runs.
+    """
 
     handle: Handle
     key: SharePartitionKey
@@ -81,14 +84,16 @@ class _Asked(NamedTuple):
 
 
 class ShareStateShard:
-    """A ``StateMachine``. ``updates_per_snapshot()`` is the current value of that setting.
+    """The ``StateMachine`` that stores the state of share partitions.
+
+    ``updates_per_snapshot()`` is the current value of that setting.
 
     The runtime must not give up writes: what may still be committed counts as pending.
     """
 
     def __init__(self, updates_per_snapshot: Callable[[], int]) -> None:
         self._updates_per_snapshot = updates_per_snapshot
-        self._known: dict[SharePartitionKey, _Known] = {}
+        self._known: dict[SharePartitionKey, _LoggedState] = {}
         # The offset of each one's last snapshot, the oldest first.
         self._snapshots: dict[SharePartitionKey, int] = {}
         self._end_offset = 0
@@ -113,11 +118,11 @@ class ShareStateShard:
         effects = Effects()
         known_leader, known_state = self._epochs.get(key, (-1, 0))
         if leader_epoch < known_leader:
-            effects.reply(handle, Answer(ErrorCode.FENCED_LEADER_EPOCH))
+            effects.reply(handle, StateResult(ErrorCode.FENCED_LEADER_EPOCH))
             return effects
         self._epochs[key] = leader_epoch, known_state
         value = ShareUpdateValue(leader_epoch=leader_epoch)
-        self._write(now, value, _Asked(handle, key, reads=True), effects)
+        self._write(now, value, _PendingRequest(handle, key, reads=True), effects)
         return effects
 
     def write(
@@ -132,12 +137,12 @@ class ShareStateShard:
         effects = Effects()
         known_leader, known_state = self._epochs.get(key, (-1, -1))
         if value.leader_epoch < known_leader:
-            effects.reply(handle, Answer(ErrorCode.FENCED_LEADER_EPOCH))
+            effects.reply(handle, StateResult(ErrorCode.FENCED_LEADER_EPOCH))
         elif state_epoch != known_state:  # deleted, if it is not known
-            effects.reply(handle, Answer(ErrorCode.FENCED_STATE_EPOCH))
+            effects.reply(handle, StateResult(ErrorCode.FENCED_STATE_EPOCH))
         else:
             self._epochs[key] = value.leader_epoch, known_state
-            self._write(now, value, _Asked(handle, key), effects)
+            self._write(now, value, _PendingRequest(handle, key), effects)
         return effects
 
     def initialize(
@@ -147,7 +152,7 @@ class ShareStateShard:
         effects = Effects()
         known_leader, known_state = self._epochs.get(key, (-1, -1))
         if state_epoch < known_state:
-            effects.reply(handle, Answer(ErrorCode.FENCED_STATE_EPOCH))
+            effects.reply(handle, StateResult(ErrorCode.FENCED_STATE_EPOCH))
             return effects
         self._epochs[key] = known_leader, state_epoch
         known = self._known.get(key)
@@ -160,18 +165,18 @@ class ShareStateShard:
             create_timestamp=now.wall_ms,
             write_timestamp=now.wall_ms,
         )
-        self._append([snapshot_record(key, value)], _Asked(handle, key), effects)
+        self._append([snapshot_record(key, value)], _PendingRequest(handle, key), effects)
         return effects
 
     def delete(self, key: SharePartitionKey, handle: Handle) -> Effects:
         effects = Effects()
         self._epochs.pop(key, None)
-        self._append([snapshot_record(key, None)], _Asked(handle, key), effects)
+        self._append([snapshot_record(key, None)], _PendingRequest(handle, key), effects)
         return effects
 
-    def summary(self, key: SharePartitionKey) -> Answer:
+    def summary(self, key: SharePartitionKey) -> StateResult:
         """What is committed, without raising any epoch."""
-        return Answer(ErrorCode.NONE, self._stored(key))
+        return StateResult(ErrorCode.NONE, self._stored(key))
 
     def forget_topics(
         self, is_live: Callable[[UUID], bool], deleted: Iterable[UUID] | None = None
@@ -197,7 +202,9 @@ class ShareStateShard:
 
     # -- records
 
-    def _write(self, now: Moment, value: ShareUpdateValue, asked: _Asked, effects: Effects) -> None:
+    def _write(
+        self, now: Moment, value: ShareUpdateValue, asked: _PendingRequest, effects: Effects
+    ) -> None:
         records = []
         key = asked.key
         known = self._known.get(key)
@@ -214,7 +221,7 @@ class ShareStateShard:
         records.append(update_record(key, value))
         self._append(records, asked, effects)
 
-    def _append(self, records: Sequence[Record], asked: _Asked, effects: Effects) -> None:
+    def _append(self, records: Sequence[Record], asked: _PendingRequest, effects: Effects) -> None:
         self._pending[asked.key] += 1
         if records[-1].value is not None:  # its topic may be deleted before it is committed
             self._by_topic.add(asked.key.topic_id, asked.key)
@@ -255,11 +262,11 @@ class ShareStateShard:
             ),
         )
 
-    def _stored(self, key: SharePartitionKey) -> Stored | None:
+    def _stored(self, key: SharePartitionKey) -> StoredState | None:
         known = self._known.get(key)
         if known is None:
             return None
-        return Stored(
+        return StoredState(
             known.state_epoch,
             known.leader_epoch,
             known.runs.start,
@@ -302,13 +309,15 @@ class ShareStateShard:
 
     def on_committed(self, now: Moment, write: Write) -> Effects:
         effects = Effects()
-        if isinstance(asked := write.context, _Asked):
+        if isinstance(asked := write.context, _PendingRequest):
             key = asked.key
             self._settle(key)
             # It may have been deleted after this request was accepted.
             gone = key not in self._known and write.records[-1].value is not None
             error = ErrorCode.FENCED_STATE_EPOCH if gone else ErrorCode.NONE
-            effects.reply(asked.handle, Answer(error, self._stored(key) if asked.reads else None))
+            effects.reply(
+                asked.handle, StateResult(error, self._stored(key) if asked.reads else None)
+            )
             if records := self._snapshots_due(now, key):
                 effects.write(records)
         elif write.context is _LEFTOVERS:
@@ -317,14 +326,14 @@ class ShareStateShard:
 
     def on_failed(self, now: Moment, write: Write, error: ErrorCode) -> Effects:
         effects = Effects()
-        if isinstance(asked := write.context, _Asked):
+        if isinstance(asked := write.context, _PendingRequest):
             key = asked.key
             self._settle(key)
             if not self._pending[key]:
                 self._epochs.pop(key, None)
                 if (known := self._known.get(key)) is not None:
                     self._epochs[key] = known.leader_epoch, known.state_epoch
-            effects.reply(asked.handle, Answer(error))
+            effects.reply(asked.handle, StateResult(error))
         elif write.context is _LEFTOVERS:
             self._next_removal = now.seconds + steps.STEP_RETRY
         return effects
@@ -349,14 +358,14 @@ def _batches(runs: Runs) -> tuple[StateBatch, ...]:
     return tuple(
         StateBatch(run.first, run.last, run.state, run.deliveries)
         for run in runs
-        if run.deliveries or run.state is State.COMPLETE
+        if run.deliveries or run.state is DeliveryState.COMPLETE
     )
 
 
-def _from_snapshot(value: ShareSnapshotValue) -> _Known:
+def _from_snapshot(value: ShareSnapshotValue) -> _LoggedState:
     runs = Runs(value.start_offset)
     runs.apply(value.start_offset, decoded_batches(value.state_batches))
-    return _Known(
+    return _LoggedState(
         value.snapshot_epoch,
         value.state_epoch,
         value.leader_epoch,
@@ -366,7 +375,7 @@ def _from_snapshot(value: ShareSnapshotValue) -> _Known:
     )
 
 
-def _update(known: _Known, value: ShareUpdateValue) -> None:
+def _update(known: _LoggedState, value: ShareUpdateValue) -> None:
     known.leader_epoch = max(known.leader_epoch, value.leader_epoch)
     known.updates += 1
     if value.start_offset != UNCHANGED:

@@ -16,7 +16,7 @@ from pegel_broker.coordinator.group.assignors.racks import Racks, trade_with_spa
 from pegel_broker.coordinator.group.assignors.spec import Numbered, Subscriber, in_order
 
 
-class _Alike(NamedTuple):
+class _TopicClass(NamedTuple):
     """Topics that are divided in the same way.
 
     Attributes:
@@ -75,7 +75,7 @@ def trade_numbers_for_racks(
     return dict(traded)
 
 
-def _alike(members: Sequence[Subscriber], counts: Mapping[int, int]) -> Iterator[_Alike]:
+def _alike(members: Sequence[Subscriber], counts: Mapping[int, int]) -> Iterator[_TopicClass]:
     # Most members subscribe to the same topics, and there may be thousands of both.
     subscribers: dict[frozenset[int], list[int]] = {}
     ordered = in_order(members)
@@ -91,10 +91,12 @@ def _alike(members: Sequence[Subscriber], counts: Mapping[int, int]) -> Iterator
     places = list(subscribers.values())
     for (count, numbers), alike in found.items():
         takers = sorted(place for number in numbers for place in places[number])
-        yield _Alike(alike, count, [ordered[place] for place in takers])
+        yield _TopicClass(alike, count, [ordered[place] for place in takers])
 
 
-def _divide(alike: _Alike, owners: Mapping[int, list[tuple[int, str]]]) -> dict[str, list[int]]:
+def _divide(
+    alike: _TopicClass, owners: Mapping[int, list[tuple[int, str]]]
+) -> dict[str, list[int]]:
     """The partition numbers of each subscriber."""
     held: dict[str, list[int]] = {member.member_id: [] for member in alike.takers}
     # Topics may have been divided differently until now: whoever has a number in most of them.
@@ -128,7 +130,7 @@ def _best(near: Counter[str], read_in: set[str | None]) -> list[str]:
     return sorted(rack for rack, count in where.items() if count == most)
 
 
-def _count(alike: _Alike, target: Mapping[str, Numbered], near: Sequence[Counter[str]]) -> int:
+def _count(alike: _TopicClass, target: Mapping[str, Numbered], near: Sequence[Counter[str]]) -> int:
     """How many partitions have a replica in their reader's rack."""
     return sum(
         near[number][member.rack]

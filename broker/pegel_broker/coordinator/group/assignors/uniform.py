@@ -98,7 +98,10 @@ def _give_up(held: _Held, count: int) -> Iterator[tuple[int, int]]:
 
 
 class _Topic:
-    """Members are places in their list. ``holders``: those that have partitions of the topic."""
+    """A topic while it is assigned.
+
+    Members are places in their list. ``holders``: those that have partitions of the topic.
+    """
 
     __slots__ = ("free", "holders", "subscribers")
 

@@ -16,7 +16,7 @@ from random import Random
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.join_group import JoinGroupResponse, JoinGroupResponseMember
 from pegel.protocol.messages.sync_group import SyncGroupResponse
-from pegel_broker.coordinator.group.classic.member import Member, Waiting
+from pegel_broker.coordinator.group.classic.member import Member, PendingRequest
 from pegel_broker.coordinator.group.classic.roster import Roster
 from pegel_broker.coordinator.group.classic.states import (
     LEGAL_TRANSITIONS,
@@ -34,7 +34,10 @@ from pegel_broker.coordinator.runtime.timers import Timers
 
 
 class ClassicGroup:
-    """See ``states`` for the legal transitions; only ``_become`` changes the state."""
+    """A group whose members compute the assignment themselves.
+
+    See ``states`` for the legal transitions; only ``_become`` changes the state.
+    """
 
     def __init__(
         self,
@@ -170,7 +173,9 @@ class ClassicGroup:
 
     # -- answers
 
-    def wait_join(self, now: Moment, member: Member, waiting: Waiting, effects: Effects) -> None:
+    def wait_join(
+        self, now: Moment, member: Member, waiting: PendingRequest, effects: Effects
+    ) -> None:
         """The member waits for the rebalance. Any earlier request of it fails."""
         self.answer_join(member, effects, ErrorCode.REBALANCE_IN_PROGRESS)
         self.answer_sync(member, effects, ErrorCode.REBALANCE_IN_PROGRESS)

@@ -14,7 +14,7 @@ CONSUMER_PROTOCOL_TYPE = "consumer"
 _TOPICS = struct.Struct(">hi")
 
 
-class Waiting(NamedTuple):
+class PendingRequest(NamedTuple):
     """A request that is waiting for its response."""
 
     handle: Handle
@@ -23,7 +23,7 @@ class Waiting(NamedTuple):
 
 @dataclass(slots=True)
 class Member:
-    """Invariant: at most one of ``joining`` and ``syncing`` is set."""
+    """A member of a classic group. Invariant: at most one of ``joining`` and ``syncing`` is set."""
 
     member_id: str
     instance_id: str | None
@@ -34,8 +34,8 @@ class Member:
     # Protocol names in order of preference, with the member's metadata for each.
     protocols: tuple[tuple[str, bytes], ...]
     assignment: bytes = b""
-    joining: Waiting | None = None
-    syncing: Waiting | None = None
+    joining: PendingRequest | None = None
+    syncing: PendingRequest | None = None
     # Has joined for the first time and is not part of a generation yet.
     is_new: bool = False
 

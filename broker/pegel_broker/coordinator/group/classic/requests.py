@@ -18,7 +18,7 @@ from pegel.protocol.messages.sync_group import SyncGroupRequest, SyncGroupRespon
 from pegel.protocol.messages.txn_offset_commit import TxnOffsetCommitRequest
 from pegel_broker.coordinator.group.caller import Caller
 from pegel_broker.coordinator.group.classic.group import ClassicGroup
-from pegel_broker.coordinator.group.classic.member import Member, Waiting
+from pegel_broker.coordinator.group.classic.member import Member, PendingRequest
 from pegel_broker.coordinator.group.classic.states import State, StaticRejoin, join_refused
 from pegel_broker.coordinator.group.options import (
     MAX_GROUP_METADATA_BYTES,
@@ -65,7 +65,7 @@ def join(
         member_id = "" if error is ErrorCode.GROUP_MAX_SIZE_REACHED else request.member_id
         effects.reply(handle, join_refused(error, member_id, caller.version))
         return
-    waiting = Waiting(handle, caller.version)
+    waiting = PendingRequest(handle, caller.version)
     if request.member_id:
         _join_known(group, now, request, caller, waiting, effects)
     elif request.group_instance_id is not None:
@@ -145,7 +145,7 @@ def _add(
     request: JoinGroupRequest,
     caller: Caller,
     member_id: str,
-    waiting: Waiting,
+    waiting: PendingRequest,
 ) -> None:
     member = _member(request, caller, member_id)
     member.joining = waiting
@@ -157,7 +157,7 @@ def _join_known(
     now: Moment,
     request: JoinGroupRequest,
     caller: Caller,
-    waiting: Waiting,
+    waiting: PendingRequest,
     effects: Effects,
 ) -> None:
     member_id = request.member_id
@@ -202,7 +202,7 @@ def _join_static(
     now: Moment,
     request: JoinGroupRequest,
     caller: Caller,
-    waiting: Waiting,
+    waiting: PendingRequest,
     effects: Effects,
 ) -> None:
     """A static member without a member id: a new one, or a process that was restarted."""
@@ -231,7 +231,7 @@ def _rejoin_without_rebalance(
     now: Moment,
     member: Member,
     old_leader: str | None,
-    waiting: Waiting,
+    waiting: PendingRequest,
     effects: Effects,
 ) -> None:
     """The assignment stays. The response is sent once the new member id is committed.
@@ -259,9 +259,9 @@ def static_rejoin_committed(
     member = group.members.get(context.member_id)
     if member is None or member.joining is None or group.state is not State.STABLE:
         return
-    leads = context.leader_told == member.member_id
+    leads = context.reported_leader == member.member_id
     response = group.join_response(member)
-    response.leader = context.leader_told or ""
+    response.leader = context.reported_leader or ""
     response.members = group.members_for_leader() if leads else []
     response.skip_assignment = leads
     group.answer_join_with(member, effects, response)
@@ -303,7 +303,7 @@ def sync(
         effects.reply(handle, group.sync_response(member, ErrorCode.NONE))
         return
     group.answer_sync(member, effects, ErrorCode.REBALANCE_IN_PROGRESS)
-    member.syncing = Waiting(handle, caller.version)
+    member.syncing = PendingRequest(handle, caller.version)
     group.keep_alive(now, member)
     if member.member_id == group.leader_id:
         group.assign(effects, {a.member_id: bytes(a.assignment) for a in request.assignments})

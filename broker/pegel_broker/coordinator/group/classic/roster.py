@@ -13,7 +13,7 @@ from pegel_broker.coordinator.group.classic.member import (
 
 
 class Roster:
-    """``members`` by id, in the order in which they joined.
+    """The members of a group by id, in the order in which they joined.
 
     Invariants: ``static_ids`` has the one member that uses each instance id (KIP-345), and all
     members have at least one protocol in common.

@@ -10,7 +10,7 @@ from pegel.protocol.messages.join_group import JoinGroupResponse
 
 
 class State(Enum):
-    """Named as in Kafka's tools."""
+    """The state of a classic group, named as in Kafka's tools."""
 
     EMPTY = "Empty"
     PREPARING_REBALANCE = "PreparingRebalance"
@@ -43,7 +43,7 @@ class StaticRejoin:
     group_id: str
     generation: int
     member_id: str
-    leader_told: str | None
+    reported_leader: str | None
 
 
 def join_refused(error: ErrorCode, member_id: str, version: int) -> JoinGroupResponse:

@@ -35,22 +35,22 @@ from pegel_broker.coordinator.group.consumer.heartbeat import (
 )
 from pegel_broker.coordinator.group.consumer.member import ConsumerMember
 from pegel_broker.coordinator.group.consumer.rebalance import (
-    Work,
+    GroupOperation,
     advance,
     follow_topics,
     subscribe,
     update_target,
 )
-from pegel_broker.coordinator.group.consumer.reconcile import Reported
+from pegel_broker.coordinator.group.consumer.reconcile import ReportedPartitions
 from pegel_broker.coordinator.group.consumer.records import ClassicMemberMetadata, ClassicProtocol
 from pegel_broker.coordinator.group.modern.errors import GroupRequestError
 from pegel_broker.coordinator.group.modern.group import MemberState
-from pegel_broker.coordinator.group.modern.topics import Topics
+from pegel_broker.coordinator.group.modern.topics import TopicIndex
 from pegel_broker.coordinator.group.timer_keys import TimerKey, TimerKind
 
 
 def check_join(
-    work: Work, group: ConsumerGroup, request: JoinGroupRequest
+    work: GroupOperation, group: ConsumerGroup, request: JoinGroupRequest
 ) -> JoinGroupResponse | None:
     """The response, if the client has to join again with a member id. Raises GroupRequestError."""
     assert work.caller is not None
@@ -72,7 +72,7 @@ def check_join(
 
 
 def joining_member(
-    work: Work, group: ConsumerGroup, request: JoinGroupRequest
+    work: GroupOperation, group: ConsumerGroup, request: JoinGroupRequest
 ) -> tuple[ConsumerMember, ConsumerMember]:
     """The member as it was, and with what the request says. Raises GroupRequestError."""
     assert work.caller is not None
@@ -99,7 +99,7 @@ def joining_member(
     return known, updated
 
 
-def _known(work: Work, group: ConsumerGroup, request: JoinGroupRequest) -> ConsumerMember:
+def _known(work: GroupOperation, group: ConsumerGroup, request: JoinGroupRequest) -> ConsumerMember:
     member_id = request.member_id or new_member_id(work.random)
     if request.group_instance_id is None:
         return group.members.get(member_id) or ConsumerMember(member_id)
@@ -118,7 +118,7 @@ def subscription_of(metadata: bytes) -> MemberSubscription:
 
 
 def join(
-    work: Work,
+    work: GroupOperation,
     group: ConsumerGroup,
     request: JoinGroupRequest,
     known: ConsumerMember,
@@ -128,7 +128,7 @@ def join(
     owned = subscription_of(request.protocols[0].metadata).owned
     changed = subscribe(work, group, known, updated)
     update_target(work, group)
-    reported = Reported(partitions_by_id(owned, work.topics))
+    reported = ReportedPartitions(partitions_by_id(owned, work.topics))
     member = advance(work, group, updated.member_id, reported, resubscribed=changed)
     group_id, member_id = group.group_id, member.member_id
     work.timers.cancel(TimerKey(TimerKind.CLASSIC_JOIN, group_id, member_id))
@@ -147,7 +147,7 @@ def joined(member: ConsumerMember, generation: int) -> JoinGroupResponse:
     )
 
 
-def partitions_by_id(partitions: Iterable[TopicPartition], topics: Topics) -> Partitions:
+def partitions_by_id(partitions: Iterable[TopicPartition], topics: TopicIndex) -> Partitions:
     """Those of topics that exist."""
     found: dict[UUID, set[int]] = {}
     for name, partition in partitions:
@@ -158,7 +158,7 @@ def partitions_by_id(partitions: Iterable[TopicPartition], topics: Topics) -> Pa
 
 
 def encode_partitions_of(
-    partitions: Mapping[UUID, Iterable[int]], topics: Topics, subscription: bytes
+    partitions: Mapping[UUID, Iterable[int]], topics: TopicIndex, subscription: bytes
 ) -> bytes:
     """An assignment in the version of the member's subscription."""
     named = [
@@ -190,14 +190,16 @@ def _classic_member(
     return member, member.classic
 
 
-def _expect_join(work: Work, group: ConsumerGroup, member: ConsumerMember) -> None:
+def _expect_join(work: GroupOperation, group: ConsumerGroup, member: ConsumerMember) -> None:
     """The member has to join again, or it is removed."""
     key = TimerKey(TimerKind.CLASSIC_JOIN, group.group_id, member.member_id)
     if key not in work.timers:
         work.timers.set(key, work.now.seconds + member.rebalance_timeout_ms / 1000)
 
 
-def sync(work: Work, group: ConsumerGroup, request: SyncGroupRequest) -> SyncGroupResponse:
+def sync(
+    work: GroupOperation, group: ConsumerGroup, request: SyncGroupRequest
+) -> SyncGroupResponse:
     """Raises GroupRequestError."""
     member, classic = _classic_member(
         group, request.member_id, request.group_instance_id, request.generation_id
@@ -222,7 +224,7 @@ def sync(work: Work, group: ConsumerGroup, request: SyncGroupRequest) -> SyncGro
     )
 
 
-def heartbeat(work: Work, group: ConsumerGroup, request: HeartbeatRequest) -> ErrorCode:
+def heartbeat(work: GroupOperation, group: ConsumerGroup, request: HeartbeatRequest) -> ErrorCode:
     """Whether the member has to join again, to give up partitions or to get some.
 
     There may be no other members, so a new target is computed here too.

@@ -22,7 +22,7 @@ from pegel_broker.coordinator.group.offsets import OffsetTable
 K = TypeVar("K")
 
 
-class Resolved(NamedTuple):
+class ResolvedRegex(NamedTuple):
     """What a regular expression matched: ``version`` is the metadata's, ``time_ms`` the wall's."""
 
     topics: frozenset[str]
@@ -52,7 +52,7 @@ class ConsumerGroup(ModernGroup[ConsumerMember]):
         self.static_ids: dict[str, str] = {}
         self.owners: dict[tuple[UUID, int], str] = {}
         self.patterns: Counter[str] = Counter()
-        self.resolved: dict[str, Resolved] = {}
+        self.resolved: dict[str, ResolvedRegex] = {}
         self.assignors: Counter[str] = Counter()
         self.classic_members = 0
         self.classic_protocols: Counter[str] = Counter()
@@ -70,7 +70,7 @@ class ConsumerGroup(ModernGroup[ConsumerMember]):
                 record.part,
                 None
                 if value is None
-                else Resolved(frozenset(value.topics), value.version, value.timestamp),
+                else ResolvedRegex(frozenset(value.topics), value.version, value.timestamp),
             )
 
     def undo(self, record: ModernRecord) -> Undo:
@@ -81,7 +81,7 @@ class ConsumerGroup(ModernGroup[ConsumerMember]):
     def _new_member(self, member_id: str) -> ConsumerMember:
         return ConsumerMember(member_id)
 
-    def _put_resolved(self, pattern: str, resolved: Resolved | None) -> None:
+    def _put_resolved(self, pattern: str, resolved: ResolvedRegex | None) -> None:
         if resolved is None:
             self.resolved.pop(pattern, None)
         else:

@@ -23,9 +23,9 @@ from pegel_broker.coordinator.group.consumer.group import ConsumerGroup
 from pegel_broker.coordinator.group.consumer.heartbeat import (
     JOINS,
     check_request,
-    go_away,
     heartbeat,
     kept_names,
+    leave_temporarily,
     leaving_member,
 )
 from pegel_broker.coordinator.group.consumer.member import AWAY
@@ -37,7 +37,7 @@ from pegel_broker.coordinator.group.consumer.migration import (
 )
 from pegel_broker.coordinator.group.consumer.options import ConsumerOptions
 from pegel_broker.coordinator.group.consumer.rebalance import (
-    Work,
+    GroupOperation,
     preferred_assignor,
     remove_members,
     update_target,
@@ -50,7 +50,7 @@ from pegel_broker.coordinator.group.modern.errors import (
     why_not_committed,
 )
 from pegel_broker.coordinator.group.modern.group import MemberState, ModernGroup
-from pegel_broker.coordinator.group.modern.topics import Topics
+from pegel_broker.coordinator.group.modern.topics import TopicIndex
 from pegel_broker.coordinator.group.offsets import OffsetTable
 from pegel_broker.coordinator.group.records import group_record
 from pegel_broker.coordinator.group.registry import Group, Groups
@@ -64,7 +64,9 @@ MAX_REMOVED = 1_000
 
 
 class ConsumerGroups:
-    """``options`` returns the settings of a group, ``order`` is that of all groups of the shard.
+    """The consumer groups of one partition.
+
+    ``options`` returns the settings of a group, ``order`` is that of all groups of the shard.
 
     ``make_classic`` returns a new classic group that is not in ``groups`` yet.
     """
@@ -73,7 +75,7 @@ class ConsumerGroups:
         self,
         groups: Groups,
         order: CommitOrder,
-        topics: Topics,
+        topics: TopicIndex,
         options: Callable[[str], ConsumerOptions],
         timers: Timers[TimerKey],
         random: Random,
@@ -160,8 +162,8 @@ class ConsumerGroups:
         group_id: str,
         caller: Caller | None = None,
         may_describe: Callable[[str], bool] = lambda _topic: True,
-    ) -> Work:
-        return Work(
+    ) -> GroupOperation:
+        return GroupOperation(
             now=now,
             changes=changes,
             options=self._options(group_id),
@@ -174,7 +176,7 @@ class ConsumerGroups:
         )
 
     def _joined(
-        self, work: Work, request: ConsumerGroupHeartbeatRequest, effects: Effects
+        self, work: GroupOperation, request: ConsumerGroupHeartbeatRequest, effects: Effects
     ) -> ConsumerGroup:
         """The member's group, created or migrated if it joins. Raises GroupRequestError."""
         group_id = request.group_id
@@ -198,7 +200,7 @@ class ConsumerGroups:
         self._replace(work, group)
         return group
 
-    def _replace(self, work: Work, group: ConsumerGroup | ClassicGroup) -> None:
+    def _replace(self, work: GroupOperation, group: ConsumerGroup | ClassicGroup) -> None:
         old = self._groups.replace(group.group_id, group)
         work.changes.also(partial(self._groups.replace, group.group_id, old))
 
@@ -207,14 +209,14 @@ class ConsumerGroups:
         return missing_group(group_id, ConsumerGroup.group_type, exists=exists)
 
     def _leave(
-        self, work: Work, request: ConsumerGroupHeartbeatRequest, effects: Effects
+        self, work: GroupOperation, request: ConsumerGroupHeartbeatRequest, effects: Effects
     ) -> ConsumerGroupHeartbeatResponse:
         group = self.get(request.group_id)
         if group is None:
             raise self._missing(request.group_id)
         member = leaving_member(group, request)
         if request.member_epoch == AWAY:
-            go_away(work, group, member)
+            leave_temporarily(work, group, member)
         else:
             self._remove(work, group, [member.member_id], effects)
         return ConsumerGroupHeartbeatResponse(
@@ -222,7 +224,7 @@ class ConsumerGroups:
         )
 
     def _remove(
-        self, work: Work, group: ConsumerGroup, member_ids: list[str], effects: Effects
+        self, work: GroupOperation, group: ConsumerGroup, member_ids: list[str], effects: Effects
     ) -> None:
         if may_downgrade(work, group, member_ids):
             self._downgrade(work, group, member_ids, effects).prepare_rebalance(work.now, effects)
@@ -230,7 +232,7 @@ class ConsumerGroups:
             remove_members(work, group, member_ids)
 
     def _downgrade(
-        self, work: Work, group: ConsumerGroup, leaving: list[str], effects: Effects
+        self, work: GroupOperation, group: ConsumerGroup, leaving: list[str], effects: Effects
     ) -> ClassicGroup:
         new = self._make_classic(group.group_id)
         new.offsets = group.offsets
@@ -258,7 +260,11 @@ class ConsumerGroups:
         )
 
     def _join(
-        self, work: Work, group: ConsumerGroup, request: JoinGroupRequest, effects: Effects
+        self,
+        work: GroupOperation,
+        group: ConsumerGroup,
+        request: JoinGroupRequest,
+        effects: Effects,
     ) -> JoinGroupResponse:
         refused = classic_members.check_join(work, group, request)
         if refused is not None:
@@ -298,7 +304,7 @@ class ConsumerGroups:
     ) -> Effects:
         """Responds with a list of one ErrorCode for each leaving member."""
 
-        def decide(work: Work, group: ConsumerGroup, effects: Effects) -> list[ErrorCode]:
+        def decide(work: GroupOperation, group: ConsumerGroup, effects: Effects) -> list[ErrorCode]:
             member_ids, errors = classic_members.leaving(group, identities)
             if member_ids:
                 self._remove(work, group, member_ids, effects)
@@ -314,7 +320,7 @@ class ConsumerGroups:
         group_id: str,
         handle: Handle,
         failed: Callable[[ErrorCode], object],
-        decide: Callable[[Work, ConsumerGroup, Effects], object],
+        decide: Callable[[GroupOperation, ConsumerGroup, Effects], object],
         caller: Caller | None = None,
     ) -> Effects:
         effects, changes = Effects(), Changes()

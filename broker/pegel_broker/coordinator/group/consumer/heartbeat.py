@@ -18,13 +18,13 @@ from pegel_broker.coordinator.group.consumer import records as r
 from pegel_broker.coordinator.group.consumer.group import ConsumerGroup
 from pegel_broker.coordinator.group.consumer.member import AWAY, NOTHING, ConsumerMember
 from pegel_broker.coordinator.group.consumer.rebalance import (
-    Work,
+    GroupOperation,
     advance,
     drop_member,
     subscribe,
     update_target,
 )
-from pegel_broker.coordinator.group.consumer.reconcile import Reported
+from pegel_broker.coordinator.group.consumer.reconcile import ReportedPartitions
 from pegel_broker.coordinator.group.modern.errors import GroupRequestError
 from pegel_broker.coordinator.group.modern.group import MemberState
 from pegel_broker.coordinator.group.modern.records import target_value
@@ -93,7 +93,7 @@ def new_member_id(random: Random) -> str:
 
 
 def heartbeat(
-    work: Work, group: ConsumerGroup, request: ConsumerGroupHeartbeatRequest
+    work: GroupOperation, group: ConsumerGroup, request: ConsumerGroupHeartbeatRequest
 ) -> ConsumerGroupHeartbeatResponse:
     """A member joins, or tells that it is still there. Raises GroupRequestError."""
     assert work.caller is not None
@@ -104,7 +104,7 @@ def heartbeat(
             f"The consumer group has reached its maximum capacity of {limit} members.",
         )
     listed = request.topic_partitions
-    reported = Reported(
+    reported = ReportedPartitions(
         None if listed is None else {t.topic_id: frozenset(t.partitions) for t in listed}
     )
     known = _member(work, group, request, reported)
@@ -134,7 +134,7 @@ def heartbeat(
     return response
 
 
-def _interval_ms(work: Work, group: ConsumerGroup, member: ConsumerMember) -> int:
+def _interval_ms(work: GroupOperation, group: ConsumerGroup, member: ConsumerMember) -> int:
     interval_ms = work.options.heartbeat_interval_ms
     settled = group.is_reconciled(member) and group.assignment_epoch >= group.epoch
     return interval_ms if settled else min(interval_ms, SOON_MS)
@@ -164,7 +164,10 @@ def _updated(
 
 
 def _member(
-    work: Work, group: ConsumerGroup, request: ConsumerGroupHeartbeatRequest, reported: Reported
+    work: GroupOperation,
+    group: ConsumerGroup,
+    request: ConsumerGroupHeartbeatRequest,
+    reported: ReportedPartitions,
 ) -> ConsumerMember:
     """The member that sent this; a new one if it joins. Raises GroupRequestError."""
     joins = request.member_epoch == JOINS
@@ -214,7 +217,7 @@ def check_static(group: ConsumerGroup, member_id: str, instance_id: str) -> Cons
     return member
 
 
-def _check_epoch(member: ConsumerMember, epoch: int, reported: Reported) -> None:
+def _check_epoch(member: ConsumerMember, epoch: int, reported: ReportedPartitions) -> None:
     """The response with the latest epoch may have been lost; others are from the past."""
     if epoch in (JOINS, member.epoch):
         return
@@ -230,7 +233,7 @@ def _check_epoch(member: ConsumerMember, epoch: int, reported: Reported) -> None
 
 
 def take_over(
-    work: Work, group: ConsumerGroup, old: ConsumerMember, member_id: str
+    work: GroupOperation, group: ConsumerGroup, old: ConsumerMember, member_id: str
 ) -> ConsumerMember:
     """A static member is back with a new id, and gets everything that the old one had."""
     member = replace(old, member_id=member_id, epoch=0, previous_epoch=0)
@@ -255,7 +258,7 @@ def leaving_member(group: ConsumerGroup, request: ConsumerGroupHeartbeatRequest)
     return member
 
 
-def go_away(work: Work, group: ConsumerGroup, member: ConsumerMember) -> None:
+def leave_temporarily(work: GroupOperation, group: ConsumerGroup, member: ConsumerMember) -> None:
     """A static member will be back before its session times out. It keeps its place."""
     kept = {t: dict.fromkeys(partitions, 0) for t, partitions in member.assigned.items()}
     away = replace(member, epoch=AWAY, state=MemberState.STABLE, assigned=kept, revoking=NOTHING)

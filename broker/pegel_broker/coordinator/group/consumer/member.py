@@ -23,7 +23,9 @@ AWAY = -2
 
 @dataclass(frozen=True, slots=True)
 class ConsumerMember(ModernMember):
-    """Invariant: no partition is in both ``assigned`` and ``revoking``.
+    """A member of a consumer group.
+
+    Invariant: no partition is in both ``assigned`` and ``revoking``.
 
     Attributes:
         assigned: what it has been told to read.

@@ -21,7 +21,7 @@ from pegel_broker.coordinator.group.consumer.classic_members import (
 )
 from pegel_broker.coordinator.group.consumer.group import ConsumerGroup
 from pegel_broker.coordinator.group.consumer.member import ConsumerMember
-from pegel_broker.coordinator.group.consumer.rebalance import Work, forget_timers
+from pegel_broker.coordinator.group.consumer.rebalance import GroupOperation, forget_timers
 from pegel_broker.coordinator.group.modern.errors import GroupRequestError
 from pegel_broker.coordinator.group.modern.records import target_value
 from pegel_broker.coordinator.group.records import group_record
@@ -31,7 +31,7 @@ from pegel_broker.coordinator.runtime.effects import Effects
 # -- from a classic group
 
 
-def check_upgrade(work: Work, group: ClassicGroup) -> None:
+def check_upgrade(work: GroupOperation, group: ClassicGroup) -> None:
     """Whether the running group may change its protocol. Raises GroupRequestError."""
     problem = None
     if not work.options.may_upgrade:
@@ -51,7 +51,7 @@ def _stays(group: ClassicGroup, problem: str) -> GroupRequestError:
     )
 
 
-def from_classic(work: Work, old: ClassicGroup, group: ConsumerGroup) -> None:
+def from_classic(work: GroupOperation, old: ClassicGroup, group: ConsumerGroup) -> None:
     """``group`` gets the members of ``old``, with their partitions. Raises GroupRequestError."""
     members = [_migrated(work, old, member) for member in old.members.values()]
     work.changes.add(group_record(old.group_id, None))
@@ -73,7 +73,7 @@ def from_classic(work: Work, old: ClassicGroup, group: ConsumerGroup) -> None:
         work.set_timer(TimerKind.MEMBER, group.group_id, member.member_id, session_ms)
 
 
-def _migrated(work: Work, group: ClassicGroup, member: Member) -> ConsumerMember:
+def _migrated(work: GroupOperation, group: ClassicGroup, member: Member) -> ConsumerMember:
     metadata = member.metadata(group.protocol_name) or member.protocols[0][1]
     subscription = subscription_of(metadata)
     try:
@@ -114,7 +114,7 @@ def _migrated(work: Work, group: ClassicGroup, member: Member) -> ConsumerMember
 # -- to a classic group
 
 
-def may_downgrade(work: Work, group: ConsumerGroup, leaving: Iterable[str]) -> bool:
+def may_downgrade(work: GroupOperation, group: ConsumerGroup, leaving: Iterable[str]) -> bool:
     """Whether only classic members are left without these."""
     gone = set(leaving)
     left = [member for member_id, member in group.members.items() if member_id not in gone]
@@ -126,7 +126,11 @@ def may_downgrade(work: Work, group: ConsumerGroup, leaving: Iterable[str]) -> b
 
 
 def to_classic(
-    work: Work, group: ConsumerGroup, new: ClassicGroup, leaving: Iterable[str], effects: Effects
+    work: GroupOperation,
+    group: ConsumerGroup,
+    new: ClassicGroup,
+    leaving: Iterable[str],
+    effects: Effects,
 ) -> None:
     """``new`` gets the members of ``group`` without these, with their part of the target."""
     gone = set(leaving)

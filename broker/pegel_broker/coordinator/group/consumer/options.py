@@ -7,7 +7,9 @@ from dataclasses import dataclass
 
 @dataclass(frozen=True, slots=True)
 class ConsumerOptions:
-    """Times are in ms. Defaults are Kafka's.
+    """Timeouts, limits and assignors of a consumer group.
+
+    Times are in ms. Defaults are Kafka's.
 
     Attributes:
         assignment_interval_ms: at least this time lies between two targets of a group.

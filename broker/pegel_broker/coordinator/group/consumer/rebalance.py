@@ -20,14 +20,18 @@ from pegel_broker.coordinator.group.consumer import records as r
 from pegel_broker.coordinator.group.consumer.group import ConsumerGroup
 from pegel_broker.coordinator.group.consumer.member import ConsumerMember
 from pegel_broker.coordinator.group.consumer.options import ConsumerOptions
-from pegel_broker.coordinator.group.consumer.reconcile import Aim, Reported, reconcile
+from pegel_broker.coordinator.group.consumer.reconcile import (
+    MemberTarget,
+    ReportedPartitions,
+    reconcile,
+)
 from pegel_broker.coordinator.group.counters import GroupCounters
 from pegel_broker.coordinator.group.modern.changes import Changes
 from pegel_broker.coordinator.group.modern.errors import GroupRequestError
 from pegel_broker.coordinator.group.modern.group import MemberState
 from pegel_broker.coordinator.group.modern.records import target_value
 from pegel_broker.coordinator.group.modern.target import changed_parts, next_target
-from pegel_broker.coordinator.group.modern.topics import Topics
+from pegel_broker.coordinator.group.modern.topics import TopicIndex
 from pegel_broker.coordinator.group.timer_keys import TimerKey, TimerKind
 from pegel_broker.coordinator.regex import PatternError
 from pegel_broker.coordinator.runtime.effects import Moment
@@ -37,7 +41,7 @@ ASSIGNORS: Mapping[str, Assignor] = {"uniform": assign_uniform, "range": assign_
 
 
 @dataclass(frozen=True, slots=True)
-class Work:
+class GroupOperation:
     """One request to a group, or a timer that is due, with everything that it needs.
 
     ``caller`` None: a timer. ``may_describe``: whether the caller may see a topic.
@@ -46,7 +50,7 @@ class Work:
     now: Moment
     changes: Changes
     options: ConsumerOptions
-    topics: Topics
+    topics: TopicIndex
     timers: Timers[TimerKey]
     random: Random
     counters: GroupCounters
@@ -65,7 +69,7 @@ _MEMBER_TIMERS = (
 )
 
 
-def forget_timers(work: Work, group_id: str, member_id: str) -> None:
+def forget_timers(work: GroupOperation, group_id: str, member_id: str) -> None:
     """The member is gone. If the log refuses that, its session begins again."""
     for kind in _MEMBER_TIMERS:
         work.timers.cancel(TimerKey(kind, group_id, member_id))
@@ -77,7 +81,7 @@ def forget_timers(work: Work, group_id: str, member_id: str) -> None:
 
 
 def subscribe(
-    work: Work, group: ConsumerGroup, known: ConsumerMember, updated: ConsumerMember
+    work: GroupOperation, group: ConsumerGroup, known: ConsumerMember, updated: ConsumerMember
 ) -> bool:
     """Store what a request says about a member. Returns whether its subscription has changed.
 
@@ -97,7 +101,7 @@ def subscribe(
     return changed
 
 
-def _resolve(work: Work, group: ConsumerGroup, pattern: str) -> bool:
+def _resolve(work: GroupOperation, group: ConsumerGroup, pattern: str) -> bool:
     """Find the pattern's topics, if there may be new ones. Returns whether they have changed."""
     known = group.resolved.get(pattern)
     now_ms = work.now.wall_ms
@@ -121,7 +125,7 @@ def _resolve(work: Work, group: ConsumerGroup, pattern: str) -> bool:
     return known is None or known.topics != found
 
 
-def follow_topics(work: Work, group: ConsumerGroup, *, changed: bool = False) -> None:
+def follow_topics(work: GroupOperation, group: ConsumerGroup, *, changed: bool = False) -> None:
     """Begin a new group epoch if subscriptions have ``changed``, or their topics have."""
     if not changed and group.checked_at == work.topics.index:
         return
@@ -138,7 +142,7 @@ def follow_topics(work: Work, group: ConsumerGroup, *, changed: bool = False) ->
 # -- target
 
 
-def update_target(work: Work, group: ConsumerGroup) -> None:
+def update_target(work: GroupOperation, group: ConsumerGroup) -> None:
     """Compute the target for a new group epoch, unless the last one is too recent."""
     if group.assignment_epoch >= group.epoch:
         return
@@ -164,13 +168,18 @@ def preferred_assignor(group: ConsumerGroup, offered: Sequence[str]) -> str:
 
 
 def advance(
-    work: Work, group: ConsumerGroup, member_id: str, reported: Reported, *, resubscribed: bool
+    work: GroupOperation,
+    group: ConsumerGroup,
+    member_id: str,
+    reported: ReportedPartitions,
+    *,
+    resubscribed: bool,
 ) -> ConsumerMember:
     """Move the member one step towards its part of the target."""
     member = group.members[member_id]
     if group.is_reconciled(member) and not resubscribed:
         return member
-    aim = Aim(
+    aim = MemberTarget(
         group.assignment_epoch,
         group.target_of(member_id),
         work.topics.ids(group.topics_of(member)),
@@ -192,12 +201,12 @@ def advance(
 # -- members that go
 
 
-def drop_member(work: Work, group: ConsumerGroup, member_id: str) -> None:
+def drop_member(work: GroupOperation, group: ConsumerGroup, member_id: str) -> None:
     for kind in (r.CURRENT_ASSIGNMENT, r.TARGET, r.MEMBER):
         work.changes.write(group, kind, None, member_id)
 
 
-def remove_members(work: Work, group: ConsumerGroup, member_ids: Iterable[str]) -> None:
+def remove_members(work: GroupOperation, group: ConsumerGroup, member_ids: Iterable[str]) -> None:
     """The members are gone, and what they had is free."""
     for member_id in member_ids:
         drop_member(work, group, member_id)

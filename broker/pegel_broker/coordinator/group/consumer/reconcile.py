@@ -19,7 +19,7 @@ from pegel_broker.coordinator.group.modern.errors import GroupRequestError
 from pegel_broker.coordinator.group.modern.group import MemberState
 
 
-class Reported(NamedTuple):
+class ReportedPartitions(NamedTuple):
     """Partitions that a member says it has; ``partitions`` None: it did not say."""
 
     partitions: Partitions | None
@@ -41,8 +41,8 @@ class Reported(NamedTuple):
         )
 
 
-class Aim(NamedTuple):
-    """Where a member is going.
+class MemberTarget(NamedTuple):
+    """A member's part of the target assignment, and what it takes to get there.
 
     Attributes:
         epoch: of the target.
@@ -58,7 +58,7 @@ class Aim(NamedTuple):
 
 
 def reconcile(
-    member: ConsumerMember, aim: Aim, reported: Reported, *, resubscribed: bool
+    member: ConsumerMember, aim: MemberTarget, reported: ReportedPartitions, *, resubscribed: bool
 ) -> ConsumerMember:
     """The member after its next step; the same one if there is none.
 
@@ -101,7 +101,9 @@ def _joined(one: Owned, other: Owned) -> Owned:
     return {t: {**one.get(t, _NO_EPOCHS), **other.get(t, _NO_EPOCHS)} for t in (*one, *other)}
 
 
-def _unsubscribe(member: ConsumerMember, aim: Aim, reported: Reported) -> ConsumerMember:
+def _unsubscribe(
+    member: ConsumerMember, aim: MemberTarget, reported: ReportedPartitions
+) -> ConsumerMember:
     """Give up the topics that it no longer subscribes to, without waiting for the next target."""
     kept, lost = _split(member.assigned, lambda topic_id, _: topic_id in aim.topic_ids)
     if not lost:
@@ -113,7 +115,9 @@ def _unsubscribe(member: ConsumerMember, aim: Aim, reported: Reported) -> Consum
     return replace(member, state=MemberState.UNREVOKED_PARTITIONS, revoking=revoking)
 
 
-def _advance(member: ConsumerMember, aim: Aim, reported: Reported) -> ConsumerMember:
+def _advance(
+    member: ConsumerMember, aim: MemberTarget, reported: ReportedPartitions
+) -> ConsumerMember:
     wanted = {t: numbers for t, numbers in aim.partitions.items() if t in aim.topic_ids}
     kept, lost = _split(member.assigned, lambda t, partition: partition in wanted.get(t, ()))
     if lost and reported.has_any(lost):

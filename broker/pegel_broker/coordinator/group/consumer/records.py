@@ -6,7 +6,11 @@ import uuid
 from collections.abc import Mapping
 
 from pegel.protocol.schema import Struct, array, bytes_, int8, int32, int64, nested, string, uuid_
-from pegel_broker.coordinator.group.modern.records import Format, Kinds, TargetAssignmentValue
+from pegel_broker.coordinator.group.modern.records import (
+    RecordFormat,
+    RecordTypes,
+    TargetAssignmentValue,
+)
 
 GROUP = 3
 PARTITION_METADATA = 4
@@ -35,7 +39,7 @@ class _TopicMetadata(Struct):
 
 
 class PartitionMetadataValue(Struct):
-    """Written by Kafka before 4.1, which has the hash in place of it."""
+    """A group's topics, as Kafka before 4.1 wrote them. Later releases store only a hash."""
 
     topics: list[_TopicMetadata] = array(_TopicMetadata, "0+")
 
@@ -46,7 +50,7 @@ class ClassicProtocol(Struct):
 
 
 class ClassicMemberMetadata(Struct):
-    """Of a member that uses the classic protocol, with its protocols in order of preference."""
+    """What is stored about a member with the classic protocol; protocols in order of preference."""
 
     session_timeout_ms: int = int32("0+")
     supported_protocols: list[ClassicProtocol] = array(ClassicProtocol, "0+")
@@ -67,14 +71,17 @@ class MemberValue(Struct):
 
 
 class TargetMetadataValue(Struct):
-    """The time (ms) is when the target was computed."""
+    """The epoch of the target assignment, and when it was computed (ms)."""
 
     assignment_epoch: int = int32("0+")
     assignment_timestamp: int = int64("0+", 0, tag=0)
 
 
 class OwnedPartitions(Struct):
-    """``assignment_epochs``: when the member got each partition. Kafka before 4.3 omits them."""
+    """A member's partitions of one topic.
+
+    ``assignment_epochs``: when the member got each partition. Kafka before 4.3 omits them.
+    """
 
     topic_id: uuid.UUID = uuid_("0+")
     partitions: list[int] = array("int32", "0+")
@@ -97,13 +104,13 @@ class RegularExpressionValue(Struct):
     timestamp: int = int64("0+")
 
 
-KINDS = Kinds(GROUP, MEMBER, TARGET_METADATA, TARGET, CURRENT_ASSIGNMENT)
-FORMATS: Mapping[int, Format] = {
-    GROUP: Format(GroupValue),
-    PARTITION_METADATA: Format(PartitionMetadataValue),
-    MEMBER: Format(MemberValue, has_part=True),
-    TARGET_METADATA: Format(TargetMetadataValue),
-    TARGET: Format(TargetAssignmentValue, has_part=True),
-    CURRENT_ASSIGNMENT: Format(CurrentAssignmentValue, has_part=True),
-    REGULAR_EXPRESSION: Format(RegularExpressionValue, has_part=True),
+KINDS = RecordTypes(GROUP, MEMBER, TARGET_METADATA, TARGET, CURRENT_ASSIGNMENT)
+FORMATS: Mapping[int, RecordFormat] = {
+    GROUP: RecordFormat(GroupValue),
+    PARTITION_METADATA: RecordFormat(PartitionMetadataValue),
+    MEMBER: RecordFormat(MemberValue, has_part=True),
+    TARGET_METADATA: RecordFormat(TargetMetadataValue),
+    TARGET: RecordFormat(TargetAssignmentValue, has_part=True),
+    CURRENT_ASSIGNMENT: RecordFormat(CurrentAssignmentValue, has_part=True),
+    REGULAR_EXPRESSION: RecordFormat(RegularExpressionValue, has_part=True),
 }

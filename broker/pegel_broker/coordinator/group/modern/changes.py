@@ -71,7 +71,10 @@ def deletion(group: ModernGroup[Any], first: Iterable[Record]) -> Changes:
 
 
 class Reply(NamedTuple):
-    """``failed`` makes the response if the records cannot be committed."""
+    """A response that waits for a write.
+
+    ``failed`` makes the response if the records cannot be committed.
+    """
 
     handle: Handle
     answer: object

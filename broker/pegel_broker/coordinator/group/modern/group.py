@@ -18,7 +18,12 @@ from functools import partial
 from typing import Any, ClassVar, Generic, Self, TypeVar
 
 from pegel_broker.coordinator.group.assignors.spec import NO_PARTITIONS, Partitions
-from pegel_broker.coordinator.group.modern.records import Format, Kinds, ModernRecord, target_of
+from pegel_broker.coordinator.group.modern.records import (
+    ModernRecord,
+    RecordFormat,
+    RecordTypes,
+    target_of,
+)
 from pegel_broker.coordinator.group.offsets import OffsetTable
 
 Undo = Callable[[], object]
@@ -47,7 +52,10 @@ class MemberState(IntEnum):
 
 @dataclass(frozen=True, slots=True)
 class ModernMember(ABC):
-    """``epoch``: of the target that it follows; 0 while it joins. ``topics``: subscribed names."""
+    """A member of a consumer or share group.
+
+    ``epoch``: of the target that it follows; 0 while it joins. ``topics``: subscribed names.
+    """
 
     member_id: str
     epoch: int = 0
@@ -71,7 +79,9 @@ M = TypeVar("M", bound=ModernMember)
 
 
 class ModernGroup(ABC, Generic[M]):
-    """Changed only by ``apply``, and by what ``undo`` returned.
+    """Base class of consumer and share groups.
+
+    Changed only by ``apply``, and by what ``undo`` returned.
 
     Attributes:
         epoch, metadata_hash: of the subscriptions, and of the topics as they were then.
@@ -80,14 +90,14 @@ class ModernGroup(ABC, Generic[M]):
         subscribed: how many members subscribe to each topic by its name.
         empty_since_ms: when this coordinator first found no members in it; -1: it has some. It is
             not in the log, so a new coordinator starts again.
-        checked_at: ``Topics.index`` for which ``metadata_hash`` has been compared; -1: not yet.
+        checked_at: ``TopicIndex.index`` for which ``metadata_hash`` has been compared; -1: not yet.
     """
 
     # As in ListGroups.
     group_type: ClassVar[str]
     protocol_type: ClassVar[str]
-    formats: ClassVar[Mapping[int, Format]]
-    kinds: ClassVar[Kinds]
+    formats: ClassVar[Mapping[int, RecordFormat]]
+    kinds: ClassVar[RecordTypes]
     # What records replace as a whole.
     plain: ClassVar[tuple[str, ...]] = (
         "epoch",

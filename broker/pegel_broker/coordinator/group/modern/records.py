@@ -37,7 +37,9 @@ class TargetAssignmentValue(Struct):
 
 
 class ModernRecord(NamedTuple):
-    """``part``: the member or regular expression that it is about; empty if it is the group.
+    """A decoded record of such a group.
+
+    ``part``: the member or regular expression that it is about; empty if it is the group.
 
     ``value`` None: a tombstone.
     """
@@ -48,14 +50,14 @@ class ModernRecord(NamedTuple):
     value: Any
 
 
-class Format(NamedTuple):
-    """``has_part``: whether keys have a second name."""
+class RecordFormat(NamedTuple):
+    """The layout of one type of record. ``has_part``: whether keys have a second name."""
 
     value: StructType
     has_part: bool = False
 
 
-class Kinds(NamedTuple):
+class RecordTypes(NamedTuple):
     """The numbers of the records that groups of all kinds have."""
 
     group: int
@@ -65,7 +67,7 @@ class Kinds(NamedTuple):
     current_assignment: int
 
 
-def encode_record(record: ModernRecord, formats: Mapping[int, Format]) -> Record:
+def encode_record(record: ModernRecord, formats: Mapping[int, RecordFormat]) -> Record:
     kind, group_id, part, value = record
     key = (
         _PartKey(group_id=group_id, name=part)
@@ -76,7 +78,7 @@ def encode_record(record: ModernRecord, formats: Mapping[int, Format]) -> Record
     return Record(encode(key, kind, flexible=False), encoded)
 
 
-def decode_record(record: Record, formats: Mapping[int, Format]) -> ModernRecord | None:
+def decode_record(record: Record, formats: Mapping[int, RecordFormat]) -> ModernRecord | None:
     """None if it is of another kind of group.
 
     Raises:

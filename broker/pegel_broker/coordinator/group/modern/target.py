@@ -15,7 +15,7 @@ from pegel_broker.coordinator.group.assignors.spec import (
 )
 from pegel_broker.coordinator.group.assignors.uniform import assign_uniform
 from pegel_broker.coordinator.group.modern.group import ModernGroup, ModernMember
-from pegel_broker.coordinator.group.modern.topics import Topics
+from pegel_broker.coordinator.group.modern.topics import TopicIndex
 
 M = TypeVar("M", bound=ModernMember)
 
@@ -27,7 +27,7 @@ _TRADES: Mapping[
 
 def next_target(
     group: ModernGroup[M],
-    topics: Topics,
+    topics: TopicIndex,
     assignor: Assignor,
     topic_names: Callable[[M], frozenset[str]],
 ) -> dict[str, Partitions]:

@@ -25,8 +25,8 @@ class _Hash(NamedTuple):
     value: int
 
 
-class Topics:
-    """One for all groups of a broker; ``follow`` keeps it up to date.
+class TopicIndex:
+    """The cluster's topics as all groups of a broker see them; ``follow`` keeps them up to date.
 
     Attributes:
         index: of the metadata that it shows. Whatever was derived from an earlier one may be wrong.

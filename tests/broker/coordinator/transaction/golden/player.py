@@ -18,7 +18,7 @@ Lines with ``>`` are commands, indented ones what came of them:
 from __future__ import annotations
 
 from pegel.protocol.errors import ErrorCode
-from pegel_broker.coordinator.transaction.decisions import Identity, Producer
+from pegel_broker.coordinator.transaction.decisions import ProducerIdAndEpoch, ProducerIdResult
 from pegel_broker.coordinator.transaction.metadata import NO_ID, TransactionMetadata
 from pegel_broker.coordinator.transaction.records import read_record, write_record
 from pegel_broker.coordinator.transaction.states import NAMES, State
@@ -131,9 +131,9 @@ class Player:
         self.do_end(name, producer, how, version=0)
 
 
-def _producer(text: str) -> Producer:
+def _producer(text: str) -> ProducerIdAndEpoch:
     producer_id, epoch = text.split("/")
-    return Producer(int(producer_id), int(epoch))
+    return ProducerIdAndEpoch(int(producer_id), int(epoch))
 
 
 def _identity(known: TransactionMetadata) -> str:
@@ -153,7 +153,7 @@ def _state(known: TransactionMetadata | None) -> str:
 
 def _answer(call: Call) -> str:
     answer = call.answer
-    if isinstance(answer, Identity):
+    if isinstance(answer, ProducerIdResult):
         identity = f" {answer.producer_id}/{answer.producer_epoch}"
         return answer.error.name + (identity if answer.producer_id != NO_ID else "")
     return answer.name if isinstance(answer, ErrorCode) else str(answer)
