@@ -7,29 +7,24 @@ import random
 import re
 import uuid
 import warnings
-from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import AsyncExitStack
 from dataclasses import replace
-from functools import partial
 from types import TracebackType
-from typing import Any
+from typing import Any, Protocol
 from weakref import WeakSet
 
 from pegel.addons.locks.election import Election
 from pegel.addons.locks.lock import Lock
-from pegel.addons.locks.places import Kind
-from pegel.addons.locks.session import TTL_MAX, TTL_MIN, own_name
+from pegel.addons.locks.locks import Locks
 from pegel.addons.locks.state import State
-from pegel.addons.locks.turns import Contender, Contest
-from pegel.addons.queues.configs import attempts_within_limit, last_delivery_of_work
-from pegel.addons.queues.dead_letters import DeadLetters
+from pegel.addons.queues.admin import ShareGroups
 from pegel.addons.queues.handler import Handler
 from pegel.addons.queues.job import Job
 from pegel.addons.queues.queue import Queue
-from pegel.addons.queues.start import begin_with_oldest, warn_of_skipped_jobs
-from pegel.addons.queues.supply import JobSupply
+from pegel.addons.queues.queues import Queues
 from pegel.addons.queues.work_options import WorkOptions
-from pegel.addons.queues.worker import StopEvent, Worker
+from pegel.addons.queues.worker import StopEvent
 from pegel.admin.admin import Admin
 from pegel.cluster.client_info import ClientInfo
 from pegel.cluster.cluster import Cluster
@@ -62,7 +57,6 @@ from pegel.producer.interceptors import ProducerInterceptor
 from pegel.producer.producer import Producer
 from pegel.producer.serializers import Serializer, Serializers
 from pegel.runtime import Clock, Network
-from pegel.runtime.arguments import check_number, check_text
 from pegel.runtime.clock import RealClock
 from pegel.runtime.network import RealNetwork
 from pegel.runtime.parsing.addresses import write_address
@@ -76,8 +70,13 @@ from pegel.types import (
     TopicPartition,
     V,
     as_partition,
-    check_topic_name,
 )
+
+
+class _Member(Protocol):
+    """What an add-on has opened, and what has to leave its group when the client is closed."""
+
+    async def close_with_client(self) -> None: ...
 
 
 class AsyncClient:
@@ -126,15 +125,18 @@ class AsyncClient:
         )
         addresses = ",".join(write_address(host, port) for host, port in self._bootstrap)
         self._cluster.metadata.outage = Outage(addresses, self._cluster.options.on_outage)
-        self.admin = Admin(self._cluster)
-        self._contender = Contender(self._cluster, self._member_heartbeats)
-        self.state = State(self._contender.requests, self._contender.watches)
         self._producer: Producer | None = None
         # Those that may still be open.
         self._producers: WeakSet[Producer[Any, Any]] = WeakSet()
         self._readers: WeakSet[Consumer[Any, Any]] = WeakSet()
-        self._queues: WeakSet[Queue | Worker] = WeakSet()
+        self._other_members: WeakSet[_Member] = WeakSet()
+        # Closed after those, while heartbeats and connections still work.
+        self._services = AsyncExitStack()
         self._closed = False
+        self.admin = Admin(self._cluster, [ShareGroups(self._cluster)])
+        self._queues = Queues(self._cluster, self.admin, on_open=self._other_members.add)
+        self._locks = Locks(self._cluster, self._member_heartbeats, self._services)
+        self.state: State = self._locks.state
 
     def __del__(self) -> None:
         cluster = getattr(self, "_cluster", None)
@@ -177,9 +179,9 @@ class AsyncClient:
             last_first.push_async_callback(self._cluster.close)
             if self._heartbeat_runner is not None:
                 last_first.push_async_callback(self._heartbeat_runner.close)
-            last_first.push_async_callback(self._contender.close)
+            last_first.push_async_callback(self._services.aclose)
             closing = [reader.close() for reader in list(self._readers)]
-            closing += [queue.close_with_client() for queue in list(self._queues)]
+            closing += [member.close_with_client() for member in list(self._other_members)]
             closing += [producer.close_with_client() for producer in list(self._producers)]
             closing.append(unclosed.close_dropped(self._cluster))
             for outcome in await asyncio.gather(*closing, return_exceptions=True):
@@ -429,25 +431,9 @@ class AsyncClient:
             ValueError: no topics, a pattern, or an invalid option.
         """
         self._check_open()
-        if not topics or not group or prefetch < 1 or (attempts is not None and attempts < 1):
-            raise ValueError("give topics and a group; prefetch and attempts are at least 1")
-        if attempts is not None and dead_letters is None:
-            warnings.warn(
-                "attempts is ignored without dead_letters, a topic for the jobs that fail: the "
-                "group's share.delivery.count.limit says how often a job is delivered",
-                stacklevel=2,
-            )
-
-        async def find_last_delivery() -> int:
-            if dead_letters is None:
-                return 0
-            timeout = self._cluster.options.request_timeout
-            return await attempts_within_limit(self._cluster, group, attempts, timeout)
-
-        supply = self._supply(topics, group, dead_letters, find_last_delivery)
-        queue = Queue(supply, prefetch=prefetch)
-        self._queues.add(queue)
-        return queue
+        return self._queues.open(
+            topics, group, prefetch=prefetch, attempts=attempts, dead_letters=dead_letters
+        )
 
     async def work(
         self,
@@ -492,54 +478,13 @@ class AsyncClient:
             TypeError, ValueError: an invalid argument.
         """
         self._check_open()
-        names = [topics] if isinstance(topics, str) else list(topics)
-        check_text("group", group)
-        if not names or not group:
-            raise ValueError("give a topic and a group")
-        options = WorkOptions(concurrency, attempts, backoff, timeout, prefetch)
-        cluster = self._cluster
-        find_last_delivery = partial(
-            last_delivery_of_work, cluster, group, attempts, cluster.options.request_timeout
-        )
-        worker = Worker(
-            self._supply(names, group, dead_letters, find_last_delivery),
-            Handler(handler, value_deserializer, timeout),
-            options,
-            prepare=partial(begin_with_oldest, self.admin, cluster, group, names),
-            stop=stop,
-            random=cluster.random,
-        )
-        self._queues.add(worker)
-        await worker.run()
-
-    def _supply(
-        self,
-        topics: Sequence[str],
-        group: str,
-        dead_letters: str | None,
-        find_last_delivery: Callable[[], Awaitable[int]],
-    ) -> JobSupply:
-        for name in topics if dead_letters is None else (*topics, dead_letters):
-            check_topic_name(name)
-            if name.startswith("^"):
-                raise ValueError(f"a queue takes the names of topics, not a pattern: {name!r}")
-        if dead_letters in topics:
-            raise ValueError(
-                f"dead_letters={dead_letters!r} is a topic of the queue itself, so jobs that fail "
-                "would come back as new ones: name another topic"
-            )
-        letters = None
-        if dead_letters is not None:
-            # A job may fit into its own topic only because it was compressed.
-            options = ProducerOptions(compression="zstd")
-            letters = DeadLetters(dead_letters, group, partial(Producer, self._cluster, options))
-        return JobSupply(
-            self._cluster,
-            topics,
+        await self._queues.work(
+            [topics] if isinstance(topics, str) else list(topics),
             group,
-            dead_letters=letters,
-            find_last_delivery=find_last_delivery,
-            on_new=partial(warn_of_skipped_jobs, self.admin, group),
+            Handler(handler, value_deserializer, timeout),
+            WorkOptions(concurrency, attempts, backoff, timeout, prefetch),
+            dead_letters=dead_letters,
+            stop=stop,
         )
 
     def lock(self, name: str, *, ttl: float = 10.0, timeout: float | None = None) -> Lock:
@@ -553,7 +498,8 @@ class AsyncClient:
             timeout: seconds to wait for it while others have it (``LockTimeoutError``); 0: not at
                 all. By default, as long as it takes.
         """
-        return Lock(self._contender, self._contest(Kind.LOCK, name, ttl, timeout))
+        self._check_open()
+        return self._locks.lock(name, ttl=ttl, timeout=timeout)
 
     def election(
         self,
@@ -569,21 +515,8 @@ class AsyncClient:
             me: what others see as the leader; by default, this host and process.
             ttl, timeout: as for ``lock``.
         """
-        contest = self._contest(Kind.ELECTION, name, ttl, timeout)
-        if me is not None:
-            check_text("me", me)
-        contest.value = (own_name() if me is None else me).encode()
-        return Election(self._contender, contest)
-
-    def _contest(self, kind: Kind, name: str, ttl: float, timeout: float | None) -> Contest:
         self._check_open()
-        check_text("name", name)
-        if not name:
-            raise ValueError("a lock or election has a name")
-        check_number("ttl", ttl, least=TTL_MIN, most=TTL_MAX)
-        if timeout is not None:
-            check_number("timeout", timeout)
-        return Contest(kind, name, ttl, timeout)
+        return self._locks.election(name, me=me, ttl=ttl, timeout=timeout)
 
     def _member_heartbeats(self) -> HeartbeatRunner:
         if self._heartbeat_runner is None:

@@ -7,10 +7,9 @@ import itertools
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 
-from pegel.addons.queues.offsets import set_start_offsets, share_positions
-from pegel.addons.queues.progress import share_progress
 from pegel.admin.base import AdminBase, soon_known
-from pegel.admin.describe_groups import SHARE, describe_at
+from pegel.admin.describe_groups import describe_at
+from pegel.admin.group_kinds import GroupKind
 from pegel.admin.lag import oldest_unread
 from pegel.admin.types import (
     GroupActivity,
@@ -19,6 +18,7 @@ from pegel.admin.types import (
     MemberActivity,
     PartitionLag,
 )
+from pegel.cluster.cluster import Cluster
 from pegel.cluster.coordinator import Coordinator, find_coordinators
 from pegel.cluster.list_offsets import EARLIEST, LATEST, list_offsets
 from pegel.cluster.network.pool import Endpoint
@@ -62,6 +62,10 @@ _MOVED = {
 
 class GroupAdmin(AdminBase):
     """The part of ``Admin`` for groups."""
+
+    def __init__(self, cluster: Cluster, group_kinds: Sequence[GroupKind] = ()) -> None:
+        super().__init__(cluster)
+        self._group_kinds = {kind.type: kind for kind in group_kinds}
 
     async def list_groups(
         self, *, states: Sequence[str] = (), timeout: float | None = None
@@ -258,17 +262,23 @@ class GroupAdmin(AdminBase):
         found = await fetch_offsets(coordinator, chosen, timeout=wait, require_stable=False)
         if found:
             return found
-        try:
-            positions = await share_positions(self._cluster, group, wait)
-        except PegelError as error:
-            if error.code is not ErrorCode.UNSUPPORTED_VERSION:
-                raise
-            return {}
         return {
-            tp: CommittedOffset(position.start)
-            for tp, position in positions.items()
+            tp: CommittedOffset(start)
+            for tp, start in (await self._positions_of_other_kinds(group, wait)).items()
             if chosen is None or tp in chosen
         }
+
+    async def _positions_of_other_kinds(
+        self, group: str, timeout: float
+    ) -> dict[TopicPartition, int]:
+        for kind in self._group_kinds.values():
+            try:
+                if positions := await kind.positions(group, timeout):
+                    return {tp: position.start for tp, position in positions.items()}
+            except PegelError as error:
+                if error.code is not ErrorCode.UNSUPPORTED_VERSION:
+                    raise
+        return {}
 
     @soon_known
     async def alter_group_offsets(
@@ -293,17 +303,22 @@ class GroupAdmin(AdminBase):
             await commit_offsets(coordinator, chosen, None, timeout=self._timeout(timeout))
         except CommitFailedError:
             raise _has_members(group) from None
-        except GroupNotFoundError:  # it is a share group
-            await self._alter_start_offsets(group, chosen, self._timeout(timeout))
+        except GroupNotFoundError:  # it is of another kind
+            starts = {tp: committed.offset for tp, committed in chosen.items()}
+            await self._set_positions_of_other_kind(group, starts, self._timeout(timeout))
 
-    async def _alter_start_offsets(
-        self, group: str, offsets: Mapping[TopicPartition, CommittedOffset], timeout: float
+    async def _set_positions_of_other_kind(
+        self, group: str, starts: Mapping[TopicPartition, int], timeout: float
     ) -> None:
-        starts = {tp: committed.offset for tp, committed in offsets.items()}
-        try:
-            await set_start_offsets(self._cluster, group, starts, timeout)
-        except GroupNotEmptyError:
-            raise _has_members(group) from None
+        not_found = _no_group(group)
+        for kind in self._group_kinds.values():
+            try:
+                return await kind.set_positions(group, starts, timeout)
+            except GroupNotEmptyError:
+                raise _has_members(group) from None
+            except GroupNotFoundError as error:
+                not_found = error
+        raise not_found
 
     async def delete_group_offsets(
         self,
@@ -363,21 +378,22 @@ class GroupAdmin(AdminBase):
             wanted.update(member.partitions)
         known = await self._existing(wanted, wait)
         lags = await self._lags(known, committed, seconds=seconds, wait=wait)
-        if described is None or described.type != SHARE:
+        if described is None or described.type not in self._group_kinds:
             return lags
-        return await self._with_progress(group, lags, known, wait)
+        kind = self._group_kinds[described.type]
+        return await self._with_progress(kind, group, lags, known, wait)
 
     async def _with_progress(
         self,
+        kind: GroupKind,
         group: str,
         lags: Sequence[PartitionLag],
         leaders: Mapping[TopicPartition, int],
         wait: float,
     ) -> list[PartitionLag]:
-        """Of a share group: records after the start offset may be done as well."""
+        """In such a group, records after its position may be done as well."""
         positions, progress = await asyncio.gather(
-            share_positions(self._cluster, group, wait),
-            share_progress(self._cluster, group, leaders, wait),
+            kind.positions(group, wait), kind.progress(group, leaders, wait)
         )
         found = []
         for lag in lags:

@@ -39,14 +39,7 @@ from pegel.sync.admin import Admin
 from pegel.sync.consumer import Consumer
 from pegel.sync.portal import Portal
 from pegel.sync.producer import Producer
-from pegel.types import (
-    Headers,
-    K,
-    RecordMetadata,
-    SendResult,
-    TopicPartition,
-    V,
-)
+from pegel.types import Headers, K, RecordMetadata, SendResult, TopicPartition, V
 
 
 class Client:

@@ -11,13 +11,23 @@ import pytest
 
 import pegel
 from dev.support.node import running_node
-from pegel.addons.queues.offsets import SharePosition, share_positions
+from pegel.addons.queues.admin import ShareGroups
+from pegel.addons.queues.offsets import share_positions
+from pegel.admin.group_kinds import GroupPosition
 from pegel.cluster.cluster import Cluster
 from pegel_tools.exporter import collect
 from pegel_tools.exporter.collect import ClusterWatch
 from pegel_tools.exporter.readings import readings
 
-Positions = dict[pegel.TopicPartition, SharePosition]
+Positions = dict[pegel.TopicPartition, GroupPosition]
+
+
+def _watch(client: pegel.AsyncClient) -> ClusterWatch:
+    cluster, everything = client._cluster, re.compile(".*")
+    kinds = [ShareGroups(cluster)]
+    return ClusterWatch(
+        cluster, topics=everything, groups=everything, timeout=60.0, group_kinds=kinds
+    )
 
 
 def _run(body: Callable[[pegel.AsyncClient], Coroutine[None, None, None]]) -> None:
@@ -37,8 +47,7 @@ def test_a_share_group_has_lag_and_progress() -> None:
         beginning = {"share.auto.offset.reset": "earliest"}
         await client.admin.alter_config("group", "workers", beginning)
         await client.send_many("jobs", [b"%d" % i for i in range(10)])
-        everything = re.compile(".*")
-        watch = ClusterWatch(client._cluster, topics=everything, groups=everything, timeout=60.0)
+        watch = _watch(client)
         async with client.queue("jobs", group="workers") as queue:
             (await anext(queue)).reject()
             await anext(queue)
@@ -74,8 +83,7 @@ def test_jobs_written_during_a_collection_do_not_look_old(monkeypatch: pytest.Mo
             return await share_positions(cluster, group, timeout)
 
         monkeypatch.setattr(collect, "share_positions", late)
-        everything = re.compile(".*")
-        watch = ClusterWatch(client._cluster, topics=everything, groups=everything, timeout=60.0)
+        watch = _watch(client)
         page = {metric.name: dict(points) for metric, points in readings(await watch.look())}
         assert page["kafka_consumergroup_lag_seconds"] == {("workers", "jobs", "0"): 0}
 

@@ -4,18 +4,17 @@ from __future__ import annotations
 
 import asyncio
 import json
-import math
 import shlex
 import sys
 from base64 import b64encode
 from collections.abc import Sequence
 from contextlib import suppress
-from typing import TYPE_CHECKING, Literal, NamedTuple
+from typing import TYPE_CHECKING, Literal, NamedTuple, Protocol
 
 import click
 
 from pegel.runtime.untrusted_text import visible_json
-from pegel_tools.addons.schemas.option import schema_registry_option, schemas_at
+from pegel_tools.addons.schemas.decoding import add_decoder_option
 from pegel_tools.cli.options import (
     arguments_checked,
     cluster_options,
@@ -27,8 +26,6 @@ from pegel_tools.cli.output import echo, put_bytes
 from pegel_tools.cli.value_types import PARTITION, TIME
 
 if TYPE_CHECKING:
-    from pegel.addons.schemas.framing import Framed
-    from pegel.addons.schemas.reader import Schemas
     from pegel.client import AsyncClient
     from pegel.consumer.consumer import Consumer
     from pegel.types import ConsumerBatch, TopicPartition
@@ -47,6 +44,11 @@ class DecodedColumns(NamedTuple):
 
     keys: Sequence[str | None]
     values: Sequence[str | None]
+
+
+class Decoder(Protocol):
+    async def __call__(self, batch: ConsumerBatch, count: int) -> Sequence[Sequence[str | None]]:
+        """The ``DecodedColumns`` of the first ``count`` records."""
 
 
 @click.command()
@@ -79,7 +81,6 @@ class DecodedColumns(NamedTuple):
 @click.option("--committed", is_flag=True, help="Read only committed records (read_committed).")
 @click.option("--with-keys", is_flag=True, help="Print the key and a tab before each value.")
 @click.option("--json", "as_json", is_flag=True, help="Print one JSON document per record.")
-@schema_registry_option
 def consume(
     topic: str,
     bootstrap: str,
@@ -94,7 +95,7 @@ def consume(
     committed: bool,
     with_keys: bool,
     as_json: bool,
-    schema_registry: str | None,
+    decoder: Decoder | None = None,  # from the option of an add-on
 ) -> None:
     """Print the records of TOPIC as lines, until Ctrl-C.
 
@@ -119,7 +120,6 @@ def consume(
     if partition and topic.startswith("^"):
         raise click.UsageError("--partition needs the name of one topic, not a pattern")
     style: Style = "json" if as_json else "keys" if with_keys else "values"
-    schemas = schemas_at(schema_registry)
 
     async def work() -> None:
         async with connect(bootstrap, timeout) as client:
@@ -139,14 +139,13 @@ def consume(
                 await _seek(consumer, offset, since)
                 with suppress(asyncio.CancelledError):  # Ctrl-C: commit what was printed
                     silence = _Silence(client, topic, group, timeout)
-                    read = None if schemas is None else _Reader(schemas)
                     await _print(
                         consumer,
                         silence,
                         style,
                         max_records=max_records,
                         exit_at_end=exit_at_end,
-                        read=read,
+                        decoder=decoder,
                         since=since,
                     )
                 await _commit_printed(consumer)
@@ -154,6 +153,8 @@ def consume(
     # Ctrl-C is the normal way to end this command.
     run(work(), interrupt_code=0)
 
+
+add_decoder_option(consume)
 
 Style = Literal["json", "keys", "values"]
 
@@ -290,39 +291,13 @@ class _Silence:
         return [tp for tp in without if tp in mine]
 
 
-class _Reader:
-    """Decodes records written with a schema registry; reports only once what cannot be decoded."""
-
-    def __init__(self, schemas: Schemas) -> None:
-        self._schemas = schemas
-        self._told: set[tuple[int | str, str]] = set()
-
-    async def __call__(self, batch: ConsumerBatch, count: int) -> DecodedColumns:
-        from pegel.addons.schemas.framing import KEY_HEADER, VALUE_HEADER, framed
-
-        headers = batch.headers[:count]
-        keys = [framed(k, h, KEY_HEADER) for k, h in zip(batch.keys, headers, strict=False)]
-        values = [framed(v, h, VALUE_HEADER) for v, h in zip(batch.values, headers, strict=False)]
-        found = await self._schemas.read([*keys, *values], seconds=math.inf)
-        for reading in found.values():
-            told = reading.schema, reading.remark
-            if reading.remark and told not in self._told:
-                self._told.add(told)
-                echo(f"pegel: schema {reading.schema}: {reading.remark}", err=True)
-
-        def said(written: Framed | None) -> str | None:
-            return None if written is None else found[written].text or None
-
-        return DecodedColumns([said(each) for each in keys], [said(each) for each in values])
-
-
 async def _print(
     consumer: Consumer,
     silence: _Silence,
     style: Style,
     max_records: int | None,
     exit_at_end: bool,
-    read: _Reader | None,
+    decoder: Decoder | None,
     since: int | None,
 ) -> None:
     left = sys.maxsize if max_records is None else max_records
@@ -354,7 +329,7 @@ async def _print(
                 count -= 1
         left -= count
         if count:
-            said = None if read is None else await read(batch, count)
+            said = None if decoder is None else DecodedColumns(*await decoder(batch, count))
             write_out(format_batch(batch, count, style, said))
         if count < len(batch):  # so that a group resumes there
             consumer.seek(tp, batch.offsets[count])

@@ -152,6 +152,7 @@ def exporter(
     authenticator, contexts = _guard(web_users, web_certificate, web_ca)
 
     async def work() -> None:
+        from pegel.addons.queues.admin import ShareGroups
         from pegel.runtime.clock import RealClock
         from pegel.runtime.disk import ThreadDiskQueue
         from pegel.runtime.encryption import EncryptedNetwork
@@ -170,7 +171,13 @@ def exporter(
         cluster = Cluster(
             addresses, network=network, clock=clock, rng=random.Random(), options=options
         )
-        watch = ClusterWatch(cluster, topics=topics, groups=groups, timeout=timeout)
+        watch = ClusterWatch(
+            cluster,
+            topics=topics,
+            groups=groups,
+            timeout=timeout,
+            group_kinds=[ShareGroups(cluster)],
+        )
         pages = network if contexts is None else EncryptedNetwork(network, to_accept=contexts)
         served = Exporter(watch, clock, pages, ThreadDiskQueue, interval, authenticator)
         try:

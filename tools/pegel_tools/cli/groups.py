@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from functools import partial
-from typing import TYPE_CHECKING, Unpack
+from typing import TYPE_CHECKING, Protocol, Unpack
 
 import click
 
 from pegel.runtime.plurals import counted, no_partition
-from pegel_tools.addons.queues.group_tables import print_share_group
+from pegel_tools.addons.queues.group_tables import ShareGroupView
 from pegel_tools.cli.configs import ConfigOptions, config_options, show_configs
 from pegel_tools.cli.deleting import delete_each
 from pegel_tools.cli.group import Group
@@ -37,6 +37,23 @@ _STATES = (
 )
 _SPELT = 10  # partitions of a topic that are listed in a sentence
 _COLORS = {"Stable": "green", "Empty": "yellow", "Dead": "red"}
+
+
+class _GroupView(Protocol):
+    """How an add-on shows the groups whose ``type`` this is."""
+
+    type: str
+
+    def describe_lag(self, records: int) -> str: ...
+    def print_tables(self, group: GroupDescription, lags: Sequence[PartitionLag]) -> None: ...
+    def partition_document(self, lag: PartitionLag) -> Mapping[str, object]: ...
+
+
+_VIEWS: list[_GroupView] = [ShareGroupView()]
+
+
+def _view_of(group: GroupDescription) -> _GroupView | None:
+    return next((view for view in _VIEWS if view.type == group.type), None)
 
 
 def _known_states(
@@ -392,8 +409,7 @@ def _state(state: str) -> str:
 
 
 def _details(group: GroupDescription, lags: Sequence[PartitionLag]) -> dict[str, object]:
-    from pegel_tools.addons.queues.explain import progress_document
-
+    view = _view_of(group)
     return {
         "group": group.group,
         "state": group.state,
@@ -422,7 +438,7 @@ def _details(group: GroupDescription, lags: Sequence[PartitionLag]) -> dict[str,
                 "end_offset": lag.end_offset,
                 "lag": lag.records,
                 "lag_seconds": None if lag.seconds is None else round(lag.seconds, 3),
-                **(progress_document(lag) if group.type == "share" else {}),
+                **({} if view is None else view.partition_document(lag)),
             }
             for lag in lags
         ],
@@ -434,15 +450,15 @@ def _print_group(group: GroupDescription, lags: Sequence[PartitionLag]) -> None:
     assignor = f", {group.assignor}" if group.assignor else ""
     epoch = "" if group.epoch is None else f" (epoch {group.epoch})"
     left = sum(lag.records or 0 for lag in lags)
-    is_share = group.type == "share"
+    view = _view_of(group)
     echo(
         f"{group.group}: {group.type} group, {_state(group.state)}{epoch}, "
         f"{counted(len(group.members), 'member')}{assignor}, "
         f"coordinator {group.coordinator}, "
-        + (f"{counted(left, 'job')} left" if is_share else f"{counted(left, 'record')} behind")
+        + (f"{counted(left, 'record')} behind" if view is None else view.describe_lag(left))
     )
-    if is_share:
-        print_share_group(group, lags)
+    if view is not None:
+        view.print_tables(group, lags)
         return
     names = group.member_names()
     owner = {tuple(tp): m for m in group.members for tp in m.partitions}

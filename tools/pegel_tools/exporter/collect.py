@@ -9,9 +9,8 @@ from collections.abc import Awaitable, Iterable, Mapping
 from dataclasses import dataclass, field
 from typing import NamedTuple, TypeVar
 
-from pegel.addons.queues.offsets import SharePosition, share_positions
-from pegel.addons.queues.progress import share_progress
-from pegel.admin.describe_groups import SHARE, describe_at
+from pegel.admin.describe_groups import describe_at
+from pegel.admin.group_kinds import GroupKind, GroupPosition
 from pegel.admin.types import ShareProgress
 from pegel.cluster.cluster import Cluster
 from pegel.cluster.coordinator import Coordinator
@@ -31,7 +30,7 @@ T = TypeVar("T")
 
 # Records whose timestamps are requested per collection: each response includes a whole batch.
 MAX_TIMESTAMPS = 200
-_NOWHERE = SharePosition(-1, None)
+_NOWHERE = GroupPosition(-1, None)
 
 
 class PartitionFacts(NamedTuple):
@@ -75,7 +74,7 @@ class Snapshot:
     brokers: dict[int, str] = field(default_factory=dict)
     topics: dict[str, dict[int, PartitionFacts]] = field(default_factory=dict)
     members: dict[str, int] = field(default_factory=dict)
-    share_groups: set[str] = field(default_factory=set)
+    kinds: dict[str, GroupKind] = field(default_factory=dict)  # of groups that commit no offsets
     progress: dict[tuple[str, TopicPartition], ShareProgress] = field(default_factory=dict)
     lags: dict[tuple[str, str], dict[int, GroupLag]] = field(default_factory=dict)
     catch_up: dict[tuple[str, str], float] = field(default_factory=dict)
@@ -91,12 +90,14 @@ class ClusterWatch:
         topics: re.Pattern[str],
         groups: re.Pattern[str],
         timeout: float,
+        group_kinds: Iterable[GroupKind] = (),
     ) -> None:
         """Only topics and groups whose whole name matches; ``timeout`` in seconds per request."""
         self.errors = 0
         self._cluster = cluster
         self._topics = topics
         self._groups = groups
+        self._group_kinds = {kind.type: kind for kind in group_kinds}
         self._timeout = timeout
         self._clock = LagClock()
         self._leaders = LeaderQuestions(
@@ -190,16 +191,16 @@ class ClusterWatch:
         for one in await self._try(describe_at(cluster, broker, names, wait)) or ():
             if one.description is not None:
                 found.members[one.group] = len(one.description.members)
-                if one.description.type == SHARE:
-                    found.share_groups.add(one.group)
+                if one.description.type in self._group_kinds:
+                    found.kinds[one.group] = self._group_kinds[one.description.type]
 
     async def _look_at_lag(self, found: Snapshot, leaders: Mapping[TopicPartition, Leader]) -> None:
         groups = sorted(found.members)
         answers = await asyncio.gather(
             *(
                 self._try(
-                    self._look_at_shares(found, group, leaders)
-                    if group in found.share_groups
+                    self._look_at_other_kind(found, group, leaders)
+                    if group in found.kinds
                     else self._committed(group)
                 )
                 for group in groups
@@ -214,19 +215,20 @@ class ClusterWatch:
                     unknown |= self._lag_of(found, group, topic, facts, committed)
         await self._ask_timestamps(found, unknown, leaders)
 
-    async def _committed(self, group: str) -> dict[TopicPartition, SharePosition]:
+    async def _committed(self, group: str) -> dict[TopicPartition, GroupPosition]:
         offsets = await fetch_offsets(
             Coordinator(self._cluster, group), None, timeout=self._timeout, require_stable=False
         )
-        return {tp: SharePosition(one.offset, None) for tp, one in offsets.items()}
+        return {tp: GroupPosition(one.offset, None) for tp, one in offsets.items()}
 
-    async def _look_at_shares(
+    async def _look_at_other_kind(
         self, found: Snapshot, group: str, leaders: Mapping[TopicPartition, Leader]
-    ) -> dict[TopicPartition, SharePosition]:
-        """Where a share group is, and what its members work on."""
-        positions = await share_positions(self._cluster, group, self._timeout)
+    ) -> dict[TopicPartition, GroupPosition]:
+        """Where the group is, and what its members work on."""
+        kind = found.kinds[group]
+        positions = await kind.positions(group, self._timeout)
         led = {tp: leaders[tp].broker.node_id for tp in positions if tp in leaders}
-        progress = await share_progress(self._cluster, group, led, self._timeout)
+        progress = await kind.progress(group, led, self._timeout)
         found.progress |= {(group, tp): progress[tp] for tp in led if tp in progress}
         return positions
 
@@ -236,7 +238,7 @@ class ClusterWatch:
         group: str,
         topic: str,
         facts: Mapping[int, PartitionFacts],
-        committed: Mapping[TopicPartition, SharePosition],
+        committed: Mapping[TopicPartition, GroupPosition],
     ) -> dict[tuple[str, TopicPartition], int]:
         """Add a group's lag on one topic; returns offsets whose timestamps must be requested."""
         now, total, complete = self._now(), 0, True

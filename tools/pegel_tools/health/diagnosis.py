@@ -34,8 +34,7 @@ from pegel.errors import (
 from pegel.protocol.partitioning import partition_for
 from pegel.runtime.plurals import no_partition
 from pegel.types import TopicPartition
-from pegel_tools.addons.queues.explain import NOT_OFFERED, explain_share_group
-from pegel_tools.copying.settings import FENCING_LOCK, RESTORE_LOCK
+from pegel_tools.health.addon_checks import GROUP_DIAGNOSES, TOPIC_CHECKS
 from pegel_tools.health.config_mismatch import Settings
 from pegel_tools.health.explain import (
     Explanation,
@@ -46,6 +45,7 @@ from pegel_tools.health.explain import (
     fence_reasons,
 )
 from pegel_tools.health.explain_group import Finding, explain_group
+from pegel_tools.health.extensions import GroupDiagnosis
 from pegel_tools.health.health import GroupState, is_full, loss_problems, rack_loss_problems
 from pegel_tools.health.local_nodes import local_nodes
 from pegel_tools.health.losses import Loss
@@ -55,7 +55,7 @@ from pegel_tools.health.problem import Health, Problem
 from pegel_tools.health.stalled_commits import find_waiting, read_levels
 from pegel_tools.health.verdict import ClusterFacts, HealthVerdict, judge
 
-_OFFSETS, _SHARE_STATE = "__consumer_offsets", "__share_group_state"
+_OFFSETS = "__consumer_offsets"
 # Groups whose lag is checked; each takes a few requests.
 GROUPS_MAX = 50
 
@@ -134,49 +134,47 @@ async def diagnose_group(
         group = await admin.describe_group(name, timeout=timeout)
     except GroupNotFoundError as error:
         text = f"{error}. No member has ever joined it, or it was deleted"
-        with suppress(PegelError):
-            features = await admin.describe_features(timeout=timeout)
-            if any(one.name == "share.version" and not one.level for one in features):
-                text = f"{text}. If it is a share group: {NOT_OFFERED}"
+        for diagnosis in GROUP_DIAGNOSES:
+            with suppress(PegelError):
+                if why := await diagnosis.why_not_found(client, timeout):
+                    text = f"{text}. If it is a {diagnosis.type} group: {why}"
         raise GroupNotFoundError(text) from None
     except PegelError as error:
         raise await _why_unavailable(client, name, error, timeout / 3) from None
+    own = next((one for one in GROUP_DIAGNOSES if one.type == group.type), None)
     try:
         lags = await admin.group_lag(name, seconds=True, timeout=timeout)
     except PegelError as error:
-        is_share = group.type == "share"
-        raise await _why_unavailable(client, name, error, timeout / 3, is_share=is_share) from None
+        raise await _why_unavailable(client, name, error, timeout / 3, own) from None
     behind = [(lag.topic, lag.partition) for lag in lags if lag.records]
     activity, held = await asyncio.gather(
         _activity(client, name, {topic for topic, _ in behind}, timeout / 3),
         _open_transactions(client, behind, timeout / 3),
     )
-    explain = explain_share_group if group.type == "share" else explain_group
+    explain = explain_group if own is None else own.explain
     return group, explain(group, lags, activity, held)
 
 
 async def _why_unavailable(
-    client: AsyncClient, group: str, error: PegelError, timeout: float, *, is_share: bool = False
+    client: AsyncClient,
+    group: str,
+    error: PegelError,
+    timeout: float,
+    diagnosis: GroupDiagnosis | None = None,
 ) -> PegelError:
     """What coordinates a group is the leader of a partition of an internal topic, if it has one."""
     if not error.retriable:
         return error
-    why = "has no leader; `pegel explain"
     with suppress(PegelError):
         found = await client.admin.describe_topic(_OFFSETS, timeout=timeout)
         own = partition_for(group, len(found.partitions))
         if any(p.partition == own and p.leader < 0 for p in found.partitions):
             return PegelError(
-                f"nobody coordinates group {group!r} now: {_OFFSETS}-{own} {why} {_OFFSETS} {own}` "
-                "says why"
+                f"nobody coordinates group {group!r} now: {_OFFSETS}-{own} has no leader; "
+                f"`pegel explain {_OFFSETS} {own}` says why"
             )
-        found = await client.admin.describe_topic(_SHARE_STATE, timeout=timeout)
-        lost = [p.partition for p in found.partitions if p.leader < 0]
-        if is_share and lost:
-            return PegelError(
-                f"the progress of group {group!r} is not known now: {_SHARE_STATE}-{lost[0]} {why} "
-                f"{_SHARE_STATE} {lost[0]}` says why"
-            )
+        if diagnosis and (why := await diagnosis.why_unavailable(client, group, timeout)):
+            return PegelError(why)
     return error
 
 
@@ -364,7 +362,7 @@ async def examine(client: AsyncClient, timeout: float) -> Examination:
         nodes=nodes,
         held=await held_back(client, topics, timeout / 3),
         groups=await read_groups(client, timeout / 3),
-        restoring=await read_restoring(client, topics, timeout / 3),
+        addon_problems=await find_addon_problems(client, topics, timeout / 3),
     )
     facts = await _ask_brokers(client, facts, timeout / 3)
     if minimum is None:
@@ -442,17 +440,10 @@ async def read_minimum(
     return {name: int(value) for name, value in found.items()}
 
 
-async def read_restoring(
+async def find_addon_problems(
     client: AsyncClient, topics: Sequence[TopicDescription], timeout: float
-) -> list[str]:
-    """The topics that a restore has not finished, as far as this user may see their settings."""
-    try:
-        locks = await client.admin.topic_settings(
-            FENCING_LOCK, [topic.name for topic in topics], timeout=timeout
-        )
-    except PegelError:
-        return []
-    return sorted(topic for topic, lock in locks.items() if lock == RESTORE_LOCK)
+) -> list[Problem]:
+    return [problem for check in TOPIC_CHECKS for problem in await check(client, topics, timeout)]
 
 
 async def held_back(

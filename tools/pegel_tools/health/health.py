@@ -158,18 +158,6 @@ def hanging_problems(held: Iterable[HeldBack]) -> list[Problem]:
     ]
 
 
-def restore_problems(topics: Sequence[str]) -> list[Problem]:
-    """``topics``: those that a restore has begun and not finished."""
-    if not topics:
-        return []
-    text = (
-        f"the restore of {_first(topics)} has not finished: records are missing, and producers "
-        "are rejected"
-    )
-    command = "wait for `pegel backup restore`, or run it again if it was interrupted"
-    return [Problem(Health.DEGRADED, text, command, "restore unfinished", {"topics": list(topics)})]
-
-
 # A record that a group has not read for this long: its consumers are stuck, slow or not running.
 UNREAD_SECONDS = 300.0
 # A rebalance usually takes less; the first one of a group waits 3 s for more members.

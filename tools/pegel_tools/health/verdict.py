@@ -31,7 +31,6 @@ from pegel_tools.health.health import (
     link_problems,
     only_voter_problems,
     quorum_problems,
-    restore_problems,
     without_moves,
 )
 from pegel_tools.health.local_nodes import NOWHERE, LocalNodes
@@ -56,7 +55,7 @@ class ClusterFacts:
         damage: by partition and broker, the problem with each damaged replica.
         reserved: log.dir.reserved.bytes by broker, for those that have it.
         settings: the settings of the brokers that have told them.
-        restoring: topics that a restore has begun and not finished.
+        addon_problems: what the checks of add-ons have found.
         fenced_for: by fenced broker, the controller's keyword for the reason.
         groups: consumer groups with the ages of unread records.
         others: problems found in other ways.
@@ -84,7 +83,7 @@ class ClusterFacts:
     others: Sequence[Problem] = ()
     here: LocalNodes = NOWHERE
     settings: Mapping[int, Settings] = field(default_factory=dict)
-    restoring: Sequence[str] = ()
+    addon_problems: Sequence[Problem] = ()
 
     @property
     def full_dirs(self) -> list[LogDir]:
@@ -157,7 +156,7 @@ def judge(facts: ClusterFacts) -> HealthVerdict:
         found += link_problems(facts.live_nodes, suspected)
         found += clock_problems([node for node in facts.nodes if node.node_id in known])
         found += [*shared_rack_problems(cluster, topics), *settings_problems(facts.settings)]
-        found += restore_problems(facts.restoring)
+        found += facts.addon_problems
         # Without a controller nothing is committed, which is no reason to abort a transaction.
         found += [*hanging_problems(facts.held), *group_problems(facts.groups)]
     found += facts.others

@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping
 from typing import NamedTuple, Protocol
 
+from pegel.admin.group_kinds import GroupPosition
 from pegel.cluster.cluster import Cluster
 from pegel.cluster.coordinator import Coordinator
 from pegel.errors import broker_error
@@ -29,19 +30,9 @@ class _Refusal(NamedTuple):
     message: str | None
 
 
-class SharePosition(NamedTuple):
-    """Where a share group is in one partition.
-
-    ``left`` is the number of records that are not done; None if the brokers do not say.
-    """
-
-    start: int
-    left: int | None
-
-
 async def share_positions(
     cluster: Cluster, group: str, timeout: float, among: Iterable[TopicPartition] | None = None
-) -> dict[TopicPartition, SharePosition]:
+) -> dict[TopicPartition, GroupPosition]:
     """Where the group is in these partitions or, by default, in all that it has ever read.
 
     Those in which it has not begun are left out.
@@ -67,7 +58,7 @@ async def share_positions(
     )
     _check(group, _refusal(_described(response)), needs="describe")
     return {
-        TopicPartition(topic.topic_name, one.partition_index): SharePosition(
+        TopicPartition(topic.topic_name, one.partition_index): GroupPosition(
             one.start_offset, one.lag if one.lag >= 0 else None
         )
         for told in response.groups

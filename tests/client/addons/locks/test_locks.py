@@ -300,7 +300,7 @@ def test_a_name_that_is_too_long_is_refused_without_more_ado(
         async with connect(node) as client:
             with pytest.raises(BrokerError, match="40 fewer for the name of a lock"):
                 await client.lock("x" * 1020).acquire()
-            await asyncio.gather(*client._contender._background)
+            await asyncio.gather(*client._locks._contender._background)
 
     run(main)
     assert "is not released" not in caplog.text

@@ -37,7 +37,7 @@ class RealQueue:
 
 def crash(client: pegel.AsyncClient) -> None:
     """To the brokers, the worker of this client dies now: its connections close without a word."""
-    for reader in client._queues:
+    for reader in client._other_members:
         for node_id, keeper in reader._supply._keepers.items():
             keeper.session._said.clear()
             keeper.session._epoch = 0

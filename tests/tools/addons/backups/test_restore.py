@@ -26,12 +26,12 @@ from pegel_tools.addons.backups.create import create
 from pegel_tools.addons.backups.format import BackupError, Extent, GroupOffset
 from pegel_tools.addons.backups.group_settings import (
     restore_settings_of_groups,
-    settings_of_groups,
 )
 from pegel_tools.addons.backups.restore import restore
 from pegel_tools.addons.backups.snapshot import TopicNow, extents_of, topics_of
 from pegel_tools.addons.backups.stores import DirectoryStore
 from pegel_tools.addons.backups.verify import verify
+from pegel_tools.copying.group_settings import settings_of_groups
 from pegel_tools.copying.settings import FENCING_LOCK, RESTORE_LOCK
 from pegel_tools.health.diagnosis import find_all_problems
 from pegel_tools.health.problem import Health

@@ -15,11 +15,11 @@ from pegel_tools.addons.backups.batches import Seen, seen_by_readers
 from pegel_tools.addons.backups.contents import data_files, moments, next_number
 from pegel_tools.addons.backups.copies import copies, why_again
 from pegel_tools.addons.backups.format import BackupError, Extent, Moment, TopicBackup, encode
-from pegel_tools.addons.backups.group_settings import settings_of_groups
 from pegel_tools.addons.backups.shared_state import note_backup, values_of
 from pegel_tools.addons.backups.snapshot import OffsetsOfGroups, TopicNow
 from pegel_tools.addons.backups.stores import Store
 from pegel_tools.addons.backups.writing import FILE_BYTES, DataWriter
+from pegel_tools.copying.group_settings import settings_of_groups
 from pegel_tools.copying.pace import Pace, Progress
 
 # How long to wait for open transactions: as long as they last by default.

@@ -27,6 +27,7 @@ from pegel_tools.addons.page.poller import ClusterPoller
 from pegel_tools.addons.page.stalls import Majority, Rebalances, Replication
 from pegel_tools.addons.page.view import View
 from pegel_tools.health.diagnosis import (
+    find_addon_problems,
     held_back,
     moves_if_supported,
     nobody_decides,
@@ -34,7 +35,6 @@ from pegel_tools.health.diagnosis import (
     read_minimum,
     read_nodes,
     read_reserved,
-    read_restoring,
     read_settings,
 )
 from pegel_tools.health.explain import failed_replicas, fence_reasons
@@ -219,8 +219,8 @@ class Checks:
                     self.judge()
                     live = [b.id for b in self._look.view.brokers if not b.fenced and b.answers]
                     settings = await read_settings(client, live, _TIMEOUT)
-                    restoring = await read_restoring(client, topics, _SETTINGS_TIMEOUT)
-                    self._facts = replace(self._facts, settings=settings, restoring=restoring)
+                    problems = await find_addon_problems(client, topics, _SETTINGS_TIMEOUT)
+                    self._facts = replace(self._facts, settings=settings, addon_problems=problems)
                     self.judge()
             try:
                 async with asyncio.timeout(wait):

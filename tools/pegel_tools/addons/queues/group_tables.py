@@ -3,14 +3,30 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING
 
+from pegel.runtime.plurals import counted
 from pegel_tools.cli.output import highlight, print_table
 from pegel_tools.cli.times import show_seconds
 
 if TYPE_CHECKING:
     from pegel.admin.types import GroupDescription, PartitionLag
+
+
+class ShareGroupView:
+    type = "share"
+
+    def describe_lag(self, records: int) -> str:
+        return f"{counted(records, 'job')} left"
+
+    def print_tables(self, group: GroupDescription, lags: Sequence[PartitionLag]) -> None:
+        print_share_group(group, lags)
+
+    def partition_document(self, lag: PartitionLag) -> Mapping[str, object]:
+        from pegel_tools.addons.queues.explain import progress_document
+
+        return progress_document(lag)
 
 
 def print_share_group(group: GroupDescription, lags: Sequence[PartitionLag]) -> None:

@@ -1,0 +1,49 @@
+"""Puts together the locks, elections and shared values of one client."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from contextlib import AsyncExitStack
+
+from pegel.addons.locks.election import Election
+from pegel.addons.locks.lock import Lock
+from pegel.addons.locks.places import Kind
+from pegel.addons.locks.session import TTL_MAX, TTL_MIN, own_name
+from pegel.addons.locks.state import State
+from pegel.addons.locks.turns import Contender, Contest
+from pegel.cluster.cluster import Cluster
+from pegel.cluster.keep_alive import HeartbeatRunner
+from pegel.runtime.arguments import check_number, check_text
+
+
+class Locks:
+    """When ``on_close`` is closed, the locks that the client still has go to the next in line."""
+
+    def __init__(
+        self, cluster: Cluster, heartbeats: Callable[[], HeartbeatRunner], on_close: AsyncExitStack
+    ) -> None:
+        self._contender = Contender(cluster, heartbeats)
+        self.state = State(self._contender.requests, self._contender.watches)
+        on_close.push_async_callback(self._contender.close)
+
+    def lock(self, name: str, *, ttl: float, timeout: float | None) -> Lock:
+        """See ``AsyncClient.lock``."""
+        return Lock(self._contender, _contest(Kind.LOCK, name, ttl, timeout))
+
+    def election(self, name: str, *, me: str | None, ttl: float, timeout: float | None) -> Election:
+        """See ``AsyncClient.election``."""
+        contest = _contest(Kind.ELECTION, name, ttl, timeout)
+        if me is not None:
+            check_text("me", me)
+        contest.value = (own_name() if me is None else me).encode()
+        return Election(self._contender, contest)
+
+
+def _contest(kind: Kind, name: str, ttl: float, timeout: float | None) -> Contest:
+    check_text("name", name)
+    if not name:
+        raise ValueError("a lock or election has a name")
+    check_number("ttl", ttl, least=TTL_MIN, most=TTL_MAX)
+    if timeout is not None:
+        check_number("timeout", timeout)
+    return Contest(kind, name, ttl, timeout)

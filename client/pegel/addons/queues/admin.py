@@ -1,0 +1,33 @@
+"""Share groups as a ``GroupKind``, for admin calls and the exporter."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+
+from pegel.addons.queues.offsets import set_start_offsets, share_positions
+from pegel.addons.queues.progress import share_progress
+from pegel.admin.describe_groups import SHARE
+from pegel.admin.group_kinds import GroupPosition
+from pegel.admin.types import ShareProgress
+from pegel.cluster.cluster import Cluster
+from pegel.types import TopicPartition
+
+
+class ShareGroups:
+    type = SHARE
+
+    def __init__(self, cluster: Cluster) -> None:
+        self._cluster = cluster
+
+    async def positions(self, group: str, timeout: float) -> dict[TopicPartition, GroupPosition]:
+        return await share_positions(self._cluster, group, timeout)
+
+    async def set_positions(
+        self, group: str, starts: Mapping[TopicPartition, int], timeout: float
+    ) -> None:
+        await set_start_offsets(self._cluster, group, starts, timeout)
+
+    async def progress(
+        self, group: str, leaders: Mapping[TopicPartition, int], timeout: float
+    ) -> dict[TopicPartition, ShareProgress]:
+        return await share_progress(self._cluster, group, leaders, timeout)

@@ -1,0 +1,122 @@
+"""Puts together the queues and workers of one client."""
+
+from __future__ import annotations
+
+import warnings
+from collections.abc import Awaitable, Callable, Sequence
+from functools import partial
+
+from pegel.addons.queues.configs import attempts_within_limit, last_delivery_of_work
+from pegel.addons.queues.dead_letters import DeadLetters
+from pegel.addons.queues.handler import Handler
+from pegel.addons.queues.queue import Queue
+from pegel.addons.queues.start import begin_with_oldest, warn_of_skipped_jobs
+from pegel.addons.queues.supply import JobSupply
+from pegel.addons.queues.work_options import WorkOptions
+from pegel.addons.queues.worker import StopEvent, Worker
+from pegel.admin.admin import Admin
+from pegel.cluster.cluster import Cluster
+from pegel.config import ProducerOptions
+from pegel.producer.producer import Producer
+from pegel.runtime.arguments import check_text
+from pegel.types import check_topic_name
+
+
+class Queues:
+    """``on_open`` gets each queue and worker, so that the client can close it."""
+
+    def __init__(
+        self, cluster: Cluster, admin: Admin, *, on_open: Callable[[Queue | Worker], None]
+    ) -> None:
+        self._cluster = cluster
+        self._admin = admin
+        self._on_open = on_open
+
+    def open(
+        self,
+        topics: Sequence[str],
+        group: str,
+        *,
+        prefetch: int,
+        attempts: int | None,
+        dead_letters: str | None,
+    ) -> Queue:
+        """See ``AsyncClient.queue``."""
+        if not topics or not group or prefetch < 1 or (attempts is not None and attempts < 1):
+            raise ValueError("give topics and a group; prefetch and attempts are at least 1")
+        if attempts is not None and dead_letters is None:
+            warnings.warn(
+                "attempts is ignored without dead_letters, a topic for the jobs that fail: the "
+                "group's share.delivery.count.limit says how often a job is delivered",
+                stacklevel=3,
+            )
+
+        async def find_last_delivery() -> int:
+            if dead_letters is None:
+                return 0
+            timeout = self._cluster.options.request_timeout
+            return await attempts_within_limit(self._cluster, group, attempts, timeout)
+
+        supply = self._supply(topics, group, dead_letters, find_last_delivery)
+        queue = Queue(supply, prefetch=prefetch)
+        self._on_open(queue)
+        return queue
+
+    async def work(
+        self,
+        topics: Sequence[str],
+        group: str,
+        handler: Handler,
+        options: WorkOptions,
+        *,
+        dead_letters: str | None,
+        stop: StopEvent | None,
+    ) -> None:
+        """See ``AsyncClient.work``."""
+        check_text("group", group)
+        if not topics or not group:
+            raise ValueError("give a topic and a group")
+        cluster = self._cluster
+        find_last_delivery = partial(
+            last_delivery_of_work, cluster, group, options.attempts, cluster.options.request_timeout
+        )
+        worker = Worker(
+            self._supply(topics, group, dead_letters, find_last_delivery),
+            handler,
+            options,
+            prepare=partial(begin_with_oldest, self._admin, cluster, group, topics),
+            stop=stop,
+            random=cluster.random,
+        )
+        self._on_open(worker)
+        await worker.run()
+
+    def _supply(
+        self,
+        topics: Sequence[str],
+        group: str,
+        dead_letters: str | None,
+        find_last_delivery: Callable[[], Awaitable[int]],
+    ) -> JobSupply:
+        for name in topics if dead_letters is None else (*topics, dead_letters):
+            check_topic_name(name)
+            if name.startswith("^"):
+                raise ValueError(f"a queue takes the names of topics, not a pattern: {name!r}")
+        if dead_letters in topics:
+            raise ValueError(
+                f"dead_letters={dead_letters!r} is a topic of the queue itself, so jobs that fail "
+                "would come back as new ones: name another topic"
+            )
+        letters = None
+        if dead_letters is not None:
+            # A job may fit into its own topic only because it was compressed.
+            options = ProducerOptions(compression="zstd")
+            letters = DeadLetters(dead_letters, group, partial(Producer, self._cluster, options))
+        return JobSupply(
+            self._cluster,
+            topics,
+            group,
+            dead_letters=letters,
+            find_last_delivery=find_last_delivery,
+            on_new=partial(warn_of_skipped_jobs, self._admin, group),
+        )

@@ -1,0 +1,32 @@
+"""Reports topics that a restore has begun and not finished."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from pegel.admin.types import TopicDescription
+from pegel.client import AsyncClient
+from pegel.errors import PegelError
+from pegel_tools.copying.settings import FENCING_LOCK, RESTORE_LOCK
+from pegel_tools.health.problem import Health, Problem
+
+
+async def find_unfinished_restores(
+    client: AsyncClient, topics: Sequence[TopicDescription], timeout: float
+) -> list[Problem]:
+    """As far as this user may see the topics' settings."""
+    try:
+        locks = await client.admin.topic_settings(
+            FENCING_LOCK, [topic.name for topic in topics], timeout=timeout
+        )
+    except PegelError:
+        return []
+    names = sorted(topic for topic, lock in locks.items() if lock == RESTORE_LOCK)
+    if not names:
+        return []
+    which = names[0] if len(names) == 1 else f"{names[0]} and {len(names) - 1} more"
+    text = (
+        f"the restore of {which} has not finished: records are missing, and producers are rejected"
+    )
+    command = "wait for `pegel backup restore`, or run it again if it was interrupted"
+    return [Problem(Health.DEGRADED, text, command, "restore unfinished", {"topics": names})]

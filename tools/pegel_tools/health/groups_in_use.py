@@ -1,0 +1,20 @@
+"""Finds the groups that would lose their protocol if a feature was turned off."""
+
+from __future__ import annotations
+
+from pegel.admin.admin import Admin
+from pegel.runtime.plurals import counted
+
+_WITHOUT_MEMBERS = ("Empty", "Dead")
+
+
+async def groups_in_use(admin: Admin, kind: str, consequence: str, timeout: float) -> str:
+    """Names the groups of this kind that have members; empty if there are none."""
+    found = [
+        one.group
+        for one in await admin.list_groups(timeout=timeout)
+        if one.type.lower() == kind and one.state not in _WITHOUT_MEMBERS
+    ]
+    if not found:
+        return ""
+    return f"used by {counted(len(found), 'group')}, {found[0]!r} first: {consequence}"
