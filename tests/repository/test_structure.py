@@ -55,18 +55,13 @@ ASSEMBLY = (
     "client/pegel/client.py",
     "client/pegel/sync/client.py",
     "tools/pegel_tools/cli/consume.py",
+    "tools/pegel_tools/cli/exporter.py",
     "tools/pegel_tools/cli/groups.py",
     "tools/pegel_tools/cli/topics.py",
+    "tools/pegel_tools/health/addon_checks.py",
     "broker/pegel_broker/local_cluster/",
     "broker/pegel_broker/node/",
 )
-# Files of the core that still import an add-on. This list may only shrink.
-NOT_YET_SEPARATED = {
-    "client/pegel/admin/groups.py",
-    "tools/pegel_tools/dry_run/features.py",
-    "tools/pegel_tools/exporter/collect.py",
-    "tools/pegel_tools/health/diagnosis.py",
-}
 DEPENDENCIES = {
     "aiokafka",
     "avro",
@@ -367,9 +362,7 @@ def test_the_core_imports_no_addon() -> None:
         if not (_is_addon(name) or _is_assembly(name) or name.startswith("pegel_bench"))
         and (addons := sorted(filter(_is_addon, imported)))
     }
-    new = {path: addons for path, addons in found.items() if path not in NOT_YET_SEPARATED}
-    assert not new, "let the add-on plug in through a registry or an interface"
-    assert not NOT_YET_SEPARATED - found.keys(), "separated now: take them off the list"
+    assert not found, "let the add-on plug in through a registry or an interface"
 
 
 def _without_plugging_in(graph: Graph) -> Graph:
