@@ -165,7 +165,7 @@ def main() -> int:
             return 0
         program = find_program(given.etcd)
         print(f"etcd {version(program)}, Pegel {current_version()}, three nodes each", flush=True)
-        # Two, since brokers do less while nobody watches on them.
+        # One for each side, so that each has its own limit of the rate.
         over_http, cluster = PegelCluster(brokers=3), PegelCluster(brokers=3)
         with EtcdCluster(program) as etcd, over_http, cluster:
             sides = (

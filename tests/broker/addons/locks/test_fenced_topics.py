@@ -13,7 +13,7 @@ from pegel.protocol.messages.state_session import StateSessionRequest, StateSess
 from pegel.protocol.record_batch.compression import Codec
 from pegel.protocol.record_batch.encode import encode_batch
 from pegel.protocol.shared_state import LOCKS, SessionRequestKind, queue_key
-from tests.broker.addons.locks.test_shared_state import opened, put, transact
+from tests.broker.addons.locks.test_shared_state import catch_up, opened, put, transact
 
 LOCK = "nightly"
 
@@ -23,12 +23,14 @@ async def enter(client: RawClient, lock: str = LOCK) -> tuple[int, int]:
     session_id = await opened(client, ttl_ms=600_000)
     response = await transact(client, put(queue_key(LOCKS, lock, session_id), b"", session_id))
     assert response.error_code == 0, response.error_message
+    await catch_up(client)
     return session_id, response.revision
 
 
 async def leave(client: RawClient, session_id: int) -> None:
     request = StateSessionRequest(kind=SessionRequestKind.CLOSE, session_id=session_id)
     assert (await client.ask(request, 0, StateSessionResponse)).error_code == 0
+    await catch_up(client)
 
 
 def fenced(

@@ -83,6 +83,11 @@ async def watch(
     return await client.ask(request, 0, w.WatchStateResponse)
 
 
+async def catch_up(client: RawClient) -> None:
+    """A broker may confirm a change before its own copy has it; a read waits for that."""
+    assert (await transact(client, get("any"))).error_code == 0
+
+
 def test_a_lock_goes_from_one_session_to_the_next() -> None:
     async def main(node: NodeUnderTest) -> None:
         client, other = await node.connect(), await node.connect()
@@ -138,6 +143,7 @@ def test_a_watch_starts_at_any_revision_that_is_still_known(
         assert [(e.revision, e.key, e.entry.value) for e in woken.events] == [(first, "a", b"1")]
         for value in (b"2", b"3", b"4"):
             await transact(other, put("a", value), put("b"))
+        await catch_up(other)
         response = await watch(client, first + 1, w.StateRange(key="a"))
         assert [e.entry.value for e in response.events] == [b"2", b"3", b"4"]
         assert [e.previous.value for e in response.events] == [b"1", b"2", b"3"]

@@ -329,7 +329,7 @@ def test_a_client_can_be_closed_while_it_waits(caplog: pytest.LogCaptureFixture)
             await two.close()
             with pytest.raises(ClosedError):
                 await waiting
-            assert len(keys(node)) == 1
+            assert len((await one.state.entries("locks/")).entries) == 1
 
     run(main)
     assert "pegel.state" not in [record.name for record in caplog.records]
