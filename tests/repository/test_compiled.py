@@ -21,12 +21,12 @@ from itertools import islice
 import asyncio
 import pegel
 from pegel.consumer import cursor
-from pegel.producer import batch, offers
+from pegel.producer import batch, reservations
 from pegel.protocol.record_batch import encode, records as decoder, series
 from pegel.sync import open_rows
 from pegel.testing import LocalCluster
 
-for module in (batch, cursor, decoder, encode, offers, open_rows, series):
+for module in (batch, cursor, decoder, encode, open_rows, reservations, series):
     assert not module.__file__.endswith(".py"), module
 values = [b"x" * (i % 300) for i in range(3000)]
 headers = [[("name", b"%d" % i)] if i % 7 == 0 else [] for i in range(3000)]

@@ -69,8 +69,8 @@ def test_abandoned_transactions_end() -> None:
 def test_a_second_ctrl_c_leaves_no_process_behind() -> None:
     """It comes while the first one ends the clients, so some of them go on."""
     program = """
-from pegel_bench.chaos.transactional_copy import Copying
-copying = Copying("127.0.0.1:1", "t", 1, "0")
+from pegel_bench.chaos.transactional_copy import TransactionalCopy
+copying = TransactionalCopy("127.0.0.1:1", "t", 1, "0")
 copying.start()
 while not copying.ledger.transactions:
     pass

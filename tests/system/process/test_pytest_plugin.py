@@ -133,7 +133,7 @@ def test_the_remains_of_a_killed_process_do_no_harm(tmp_path: Path, temporary: P
     run = start(tmp_path, temporary, "time.sleep(100)")
     while not (tmp_path / "pid").exists():
         time.sleep(0.05)
-    (keeper,) = [int(p.split()[0]) for p in processes(temporary) if "suite.keeper" in p]
+    (keeper,) = [int(p.split()[0]) for p in processes(temporary) if "suite.cluster_server" in p]
     os.kill(keeper, signal.SIGKILL)
     run.kill()
     run.communicate()

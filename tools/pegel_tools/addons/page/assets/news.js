@@ -5,7 +5,7 @@ import { clockTime, has, t } from "./words.js";
 
 const ORDINARY = new Set(["broker unfenced", "broker registered", "config changed", "topic created"]);
 
-/** One item of ``news.py`` as a sentence. */
+/** One item of ``event_summaries.py`` as a sentence. */
 export function sentence(item) {
   const cause = has(`cause.${item.reason}`) ? t(`cause.${item.reason}`) : item.cause;
   const why = [cause, item.detail].filter(Boolean).join(": ");
