@@ -46,7 +46,7 @@ def describe(checkout: Path) -> dict[str, dict[str, Any]]:
         name: value
         for module in modules
         for name, value in vars(module).items()
-        if name in {"CALLS", "RECORD_TYPES", "SERVICES"}
+        if name in {"CALLS", "SERVICES"}
     }
     commands = dict(_commands("pegel", command_line()))
     variables = _VARIABLE.findall(f"{source} {commands}")
@@ -72,7 +72,8 @@ def describe(checkout: Path) -> dict[str, dict[str, Any]]:
         },
         "metadata records": {
             str(number): [field.name for field in dataclasses.fields(record)]
-            for number, record in tables["RECORD_TYPES"].items()
+            for module in modules  # an add-on has a table of its own
+            for number, record in vars(module).get("RECORD_TYPES", {}).items()
         },
         "pytest": dict.fromkeys(_pytest_names(), "") if "pegel.pytest_plugin" in files else {},
     }

@@ -443,7 +443,7 @@ def test_electing_leaders_does_not_wait_for_deferred_changes(
 ) -> None:
     """Deferred changes after a broker failure are planned when another broker returns."""
     monkeypatch.setattr(deferred_changes, "PIECE", 1)
-    monkeypatch.setattr(leadership, "PAUSE", 1e6)
+    monkeypatch.setattr(leadership, "DEFERRED_BATCH_PAUSE", 1e6)
 
     async def test(cluster: Cluster) -> None:
         alive, follower, leader = [await cluster.broker(i) for i in (1, 2, 3)]
