@@ -170,6 +170,10 @@ one-of-many: SECONDS := $(if $(filter command line environment,$(origin SECONDS)
 one-of-many: $(STAMP) ## kill and pause ten copies of a program like cron at random, for SECONDS=600: never two at once
 	@$(BIN)/python -m dev.campaigns.one_of_many --seconds $(SECONDS)
 
+registry: SECONDS := $(if $(filter command line environment,$(origin SECONDS)),$(SECONDS),300)
+registry: $(STAMP) ## kill and pause three schema registries and their brokers for SECONDS=300, with KAFKA=1 Apache Kafka's: no id twice
+	@$(BIN)/python -m dev.campaigns.registry --seconds $(SECONDS) $(if $(KAFKA),--kafka)
+
 shared-state: SECONDS := $(if $(filter command line environment,$(origin SECONDS)),$(SECONDS),600)
 shared-state: $(STAMP) ## kill, pause and restart nodes for SECONDS=600 (HOSTS=1: cables too), and check locks and values
 	@$(BIN)/python -m dev.campaigns.shared_state --seconds $(SECONDS) $(if $(HOSTS),--hosts)

@@ -1,0 +1,1 @@
+"""Three copies of the schema registry take changes while they and the brokers fail."""
