@@ -44,6 +44,11 @@ _sync_option = click.option(
     help="Whether records are synced to disk before they are acknowledged. Writes are slower "
     "then, but none is lost if all hosts lose power at once. [default: as before, or --no-sync]",
 )
+_registry_option = click.option(
+    "--registry/--no-registry",
+    default=None,
+    help="Also run a schema registry, on port 8081. [default: as before, or --no-registry]",
+)
 
 
 @click.group(cls=Group)
@@ -78,6 +83,7 @@ def deploy() -> None:
     help="Brokers on each host, to use more of its cores. [default: as before, or 1]",
 )
 @_sync_option
+@_registry_option
 def plan(
     hosts: tuple[str, ...],
     output: Path,
@@ -85,6 +91,7 @@ def plan(
     authority: str | None,
     brokers: int | None,
     sync: bool | None,
+    registry: bool | None = None,
 ) -> None:
     """Write everything that HOSTS need: settings, certificates, users, service, firewall.
 
@@ -108,7 +115,13 @@ def plan(
             if parse_address(host, 1, example="a host's name, such as broker-1")[1] != 1:
                 raise click.UsageError(f"{host}: leave out the port")
         found, notes = write_plan(
-            output, hosts, package=package, authority_step=authority, brokers=brokers, sync=sync
+            output,
+            hosts,
+            package=package,
+            authority_step=authority,
+            brokers=brokers,
+            sync=sync,
+            registry=registry,
         )
     for note in notes:
         click.echo(note, err=True)
@@ -144,6 +157,7 @@ def _told(output: Path) -> Iterator[None]:
 @click.option("--storage", help="Size of each node's volume. [default: 20Gi]")
 @click.option("--storage-class", help="Class of the volumes. [default: the cluster's default]")
 @_sync_option
+@_registry_option
 @click.option(
     "--output",
     default="pegel-kubernetes",

@@ -59,7 +59,9 @@ def remembered(folder: Path, kind: type[T]) -> T | None:
 
 def remember(folder: Path, options: Mapping[str, Any]) -> None:
     """Call this before any file that follows from them, so that an interrupted run can continue."""
-    save(folder / OPTIONS_FILE, json.dumps(options, indent=2) + "\n")
+    # Without the flags that are off, releases that do not know them can still read the file.
+    chosen = {name: value for name, value in options.items() if value is not False}
+    save(folder / OPTIONS_FILE, json.dumps(chosen, indent=2) + "\n")
 
 
 def packaged(folder: str) -> dict[str, str]:

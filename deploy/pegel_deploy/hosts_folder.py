@@ -16,6 +16,8 @@ from pegel_deploy.files import SECRET, read_if_there, save
 from pegel_deploy.plan import ClusterPlan, Host
 from pegel_deploy.settings import SHARED_FILE, PlanError
 
+REGISTRY_UNIT = "pegel-registry.service"
+
 
 @dataclass(frozen=True, slots=True)
 class Options:
@@ -25,6 +27,7 @@ class Options:
         hosts: node id and roles, by name.
         last_id: the highest id that a host ever had. That of a removed host is not used again.
         package: the name of the wheel in the folder; "" if hosts use their package index.
+        registry: whether each host runs a copy of the schema registry.
     """
 
     cluster_id: str
@@ -32,6 +35,7 @@ class Options:
     last_id: int = 0
     brokers: int = 1
     package: str = ""
+    registry: bool = False
 
 
 def write_plan(
@@ -42,6 +46,7 @@ def write_plan(
     authority_step: str | None,
     brokers: int | None,
     sync: bool | None,
+    registry: bool | None = None,
 ) -> tuple[ClusterPlan, list[str]]:
     """Returns the plan, and what its operator should know. ``None``: as in the last run.
 
@@ -60,7 +65,8 @@ def write_plan(
         if not names or name in names or (output / name).exists()
     }
     hosts = planning.arrange(names or list(known), known, earlier.last_id)
-    plan = ClusterPlan(earlier.cluster_id, planning.several(hosts, brokers))
+    registry = earlier.registry if registry is None else registry
+    plan = ClusterPlan(earlier.cluster_id, planning.several(hosts, brokers), registry)
     found = _Settings(output, plan, sync)
     package = package or _planned_package(output, earlier.package)
     wheel = b"" if package is None else package.read_bytes()
@@ -77,6 +83,7 @@ def write_plan(
         max(earlier.last_id, *(host.node_id for host in hosts)),
         brokers,
         "" if package is None else package.name,
+        registry,
     )
     files.remember(output, asdict(options))
     if earlier.package not in {"", options.package}:
@@ -88,7 +95,7 @@ def write_plan(
     _write_access(output, plan, authority)
     _write_monitoring(output, plan, authority.trusted)
     for host in hosts:
-        needed = planning.requirements(options.package, found.by_node.values())
+        needed = planning.requirements(options.package, found.by_node.values(), registry=registry)
         _write_service(output / host.name, options, needed, wheel)
     return plan, [*found.notes(), *_notes(plan, options)]
 
@@ -111,6 +118,7 @@ def _earlier_options(output: Path) -> Options:
         stored.last_id,
         max(stored.brokers, brokers),
         stored.package,
+        stored.registry,
     )
 
 
@@ -222,6 +230,12 @@ def _write_access(output: Path, plan: ClusterPlan, authority: Authority) -> None
             **planning.first_users(password, token),
         }.items():
             save(etc / name, text, SECRET)
+        if plan.registry:
+            save(etc / "registry.env", planning.registry_environment(plan), SECRET)
+            save(etc / "registry.password", f"{password}\n", SECRET)
+        else:
+            (etc / "registry.env").unlink(missing_ok=True)
+            (etc / "registry.password").unlink(missing_ok=True)
         own = read_if_there(etc / "node.pem")
         if not own or needs_renewal(own) or not authority.signed(own):
             # Operators also look from the host itself.
@@ -244,7 +258,7 @@ def _write_service(home: Path, options: Options, requirements: str, wheel: bytes
     if options.package:
         save(home / options.package, wheel)
     for name, text in {
-        **planning.firewall_files(options.brokers),
+        **planning.firewall_files(options.brokers, registry=options.registry),
         "install.sh": files.template("install.sh"),
         "install.py": files.template("install.py"),
         "pegel.service": unit,
@@ -252,6 +266,10 @@ def _write_service(home: Path, options: Options, requirements: str, wheel: bytes
         "requirements.txt": requirements,
     }.items():
         save(home / name, text)
+    if options.registry:
+        save(home / REGISTRY_UNIT, files.template(f"addons/registry/{REGISTRY_UNIT}"))
+    else:
+        (home / REGISTRY_UNIT).unlink(missing_ok=True)
     for old in home.glob("*.whl"):
         if old.name != options.package:
             old.unlink()

@@ -35,6 +35,9 @@ from typing import Any
 from urllib.parse import urlsplit
 
 USER = "pegel"
+REGISTRY = "pegel-registry.service"
+# Seconds for the schema registry to start, once the cluster works.
+REGISTRY_TIMEOUT = 120
 # Seconds: for the cluster to be able to spare a node, and for a node to catch up after its start.
 SPARE_TIMEOUT, CATCH_UP_TIMEOUT = 60, 1800
 # A node without data that is not ready after this many seconds waits for the other new hosts.
@@ -244,6 +247,7 @@ class Installer:
     def install(self) -> None:
         stale = self._check()
         self._put_in_place()
+        absent = ""
         for node in self._nodes:
             if node in stale:
                 if node is not stale[0]:
@@ -253,6 +257,7 @@ class Installer:
                 self._system.say(f"{node} is ready, and its replicas are in sync")
             else:
                 self._system.say(f"{node} runs, and waits for {absent}: install there next")
+        self._update_registry(is_stale=bool(stale), can_serve=not absent)
         self._remove_old_releases()
 
     # -- checks, which change nothing that runs
@@ -566,6 +571,26 @@ class Installer:
         """Not by its identity: a broker stores that while it still waits for its first cluster."""
         log = self._root / node.settings["data.dir"].lstrip("/") / "log"
         return (log / "metadata-log-id").exists() or any(p.is_dir() for p in log.glob("*-*"))
+
+    def _update_registry(self, *, is_stale: bool, can_serve: bool) -> None:
+        """Starts or removes this host's copy of the schema registry, as the plan says."""
+        run, unit = self._system.run, self._root / "etc/systemd/system" / REGISTRY
+        if not (self._folder / REGISTRY).exists():
+            if unit.exists():
+                run("systemctl", "disable", "--quiet", "--now", REGISTRY)
+                for file in *self._etc.glob("registry.*"), unit:
+                    file.unlink()
+                run("systemctl", "daemon-reload")
+            return
+        run("systemctl", "enable", "--quiet", REGISTRY)
+        run("systemctl", "restart" if is_stale else "start", REGISTRY)
+        if not can_serve:
+            return
+        for _ in self._system.polls(REGISTRY_TIMEOUT):
+            if self._system.why_not_ready("https://127.0.0.1:8081/healthz") == "":
+                self._system.say("the schema registry is ready")
+                return
+        raise InstallError(f"the schema registry is not ready: see `journalctl --unit {REGISTRY}`")
 
     def _remove_old_releases(self) -> None:
         """Keeps the one before the current one: commands may still be running from it."""

@@ -43,6 +43,7 @@ class Options:
     Attributes:
         voters: so many of the first pods have a controller; the others only have a broker.
         storage_class: "" for the default of the Kubernetes cluster.
+        registry: whether there is a schema registry.
     """
 
     cluster_id: str
@@ -52,6 +53,7 @@ class Options:
     voters: int = 3
     storage: str = "20Gi"
     storage_class: str = ""
+    registry: bool = False
 
 
 def new_cluster(options: Options) -> Options:
@@ -101,6 +103,11 @@ def changes(earlier: Options, options: Options) -> list[str]:
         notes.append("when the new pods are ready, `pegel cluster balance --apply` fills them")
         if options.voters == 1:
             notes.append("the cluster still stops if pegel-1 fails: no other pod has a controller")
+    if earlier.registry and not options.registry:
+        notes.append(
+            "applying leaves the schema registry running: `kubectl delete deployment,service,pdb "
+            f"pegel-registry --namespace {options.namespace}` removes it"
+        )
     if (options.storage, options.storage_class) != (earlier.storage, earlier.storage_class):
         notes.append(
             "existing volumes keep their size and class, and Kubernetes refuses this change of a "
@@ -110,10 +117,11 @@ def changes(earlier: Options, options: Options) -> list[str]:
     return notes
 
 
-def certificate_names(namespace: str) -> list[str]:
+def certificate_names(namespace: str, *, registry: bool = False) -> list[str]:
     """What clients and nodes call the pods; one certificate serves all of them."""
     service = f"pegel.{namespace}.svc"
-    return [f"*.pegel-nodes.{namespace}.svc", service, "pegel", "localhost", "127.0.0.1", "::1"]
+    names = [f"*.pegel-nodes.{namespace}.svc", service, "pegel", "localhost", "127.0.0.1", "::1"]
+    return [*names, f"pegel-registry.{namespace}.svc", "pegel-registry"] if registry else names
 
 
 def server_properties(options: Options, own: str = "") -> str:

@@ -36,7 +36,10 @@ def write_manifests(output: Path, given: Mapping[str, Any], sync: bool | None) -
     else:
         options = replace(earlier, **given)
         notes = kube.changes(earlier, options)
-    manifests = kube.manifests(files.template("kubernetes.yaml"), options)
+    template = files.template("kubernetes.yaml")
+    if options.registry:
+        template += files.template("addons/registry/kubernetes.yaml")
+    manifests = kube.manifests(template, options)
     text = kube.server_properties(options, settings.with_sync(settings.own_part(before), sync))
     settings.refuse_to_overwrite(SETTINGS_FILE, before, text, "the end of the file")
     found = settings.parsed(SETTINGS_FILE, text)
@@ -61,16 +64,17 @@ def write_manifests(output: Path, given: Mapping[str, Any], sync: bool | None) -
         **{f"grafana/{name}": board for name, board in files.packaged("dashboards").items()},
     }.items():
         save(output / name, content)
-    _write_secrets(output / "secrets", authority, namespace)
+    _write_secrets(output / "secrets", authority, options)
     return [*notes, settings.power_failure([found])]
 
 
-def _write_secrets(folder: Path, authority: Authority, namespace: str) -> None:
+def _write_secrets(folder: Path, authority: Authority, options: Options) -> None:
+    names = kube.certificate_names(options.namespace, registry=options.registry)
     password = files.kept_secret(folder / "admin.password")
     token = files.kept_secret(folder / "prometheus.token")
     for name, text in {
         "authority.pem": authority.trusted,
-        "node.pem": authority.certify("pegel", kube.certificate_names(namespace)),
+        "node.pem": authority.certify("pegel", names),
         # The operator sends it as it is: without the end of the line.
         "prometheus.token": token,
         **planning.first_users(password, token),

@@ -19,6 +19,7 @@ from pegel_controller.control.topics import MIN_ISR
 from pegel_deploy.settings import SHARED_FILE, PlanError, Sections, parsed, write_sections
 
 CLIENTS, CONTROLLERS, PAGES = 9092, 9093, 9644
+REGISTRY = 8081
 # Between the nodes of a host: its second broker has node id 1001 and port 9192, if its first has 1
 # and 9092.
 ID_STEP, PORT_STEP = 1000, 100
@@ -83,6 +84,7 @@ class Host:
 class ClusterPlan:
     cluster_id: str
     hosts: tuple[Host, ...]
+    registry: bool = False  # whether each host runs a copy of the schema registry
 
     @property
     def bootstrap(self) -> str:
@@ -230,13 +232,17 @@ def too_late(
             )
 
 
-def requirements(package: str, nodes: Collection[Mapping[str, str]]) -> str:
+def requirements(
+    package: str, nodes: Collection[Mapping[str, str]], *, registry: bool = False
+) -> str:
     """For pip: the wheel ``package``, or this release, with what the nodes' settings need."""
     extras = {
         extra
         for setting, extra in _EXTRAS.items()
         if any(key.endswith(setting) and value for node in nodes for key, value in node.items())
     }
+    if registry:
+        extras.add("schemas")
     chosen = f"[{','.join(sorted(extras))}]" if extras else ""
     return f"./{package}{chosen}\n" if package else f"pegel{chosen}=={current_version()}\n"
 
@@ -279,7 +285,10 @@ def prometheus_yml(plan: ClusterPlan, before: str = "") -> str:
 
     ``before``: the file that this one replaces.
     """
-    targets = "\n".join(f'          - "{host.at(PAGES)}"' for host in plan.hosts)
+    jobs = _scrape_job("pegel", [host.at(PAGES) for host in plan.hosts])
+    if plan.registry:
+        copies = [host.at(REGISTRY) for host in plan.hosts if host.place == 1]
+        jobs += _scrape_job("pegel-registry", copies)
     return f"""\
 global:
   scrape_interval: 5s
@@ -289,7 +298,15 @@ rule_files:
   - rules/*.yml
 
 scrape_configs:
-  - job_name: pegel
+{jobs}
+{OWN_SECTIONS}
+{before.partition(OWN_SECTIONS)[2].lstrip() or ALERTING}"""
+
+
+def _scrape_job(name: str, addresses: Sequence[str]) -> str:
+    targets = "\n".join(f'          - "{address}"' for address in addresses)
+    return f"""\
+  - job_name: {name}
     scheme: https
     tls_config: {{ca_file: authority.pem}}
     authorization: {{credentials_file: prometheus.token}}
@@ -297,15 +314,15 @@ scrape_configs:
       - labels: {{cluster: pegel}}
         targets:
 {targets}
-
-{OWN_SECTIONS}
-{before.partition(OWN_SECTIONS)[2].lstrip() or ALERTING}"""
+"""
 
 
-def firewall_files(brokers: int = 1) -> dict[str, str]:
+def firewall_files(brokers: int = 1, *, registry: bool = False) -> dict[str, str]:
     """The ports of a host as services of firewalld and ufw, by file name."""
     further = range(PORT_STEP, brokers * PORT_STEP, PORT_STEP)
     ports = [CLIENTS, CONTROLLERS, PAGES, *(p + n for n in further for p in (CLIENTS, PAGES))]
+    if registry:
+        ports.append(REGISTRY)
     lines = "\n".join(f'  <port protocol="tcp" port="{port}"/>' for port in ports)
     return {
         "firewalld.xml": f'<?xml version="1.0" encoding="utf-8"?>\n<service>\n'
@@ -340,6 +357,12 @@ def admin_environment(plan: ClusterPlan, directory: str) -> str:
 def host_environment(plan: ClusterPlan) -> str:
     """The same on a host, where commands ask for the password."""
     return _environment(plan, CONFIG_DIR)
+
+
+def registry_environment(plan: ClusterPlan) -> str:
+    """For systemd: how the schema registry of a host reaches the cluster."""
+    lines = _environment(plan, CONFIG_DIR, PEGEL_PASSWORD_FILE=f"{CONFIG_DIR}/registry.password")
+    return lines.replace("export ", "")
 
 
 def _environment(plan: ClusterPlan, directory: str, **more: str) -> str:

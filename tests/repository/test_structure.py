@@ -247,6 +247,7 @@ SEAM_FILES = {
 OUTERMOST = (
     "bench/",
     "broker/pegel_broker/addons/page/faults/",
+    "broker/pegel_broker/addons/registry/",
     "broker/pegel_broker/local_cluster/",
     "broker/pegel_broker/node/isolation.py",
     "broker/pegel_broker/node/server_command.py",

@@ -22,7 +22,7 @@ Nodes = Sequence[Mapping[str, object]]
 
 
 def document(
-    layout: Layout, directory: Path, nodes: Nodes, page: str, seconds: float
+    layout: Layout, directory: Path, nodes: Nodes, page: str, seconds: float, registry: str = ""
 ) -> dict[str, object]:
     """The message as JSON; ``page`` is the address of the live page, "" if there is none."""
     return {
@@ -31,10 +31,13 @@ def document(
         "data_dir": str(directory),
         "ready_seconds": round(seconds, 3),
         "page": page or None,
+        **({"registry": registry} if registry else {}),
     }
 
 
-def lines(layout: Layout, directory: Path, nodes: Nodes, page: str, seconds: float) -> list[str]:
+def lines(
+    layout: Layout, directory: Path, nodes: Nodes, page: str, seconds: float, registry: str = ""
+) -> list[str]:
     """The message for people, with commands for the next steps."""
     bootstrap = layout.bootstrap
     ready = (
@@ -53,6 +56,8 @@ def lines(layout: Layout, directory: Path, nodes: Nodes, page: str, seconds: flo
             else f"your browser has to trust {authority}"
         )
     found = [ready, f"see it in a browser: {where}" + (f" ({'; '.join(remarks)})" * bool(remarks))]
+    if registry:
+        found.append(f"schema registry: {registry}" + " (https:// works as well)" * encrypts)
     if f":{FIRST_PORT}" not in bootstrap:  # the default address of commands
         found.append(f"reach it: export PEGEL_BOOTSTRAP={bootstrap}")
     if encrypts:

@@ -45,6 +45,7 @@ from pegel_broker.membership.local_nodes import removed_brokers
 from pegel_broker.node.isolation import CUT, IS_POSSIBLE, JOIN
 
 if TYPE_CHECKING:
+    from pegel_broker.addons.registry.process import RegistryProcess
     from pegel_broker.config.node_config import NodeConfig
 
 # Since the start, or since a node last reported progress.
@@ -110,6 +111,7 @@ class Supervisor:
         # If set, the cluster stops when this file ends.
         self.input: int | None = None
         self.is_breakable = False  # tests can inject faults
+        self.registry: RegistryProcess | None = None  # started once the nodes are ready
         # The children inherit the reading end, which is closed when this process exits.
         self._lifeline = os.pipe()
         self._wake = os.pipe()
@@ -211,6 +213,7 @@ class Supervisor:
     def run(self, layout: Layout, *, as_json: bool) -> int:
         """Run until a signal, or until all nodes have exited; returns the exit code."""
         if self._wait_ready():
+            self._start_registry()
             self._print_ready(layout, self._open_page(layout), as_json)
             voting = [child.node_id for child in self._children.values() if child.votes]
             for line in ready_message.yet_to_vote(layout, voting):
@@ -226,6 +229,13 @@ class Supervisor:
         self._stop()
         self._tell_who_goes_on()
         return int(failed)
+
+    def _start_registry(self) -> None:
+        if self.registry is not None and (failure := self.registry.start(self._lifeline[0])):
+            self._say(failure)
+            self._stopping = True
+            self._stop()
+            raise SystemExit(1)
 
     def _tell_who_goes_on(self) -> None:
         """Report separately started nodes: they must be stopped before the next start from here."""
@@ -417,6 +427,8 @@ class Supervisor:
         """Collect exited processes without waiting: a process may hang in the kernel."""
         if self._page is not None:
             self._page.reap()
+        if self.registry is not None and (exited := self.registry.reap()):
+            self._say(exited)
         for child in self._alive():
             pid, status = os.waitpid(child.pid, os.WNOHANG)
             if not pid:
@@ -450,7 +462,8 @@ class Supervisor:
 
     def _print_ready(self, layout: Layout, page: str, as_json: bool) -> None:
         nodes = [child.line or {} for _, child in sorted(self._children.items())]
-        known = layout, self._directory, nodes, page, _age_of_this_process()
+        registry = "" if self.registry is None else self.registry.url
+        known = layout, self._directory, nodes, page, _age_of_this_process(), registry
         click.echo(
             json.dumps(ready_message.document(*known))
             if as_json
@@ -460,6 +473,8 @@ class Supervisor:
 
     def _stop(self) -> None:
         """Send SIGTERM to all, then SIGKILL to those that do not exit, or after a second signal."""
+        if self.registry is not None:
+            self.registry.stop()
         if self._page is not None:
             self._page.close()
             self._page = None

@@ -10,10 +10,17 @@ from pathlib import Path
 import click
 
 from pegel.runtime.free_ports import Ports
+from pegel_broker.addons.registry.process import ClusterAccess, RegistryProcess, reserve_port
 from pegel_broker.local_cluster.certificate_authority import certify, make_authority
 from pegel_broker.local_cluster.directory_lock import claim
 from pegel_broker.local_cluster.layout import (
+    ADMIN,
+    AUTHORITY_FILE,
+    CERTIFICATE_FILE,
+    PASSWORD_FILE,
     REPLICAS,
+    USERS_FILE,
+    Layout,
     plan,
     require_login,
     secrets_in,
@@ -28,6 +35,7 @@ from pegel_broker.node.server_command import (
     until_eof_option,
 )
 from pegel_tools.addons.schemas.option import schema_registry_option
+from pegel_tools.cli.login import read_password
 from pegel_tools.cli.value_types import Directory
 
 
@@ -101,6 +109,16 @@ from pegel_tools.cli.value_types import Directory
     metavar="KEY=VALUE",
     help="Broker setting for every node, by Kafka's name; may be repeated.",
 )
+@click.option(
+    "--registry",
+    is_flag=True,
+    help="Also run a schema registry, on port 8081. The live page decodes records with it.",
+)
+@click.option(
+    "--registry-port",
+    type=click.IntRange(0, 65_535),
+    help="Another port for it; 0 picks a free one. Implies --registry.",
+)
 @schema_registry_option
 @log_level_option
 @log_format_option
@@ -130,6 +148,8 @@ def up(
     until_eof: bool,
     breakable: bool,
     schema_registry: str | None = None,
+    registry: bool = False,
+    registry_port: int | None = None,
 ) -> None:
     """Start a cluster of real processes on this machine and run it until Ctrl-C or SIGTERM.
 
@@ -138,7 +158,7 @@ def up(
 
         pegel server --config DATA_DIR/node-N/server.properties
     """
-    from pegel_broker.addons.page.registry_settings import with_registry
+    from pegel_broker.addons.page.registry_settings import registry_settings, with_registry
     from pegel_broker.config import properties_file
     from pegel_broker.config.node_config import NodeConfigError
     from pegel_broker.node.configuration import checked_config
@@ -150,6 +170,7 @@ def up(
     directory.mkdir(parents=True, exist_ok=True)
     claimed = claim(directory)
     configs = {}
+    own_registry = None
     ports = Ports()
     try:
         if sasl or rights:
@@ -168,6 +189,10 @@ def up(
         if rights is not None and rights != layout.rights:
             layout.rights = rights
             layout.save(directory)
+        if registry or registry_port is not None:
+            own_registry = _registry(directory, layout, reserve_port(registry_port, ports))
+            if not schema_registry:
+                settings = (*registry_settings(own_registry.url, own_registry.user_info), *settings)
         before = settings_before(directory, layout)
         if before.get(REPLICAS, str(layout.replicas)) != str(layout.replicas):
             settings = (f"{REPLICAS}={before[REPLICAS]}", *settings)  # it was set by the user
@@ -201,10 +226,21 @@ def up(
         ) from None
     cluster = Supervisor(directory, claimed, ports, log_level, log_format)
     cluster.is_breakable = breakable
+    cluster.registry = own_registry
     if until_eof:
         cluster.input = sys.stdin.fileno()
     cluster.start(configs)
     sys.exit(cluster.run(layout, as_json=as_json))
+
+
+def _registry(directory: Path, layout: Layout, port: int) -> RegistryProcess:
+    login, tls = None, None
+    if (directory / USERS_FILE).exists():
+        login = ADMIN, read_password(str(directory / PASSWORD_FILE))
+    if (directory / AUTHORITY_FILE).exists():
+        tls = directory / AUTHORITY_FILE, directory / f"node-{min(layout.nodes)}" / CERTIFICATE_FILE
+    access = ClusterAccess(layout.bootstrap, login, tls)
+    return RegistryProcess(port, access, directory / "registry.log")
 
 
 def _tell_dropped(before: Mapping[str, str], now: Mapping[str, str]) -> None:

@@ -407,6 +407,12 @@ class EncryptedNetwork:
         return transport, protocol
 
 
+class OptionallyEncryptedNetwork(EncryptedNetwork):
+    """Its listeners accept unencrypted connections as well."""
+
+    listen = EncryptedNetwork.listen_to_both
+
+
 def unencrypted(network: Network) -> Network:
     """The same network without TLS, to check only whether something is listening."""
     return network.below if isinstance(network, EncryptedNetwork) else network

@@ -33,5 +33,10 @@ def with_registry(settings: tuple[str, ...], option: str | None) -> tuple[str, .
     """
     if not option:
         return settings
-    url, login = chosen_registry(option)
-    return (f"{REGISTRY_URL}={url}", *settings, *([f"{REGISTRY_USER}={login}"] if login else []))
+    url, *login = registry_settings(*chosen_registry(option))
+    return (url, *settings, *login)
+
+
+def registry_settings(url: str, login: str) -> list[str]:
+    """As ``KEY=VALUE``; ``login`` is ``user:password``, or ""."""
+    return [f"{REGISTRY_URL}={url}", *([f"{REGISTRY_USER}={login}"] if login else [])]

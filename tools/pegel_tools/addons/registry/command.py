@@ -11,7 +11,7 @@ import secrets
 import sys
 from collections.abc import Sequence
 from dataclasses import replace
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 import click
 
@@ -33,6 +33,18 @@ if TYPE_CHECKING:
 
 _FILE = click.Path(exists=True, dir_okay=False)
 _DEFAULT = Policy()
+
+
+class _Web(NamedTuple):
+    """The files of the options that begin with ``--web``."""
+
+    certificate: str | None
+    authority: str | None
+    tokens: str | None
+
+    @property
+    def knows_users(self) -> bool:
+        return bool(self.authority or self.tokens)
 
 
 @click.command(short_help="Run a schema registry for Avro, Protobuf and JSON Schema.")
@@ -80,6 +92,11 @@ _DEFAULT = Policy()
     "--web-ca", type=_FILE, help="Accept users with a client certificate signed by this CA (PEM)."
 )
 @click.option(
+    "--web-tokens",
+    type=_FILE,
+    help="Accept users with a bearer token, such as Prometheus: a file with lines name:token.",
+)
+@click.option(
     "--open",
     "is_open",
     is_flag=True,
@@ -107,6 +124,8 @@ _DEFAULT = Policy()
     is_flag=True,
     help="Stop when standard input closes, so that it never outlives the program that started it.",
 )
+@click.option("--also-http", is_flag=True, hidden=True, help="Accept HTTP beside HTTPS.")
+@click.option("--announce", hidden=True, help="A further line to print when it is ready.")
 def registry(
     bootstrap: str,
     timeout: float,
@@ -117,11 +136,14 @@ def registry(
     max_bytes: int,
     web_certificate: str | None,
     web_ca: str | None,
+    web_tokens: str | None,
     is_open: bool,
     super_users: tuple[str, ...],
     wait: float,
     as_json: bool,
     until_eof: bool,
+    also_http: bool,
+    announce: str | None,
 ) -> None:
     """Serve the REST API of Confluent's schema registry until Ctrl-C.
 
@@ -155,14 +177,15 @@ def registry(
         credentials=login_credentials(),
         tls=chosen_tls(),
     )
-    _check_access(options, web_certificate, web_ca, is_open=is_open)
+    web = _Web(web_certificate, web_ca, web_tokens)
+    _check_access(options, web, is_open=is_open)
     policy = Policy(level=compatibility, versions_max=max_versions, bytes_max=max_bytes)
     set_up_logging("info", sys.stderr)
 
     async def serve() -> None:
-        network = _network(web_certificate, web_ca)
+        network = _network(web, also_http=also_http)
         async with AsyncClient(bootstrap, options=options) as client:
-            access = None if is_open else _access(client, bootstrap, options, web_ca, super_users)
+            access = None if is_open else _access(client, bootstrap, options, web, super_users)
             running = running_registry(
                 client,
                 topic=topic,
@@ -179,6 +202,8 @@ def registry(
                     url = f"http{'s' * bool(web_certificate)}://{address_here(*bound)}"
                     ready = f"schema registry at {url}, stored in {topic}; Ctrl-C stops it"
                     echo(json.dumps({"url": url}) if as_json else ready)
+                    if announce:
+                        echo(announce)
                     sys.stdout.flush()
                     await asyncio.Event().wait()
             except UnsafeTopicError as error:
@@ -214,51 +239,53 @@ def _cancel_when_told(task: asyncio.Task[None], *, until_eof: bool) -> None:
             raise click.UsageError("--until-eof needs a pipe as standard input") from None
 
 
-def _check_access(
-    options: ClientOptions, certificate: str | None, authority: str | None, *, is_open: bool
-) -> None:
-    if authority and not certificate:
+def _check_access(options: ClientOptions, web: _Web, *, is_open: bool) -> None:
+    if web.authority and not web.certificate:
         raise click.UsageError("--web-ca needs HTTPS: give --web-certificate as well")
-    if authority and is_open:
-        raise click.UsageError("--open lets everybody in, so --web-ca would have no effect")
+    if web.knows_users and is_open:
+        raise click.UsageError("--open lets everybody in: leave out --web-ca and --web-tokens")
     has_certificate = options.tls is not None and options.tls.certificate is not None
-    if has_certificate and options.credentials is None and not (authority or is_open):
+    if has_certificate and options.credentials is None and not (web.knows_users or is_open):
         raise click.UsageError(
             "the cluster knows its users by their certificates: give --web-certificate and "
             "--web-ca, so that the registry does too, or --open to let everybody in"
         )
 
 
-def _network(certificate: str | None, authority: str | None) -> Network:
-    from pegel.runtime.encryption import EncryptedNetwork
+def _network(web: _Web, *, also_http: bool) -> Network:
+    from pegel.runtime.encryption import EncryptedNetwork, OptionallyEncryptedNetwork
     from pegel.runtime.network import RealNetwork
     from pegel.security.tls import page_contexts
 
-    if certificate is None:
+    if web.certificate is None:
         return RealNetwork()
     try:
-        return EncryptedNetwork(RealNetwork(), to_accept=page_contexts(certificate, authority))
+        contexts = page_contexts(web.certificate, web.authority)
     except ValueError as error:
         raise click.UsageError(str(error)) from None
+    kind = OptionallyEncryptedNetwork if also_http else EncryptedNetwork
+    return kind(RealNetwork(), to_accept=contexts)
 
 
 def _access(
     client: AsyncClient,
     bootstrap: str,
     options: ClientOptions,
-    authority: str | None,
+    web: _Web,
     super_users: Sequence[str],
 ) -> Access | None:
     """None if the cluster does not tell users apart."""
     from pegel import AsyncClient, Plain, Scram256, Scram512
     from pegel.metrics.authenticator import HttpAuthenticator
+    from pegel.metrics.users_file import ListedUsers
     from pegel.runtime.clock import RealClock
+    from pegel.runtime.disk import RealDisk
     from pegel.security.x509 import read_der
     from pegel_tools.addons.registry.security import ClusterAcls, ClusterPasswords
     from pegel_tools.addons.registry.server import Access
 
     own = options.credentials
-    if own is None and authority is None:
+    if own is None and not web.knows_users:
         return None
     mechanism = type(own) if isinstance(own, Plain | Scram256) else Scram512
 
@@ -267,10 +294,17 @@ def _access(
         return AsyncClient(bootstrap, options=theirs)
 
     clock = RealClock()
+    try:
+        listed = web.tokens and ListedUsers(
+            web.tokens, RealDisk().read_small, clock.monotonic, "token"
+        )
+    except ValueError as error:
+        raise click.UsageError(str(error)) from None
     authenticator = HttpAuthenticator(
         clock.monotonic,
         secrets.token_bytes(),
         passwords=None if own is None else ClusterPasswords(client_of, clock).test,
-        certificates=None if authority is None else lambda der: read_der(der).subject,
+        tokens=listed.of_token if listed else None,
+        certificates=None if web.authority is None else lambda der: read_der(der).subject,
     )
     return Access(authenticator, ClusterAcls(client, super_users))

@@ -1,0 +1,1 @@
+"""The schema registry on hosts, on Kubernetes and in the image."""
