@@ -380,7 +380,7 @@ class AsyncClient:
             if hook is not None and not callable(hook):
                 raise TypeError(f"{what} is a function of a list of partitions, not {hook!r}")
         hooks = RebalanceCallbacks(on_assigned, on_revoked, on_lost)
-        hearts = self._member_heartbeats() if group is not None and topics else None
+        heartbeat_runner = self._member_heartbeats() if group is not None and topics else None
         deserializers = Deserializers(key_deserializer, value_deserializer)
         if interceptors:
             consumer: Consumer[K, V] = InterceptedConsumer(
@@ -389,7 +389,7 @@ class AsyncClient:
                 partitions=assigned,
                 options=options,
                 hooks=hooks,
-                hearts=hearts,
+                heartbeat_runner=heartbeat_runner,
                 deserializers=deserializers,
                 interceptors=interceptors,
                 info=ClientInfo(self._cluster, self._bootstrap, group),
@@ -401,7 +401,7 @@ class AsyncClient:
                 partitions=assigned,
                 options=options,
                 hooks=hooks,
-                hearts=hearts,
+                heartbeat_runner=heartbeat_runner,
                 deserializers=deserializers,
             )
         self._readers.add(consumer)

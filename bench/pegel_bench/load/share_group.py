@@ -120,7 +120,7 @@ class _Sharing:
         self._asker = BlockingClient(spec.bootstrap)
         self._workers: list[_Worker] = []
         # When heartbeats are due, with the worker's place in the list.
-        self._beats: list[tuple[float, int]] = []
+        self._heartbeats_due: list[tuple[float, int]] = []
         self._jobs = self._asker.end_offset(spec.topic, 0)
         self._done = bytearray(self._jobs)
         self._left = self._jobs
@@ -131,7 +131,7 @@ class _Sharing:
         self._connect()
         control.wait_for_go()
         joined_from = time.perf_counter()
-        self._beats = [(joined_from, number) for number in range(len(self._workers))]
+        self._heartbeats_due = [(joined_from, number) for number in range(len(self._workers))]
         while any(worker.topic_id is None for worker in self._workers) and not control.stopped:
             self._turn()
             if time.perf_counter() > joined_from + _JOINED_WITHIN:
@@ -170,8 +170,8 @@ class _Sharing:
     def _turn(self) -> None:
         """Send heartbeats that are due, and handle what has arrived."""
         now = time.perf_counter()
-        while self._beats and self._beats[0][0] <= now:
-            worker = self._workers[heappop(self._beats)[1]]
+        while self._heartbeats_due and self._heartbeats_due[0][0] <= now:
+            worker = self._workers[heappop(self._heartbeats_due)[1]]
             self._send(worker.coordinator, worker.heartbeat(self._spec.topic), _HEARTBEAT_VERSION)
         for key, _ in self._selector.select(_IDLE_WAIT):
             worker, is_heart = key.data
@@ -205,7 +205,7 @@ class _Sharing:
             _check(answer.error_code, answer.error_message)
         else:
             pause = worker.on_heartbeat(answer)
-        heappush(self._beats, (now + pause, worker.number))
+        heappush(self._heartbeats_due, (now + pause, worker.number))
 
     def _on_job(self, worker: _Worker, frame: memoryview, now: float) -> None:
         answer = decode_response(f.ShareFetchResponse, _FETCH_VERSION, frame)

@@ -140,7 +140,7 @@ class Workers:
         now = time.monotonic()
         if answer is None and isinstance(request, ShareFetchRequest):
             self._unheard.append(now)
-        for event in self._told(request, answer, now):
+        for event in self._events_of(request, answer, now):
             if isinstance(event, Acquire):
                 # The leader has decided some time after the request; the response may be late.
                 self._events.append(replace(event, at=asked))
@@ -155,7 +155,7 @@ class Workers:
                 if event.outcome is Outcome.ACCEPT and not event.error:
                     self.accepted += len(event.offsets())
 
-    def _told(self, request: Message, answer: Message | None, at: float) -> Iterator[Event]:
+    def _events_of(self, request: Message, answer: Message | None, at: float) -> Iterator[Event]:
         names = self._client._cluster.metadata.view.names_by_id
         exchange = Exchange(at, "", 0, request, answer)
         return told(exchange, self._group, lambda topic_id: names.get(topic_id, ""))
@@ -192,7 +192,7 @@ class Workers:
         starts = {(self._group, place): start for place, start in standing.starts.items()}
         # What is said with a request for jobs counts at once, and is answered with the next jobs.
         now, asking = time.monotonic(), list(self._asking.values())
-        said = [event for request in asking for event in self._told(request, None, now)]
+        said = [event for request in asking for event in self._events_of(request, None, now)]
         waiting = [now for request in asking if isinstance(request, ShareFetchRequest)]
         events = sorted([*self._events, *said], key=lambda event: event.at)
         jobs = Jobs(events, known, starts)

@@ -74,13 +74,13 @@ class Consumer(Generic[K, V]):
         partitions: Sequence[TopicPartition],
         options: ConsumerOptions,
         hooks: RebalanceCallbacks | None = None,
-        hearts: HeartbeatRunner | None = None,
+        heartbeat_runner: HeartbeatRunner | None = None,
         deserializers: Deserializers[K, V] | None = None,
     ) -> None:
         self._cluster, self._options = cluster, options
         self._topics, self._partitions = topics, tuple(partitions)
         self._names = topics.names  # and those that match its patterns, unless in a group
-        self._hooks, self._heartbeat_runner = hooks or RebalanceCallbacks(), hearts
+        self._hooks, self._heartbeat_runner = hooks or RebalanceCallbacks(), heartbeat_runner
         self._deserializers = deserializers
         self._subscription = Subscription(options.partition_fetch_bytes)
         self._fetcher: Fetcher | None = None

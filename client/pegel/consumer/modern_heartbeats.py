@@ -73,25 +73,25 @@ class HeartbeatState:
         self._options = options
         self.epoch = _JOINS
         self._attempt = 0
-        self._told: Mapping[uuid.UUID, Sequence[int]] | None = None
+        self._reported_partitions: Mapping[uuid.UUID, Sequence[int]] | None = None
 
     def heartbeat(
-        self, standing: MemberStatus
+        self, status: MemberStatus
     ) -> tuple[ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatRequest]:
         """The next request, and the one to repeat it with."""
-        if standing.attempt != self._attempt:
-            self._attempt, self.epoch, self._told = standing.attempt, _JOINS, None
+        if status.attempt != self._attempt:
+            self._attempt, self.epoch, self._reported_partitions = status.attempt, _JOINS, None
         everything = self._request(self.epoch)
         everything.rack_id = self._options.rack
         everything.rebalance_timeout_ms = self._options.rebalance_timeout_ms
         everything.subscribed_topic_names = list(self._options.topics)
         everything.subscribed_topic_regex = self._options.pattern
         everything.server_assignor = self._options.assignor
-        everything.topic_partitions = _listed(standing.owned)
-        if self._told is None:
+        everything.topic_partitions = _listed(status.owned)
+        if self._reported_partitions is None:
             return everything, everything
         changes = self._request(self.epoch)
-        if standing.owned != self._told:
+        if status.owned != self._reported_partitions:
             changes.topic_partitions = everything.topic_partitions
         return changes, everything
 
@@ -102,16 +102,16 @@ class HeartbeatState:
 
     def on_refused(self) -> None:
         """The coordinator has refused the last heartbeat; if it was to join, it forgets it."""
-        self._told = None
+        self._reported_partitions = None
         if self.epoch == _JOINS:
             self._attempt = 0
 
-    def on_answer(self, standing: MemberStatus, epoch: int | None) -> None:
+    def on_answer(self, status: MemberStatus, epoch: int | None) -> None:
         """The member's new epoch; ``None``: the answer may be lost."""
         if epoch is None:
-            self._told = None
+            self._reported_partitions = None
         else:
-            self.epoch, self._told = epoch, standing.owned
+            self.epoch, self._reported_partitions = epoch, status.owned
 
     def leave(self) -> ConsumerGroupHeartbeatRequest:
         """A static member leaves for a moment only, and keeps its partitions."""
@@ -171,10 +171,10 @@ class ModernHeartbeats:
 
     # -- called by the member
 
-    def publish(self, standing: MemberStatus | None) -> None:
+    def publish(self, status: MemberStatus | None) -> None:
         """Send this from now on, at once if it is new; ``None``: no heartbeats."""
-        if standing != self._standing:
-            self._standing = standing
+        if status != self._standing:
+            self._standing = status
             self.hasten()
 
     def leave(self) -> None:
@@ -203,19 +203,19 @@ class ModernHeartbeats:
     async def _beat(self, coordinator: Coordinator) -> float | None:
         """Send one heartbeat; returns the seconds until the next, ``None``: when there is news."""
         self._news.clear()
-        standing = self._standing
-        if standing is None or standing.attempt == self.left:
+        status = self._standing
+        if status is None or status.attempt == self.left:
             return None
         if self._reader.is_overdue():
-            self.left = standing.attempt
+            self.left = status.attempt
             await self._ask_to_leave(coordinator)
-            self._tell(standing.attempt, Left())
+            self._tell(status.attempt, Left())
             return None
-        if 0 < self._fenced_in < standing.attempt:
+        if 0 < self._fenced_in < status.attempt:
             # Some coordinators keep a fenced member, and would fence it again when it joins.
             await self._ask_to_leave(coordinator)
             self._fenced_in = 0
-        request, again = self._talk.heartbeat(standing)
+        request, again = self._talk.heartbeat(status)
         try:
             answer = await coordinator.ask(
                 request,
@@ -226,19 +226,19 @@ class ModernHeartbeats:
                 again=again,
             )
         except PegelError as error:
-            self._talk.on_answer(standing, None)
-            self._tell(standing.attempt, error)
+            self._talk.on_answer(status, None)
+            self._tell(status.attempt, error)
             return self._interval
         if answer.error_code:
             self._talk.on_refused()
             self.epoch = None
             if answer.error_code == ErrorCode.FENCED_MEMBER_EPOCH:
-                self._fenced_in = standing.attempt
-            self._tell(standing.attempt, answer)
+                self._fenced_in = status.attempt
+            self._tell(status.attempt, answer)
             return self._interval
-        self._talk.on_answer(standing, answer.member_epoch)
+        self._talk.on_answer(status, answer.member_epoch)
         self.epoch = answer.member_epoch
-        self._tell(standing.attempt, answer)
+        self._tell(status.attempt, answer)
         pause = _FIRST_PAUSE if answer.assignment is not None else _GROWTH * self._quick
         wanted = answer.heartbeat_interval_ms / 1000 or self._interval
         self._quick = min(pause, self._interval, wanted)

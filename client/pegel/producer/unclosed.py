@@ -35,7 +35,7 @@ _AFTER_OTHERS = -1000
 _open: weakref.WeakKeyDictionary[Sender, tuple[asyncio.AbstractEventLoop, int]] = (
     weakref.WeakKeyDictionary()
 )
-_told: weakref.WeakSet[Sender] = weakref.WeakSet()
+_reported: weakref.WeakSet[Sender] = weakref.WeakSet()
 # Their producers were garbage-collected; the event loop keeps those alive that have work to do.
 _dropped: weakref.WeakSet[Sender] = weakref.WeakSet()
 
@@ -118,7 +118,7 @@ async def flush_open() -> None:
     left = [
         sender
         for sender, (its, _) in list(_open.items())
-        if its is loop and sender not in _told and _left(sender)
+        if its is loop and sender not in _reported and _left(sender)
     ]
     with suppress(TimeoutError, PegelError):
         async with asyncio.timeout(EXIT_TIMEOUT):
@@ -171,8 +171,8 @@ def on_lost(sender: Sender) -> None:
 
 def _tell(sender: Sender, count: int) -> None:
     """Log, once, the records that nothing will send any more, even if warnings are disabled."""
-    if count and sender not in _told:
-        _told.add(sender)
+    if count and sender not in _reported:
+        _reported.add(sender)
         _log.error(
             "%s not acknowledged when the event loop ended, and maybe lost: await them, or close "
             "the producer (and the client) before",

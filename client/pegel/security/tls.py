@@ -200,7 +200,7 @@ def connecting_context(authorities: str | None, *, check_names: bool) -> ssl.SSL
 def page_contexts(certificate: str, authorities: str | None) -> Callable[[], ssl.SSLContext]:
     """For HTTPS servers: returns the TLS context for each new connection.
 
-    PEM files are read again when they change. Visitors may present a certificate signed by
+    PEM files are read again when they change. HTTP clients may present a certificate signed by
     ``authorities``.
 
     Raises:

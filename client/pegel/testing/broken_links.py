@@ -62,7 +62,7 @@ class _Link(asyncio.Transport, asyncio.Protocol):
         self._reads = True
         self._closing = False
         self._lost = False  # the underlying transport is gone
-        self._told = False  # the protocol above was told that the connection is lost
+        self._reported_loss = False  # the protocol above was told that the connection is lost
 
     # -- called by the transport below
 
@@ -83,8 +83,8 @@ class _Link(asyncio.Transport, asyncio.Protocol):
         self._receive(lambda: self._tell(exc))
 
     def _tell(self, exc: Exception | None) -> None:
-        if not self._told:
-            self._told = True
+        if not self._reported_loss:
+            self._reported_loss = True
             self._protocol.connection_lost(exc)
 
     def pause_writing(self) -> None:
@@ -103,7 +103,7 @@ class _Link(asyncio.Transport, asyncio.Protocol):
             deliver()
 
     def _hand_on(self, data: bytes) -> None:
-        if self._told:
+        if self._reported_loss:
             return
         if not isinstance(self._protocol, asyncio.BufferedProtocol):
             cast(asyncio.Protocol, self._protocol).data_received(data)
@@ -117,7 +117,7 @@ class _Link(asyncio.Transport, asyncio.Protocol):
             rest = rest[size:]
 
     def _end(self) -> None:
-        if not self._told and not cast(asyncio.Protocol, self._protocol).eof_received():
+        if not self._reported_loss and not cast(asyncio.Protocol, self._protocol).eof_received():
             self.close()
 
     # -- called by the protocol above

@@ -212,7 +212,7 @@ class _Silence:
     def __init__(self, client: AsyncClient, topic: str, group: str | None, timeout: float) -> None:
         self._client, self._topic = client, topic
         self._group, self._timeout = group, timeout
-        self._told: list[TopicPartition] = []
+        self._reported: list[TopicPartition] = []
         self._told_once = ""
 
     async def wait_for_group(self, consumer: Consumer) -> None:
@@ -255,14 +255,14 @@ class _Silence:
             return
         with suppress(PegelError):  # the consumer itself reports an unavailable cluster
             lost = await self._without_leader(consumer.assignment)
-            if lost and lost != self._told:
+            if lost and lost != self._reported:
                 named = _named([str(tp) for tp in lost])
                 echo(
                     f"pegel: no leader: {named}; their records can be read once a broker that has "
                     f"them is back (pegel explain {lost[0].topic} {lost[0].partition})",
                     err=True,
                 )
-            self._told = lost
+            self._reported = lost
 
     async def _explain_no_partitions(self) -> None:
         from pegel.errors import PegelError, TopicNotFoundError

@@ -143,7 +143,7 @@ def _of_partitions(
         oldest = max(one.lag.seconds or 0.0 for one in found)
         yield (
             f"{members.name(last.member)} is {counted(records, 'record')} behind in "
-            f"{listed(partitions)}, the oldest {span(oldest)} old: {_told(last)}"
+            f"{listed(partitions)}, the oldest {span(oldest)} old: {_describe(last)}"
         )
 
 
@@ -197,7 +197,7 @@ def _late(
     return _Late(_Why.STILL, lag, member, since)
 
 
-def _told(late: _Late) -> str:
+def _describe(late: _Late) -> str:
     lag, since = late.lag, span(round(late.since or 0.0))
     if late.why is _Why.IN_TRANSACTION and late.held is not None:
         obstacle = explain_held_back(late.held)

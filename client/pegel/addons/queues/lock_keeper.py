@@ -66,7 +66,7 @@ class LockKeeper:
         # Jobs that have begun or ceased to wait, and the broker does not know yet.
         self._changed: dict[tuple[Place, int], AcquiredJob] = {}
         # How many changes the broker has to know before the next job begins, and how many it does.
-        self._urgent = self._told = 0
+        self._urgent = self._reported = 0
         self._has_news = asyncio.Event()
         self._on_acknowledged = BroadcastEvent()
         self._is_stopped = False
@@ -114,12 +114,12 @@ class LockKeeper:
     @property
     def is_behind(self) -> bool:
         """Whether the broker would count the wrong deliveries if this worker died now."""
-        return self._told < self._urgent
+        return self._reported < self._urgent
 
     async def catch_up(self) -> None:
         """Wait until the broker knows what is urgent now, or the jobs are lost."""
         urgent = self._urgent
-        while self._told < urgent and not self._is_stopped:
+        while self._reported < urgent and not self._is_stopped:
             await self._on_acknowledged.wait()
 
     async def run(self) -> None:
@@ -149,7 +149,7 @@ class LockKeeper:
                 await self.session.renew(lambda: self._take_renewals(everything=renew_all))
         except PegelError as error:
             _log.info("cannot renew locks at %s: %s", self.session.node, error)
-        self._told = urgent
+        self._reported = urgent
         self._on_acknowledged.notify_all()
 
     def _take_renewals(self, *, everything: bool) -> list[tuple[Place, int, bool]]:

@@ -102,7 +102,7 @@ class Kafka(ClientSettings, Faults):
         self._armed: list[Rule] = []
         self.seed = 0
         self._services: list[Service] = []
-        self._told: list[str] = []  # errors that ended the test in place of its own
+        self._reported_errors: list[str] = []  # errors that ended the test in place of its own
         names = new_names()
         self._history = History(names.prefix, time.monotonic(), int(time.time() * 1000))
         # What works in this test, and would not in production.
@@ -225,7 +225,7 @@ class Kafka(ClientSettings, Faults):
                 if group in known:
                     self._on_note(text, False)
                 else:
-                    self._told.append(text)
+                    self._reported_errors.append(text)
                 raise TimeoutError(text)
             time.sleep(_DONE_INTERVAL)
 
@@ -323,7 +323,7 @@ class Kafka(ClientSettings, Faults):
     def taken_errors(self) -> list[BaseException]:
         """Errors not seen yet: of functions that inspect requests, and of unawaited programs."""
         errors, self.errors = self.errors + self.programs.not_awaited(), []
-        self._told += map(str, errors)
+        self._reported_errors += map(str, errors)
         return errors
 
     def write(
@@ -484,7 +484,7 @@ class Kafka(ClientSettings, Faults):
             run = self.missed or self._run_of
             if self._under_way and not self.session.can_replace_brokers:
                 self.heal()  # perhaps no broker is left that could be asked
-            if error is not None and (str(error) in self._told or is_own(error)):
+            if error is not None and (str(error) in self._reported_errors or is_own(error)):
                 cause = f"{type(error).__name__}: {error}".partition("\n")[0]
                 history, _ = self._run(self._look())
                 return cause, "\n".join(filter(None, [cause, run, *timeline.lines(history)]))

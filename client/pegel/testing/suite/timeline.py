@@ -65,7 +65,7 @@ def _lines(events: Iterable[Event], began: float) -> Iterator[str]:
     before, count, at = "", 0, 0.0
     told = (event for event in events if not isinstance(event, _NOT_SHOWN))
     for event in sorted(told, key=lambda one: one.at):
-        text = _told(event)
+        text = _describe(event)
         if text == before:
             count += 1
             continue
@@ -80,7 +80,7 @@ def _line(at: float, text: str, count: int) -> str:
     return f"{at:8.3f} s {text}" + (f" ({count} times)" if count > 1 else "")
 
 
-def _told(event: Event) -> str:
+def _describe(event: Event) -> str:
     match event:
         case Write():
             return _written(event)

@@ -19,7 +19,7 @@ TIMEOUT = 10.0
 Line = tuple[str, str | None, str | None]
 
 
-def _told(given: Arguments, lines: list[Line]) -> dict[str, object]:
+def _result(given: Arguments, lines: list[Line]) -> dict[str, object]:
     return {"executed": given.has("execute"), "lines": lines}
 
 
@@ -54,7 +54,7 @@ async def create_topic(client: AsyncClient, given: Arguments) -> Mapping[str, ob
         (what, None, str(number) if number > 0 else "default")
         for what, number in (("partitions", partitions), ("replicas", replicas))
     ]
-    return _told(given, [*lines, *set_lines])
+    return _result(given, [*lines, *set_lines])
 
 
 async def alter_topic(client: AsyncClient, given: Arguments) -> Mapping[str, object]:
@@ -82,7 +82,7 @@ async def _alter(
     await client.admin.alter_config(
         kind, whose, {name: value}, validate_only=not given.has("execute"), timeout=TIMEOUT
     )
-    return _told(given, lines)
+    return _result(given, lines)
 
 
 async def grow_topic(client: AsyncClient, given: Arguments) -> Mapping[str, object]:
@@ -94,7 +94,7 @@ async def grow_topic(client: AsyncClient, given: Arguments) -> Mapping[str, obje
     if given.has("execute"):
         await client.admin.grow_topic(topic, partitions, timeout=TIMEOUT)
     moved = "new records may be in another partition than old ones with the same key"
-    return _told(given, [("partitions", str(before), str(partitions)), ("keys", None, moved)])
+    return _result(given, [("partitions", str(before), str(partitions)), ("keys", None, moved)])
 
 
 async def _records(client: AsyncClient, topic: str) -> dict[TopicPartition, tuple[int, int]]:
@@ -115,7 +115,7 @@ async def empty_topic(client: AsyncClient, given: Arguments) -> Mapping[str, obj
         ends = {tp: end for tp, (_, end) in found.items()}
         await client.admin.delete_records(ends, timeout=TIMEOUT)
     count = sum(end - start for start, end in found.values())
-    return _told(given, [("records", f"{count:,}", "0")])
+    return _result(given, [("records", f"{count:,}", "0")])
 
 
 async def delete_topic(client: AsyncClient, given: Arguments) -> Mapping[str, object]:
@@ -123,7 +123,7 @@ async def delete_topic(client: AsyncClient, given: Arguments) -> Mapping[str, ob
     count = sum(end - start for start, end in (await _records(client, topic)).values())
     if given.has("execute"):
         await client.admin.delete_topic(topic, timeout=TIMEOUT)
-    return _told(given, [("topic", topic, None), ("records", f"{count:,}", None)])
+    return _result(given, [("topic", topic, None), ("records", f"{count:,}", None)])
 
 
 async def delete_group(client: AsyncClient, given: Arguments) -> Mapping[str, object]:
@@ -133,7 +133,7 @@ async def delete_group(client: AsyncClient, given: Arguments) -> Mapping[str, ob
     if given.has("execute"):
         await client.admin.delete_group(group, timeout=TIMEOUT)
     offsets = sum(lag.committed is not None for lag in lags)
-    return _told(given, [("group", group, None), ("offsets", f"{offsets:,}", None)])
+    return _result(given, [("group", group, None), ("offsets", f"{offsets:,}", None)])
 
 
 async def forget_topic(client: AsyncClient, given: Arguments) -> Mapping[str, object]:
@@ -148,7 +148,7 @@ async def forget_topic(client: AsyncClient, given: Arguments) -> Mapping[str, ob
         raise ArgumentError(text)
     if given.has("execute"):
         await client.admin.delete_group_offsets(group, list(chosen), timeout=TIMEOUT)
-    return _told(given, [(str(tp), f"{offset:,}", None) for tp, offset in chosen.items()])
+    return _result(given, [(str(tp), f"{offset:,}", None) for tp, offset in chosen.items()])
 
 
 async def rights(client: AsyncClient, _given: Arguments) -> Mapping[str, object]:

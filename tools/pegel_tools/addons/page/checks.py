@@ -106,7 +106,7 @@ class Checks:
         self._log_dirs: dict[int, list[LogDir]] = {}  # by broker, as it last told them
         self._slow_until: dict[int, float] = {}  # by broker with a slow disk
         self._tell = tell
-        self._told: dict[str, object] = {}
+        self._published: dict[str, object] = {}
         self._facts: ClusterFacts | None = None
         self._past: deque[ClusterEvent] = deque(maxlen=_PAST_MAX)
         self._undecided: Problem | None = None
@@ -142,8 +142,8 @@ class Checks:
             others=[_OUTDATED] if self._undecided is None and self._is_outdated() else [],
         )
         told = verdict_document(judge(self._facts))
-        if told != self._told:
-            self._told = told
+        if told != self._published:
+            self._published = told
             self._tell(told, "" if self._undecided is None else self._undecided.text)
 
     async def watch(

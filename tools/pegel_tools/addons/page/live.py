@@ -92,7 +92,7 @@ class Live:
         self._undecided = ""  # why there is no active controller, if there is none
         self._verdict: dict[str, object] = {}
         self._unsettled_until = 0.0  # until then, refresh leaders every time
-        self._told = True  # whether the history reports changes
+        self._has_events = True  # whether the history reports changes
 
     @property
     def viewers(self) -> int:
@@ -168,7 +168,7 @@ class Live:
             self._whole = event(
                 view=document(self._view),
                 news=list(self._news),
-                history=self._told,
+                history=self._has_events,
                 verdict=self._verdict or None,
             )
         return self._whole
@@ -215,7 +215,7 @@ class Live:
             loop.create_task(checks.watch(deciding, checking, probing), name="checks"),
         ]
         now = self._clock.monotonic
-        self._unsettled_until, self._told = 0.0, True
+        self._unsettled_until, self._has_events = 0.0, True
         look_at = refresh_at = 0.0
         try:
             while self.is_watched:
@@ -227,7 +227,9 @@ class Live:
                     self._wake.clear()
                     whole = began >= refresh_at or began < self._unsettled_until
                     if whole:
-                        refresh_at = began + (_REFRESH_WITH_EVENTS if self._told else _REFRESH)
+                        refresh_at = began + (
+                            _REFRESH_WITH_EVENTS if self._has_events else _REFRESH
+                        )
                     if await self._look(look, whole=whole):
                         checks.judge()
                     else:
@@ -300,7 +302,7 @@ class Live:
                     after=after, max_wait=0.0 if past else _HISTORY_WAIT, timeout=_TIMEOUT
                 )
             except UnsupportedFeatureError:
-                self._told, self._whole = False, None
+                self._has_events, self._whole = False, None
                 self._send(event(history=False))
                 return
             except PegelError:
