@@ -9,6 +9,7 @@ import os
 import random
 import signal
 import sys
+import time
 from collections.abc import Awaitable, Callable
 from pathlib import Path
 
@@ -38,7 +39,8 @@ PROGRESS_INTERVAL = 5.0
 
 def real_world() -> World:
     """The operating system's clock, network and disk. Needs a running event loop."""
-    return World(RealClock(), RealNetwork(), RealDisk(), ThreadDiskQueue, random.SystemRandom())
+    chance = random.SystemRandom()
+    return World(RealClock(), RealNetwork(), RealDisk(), ThreadDiskQueue, chance, time.thread_time)
 
 
 async def _serve(

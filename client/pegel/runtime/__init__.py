@@ -23,6 +23,9 @@ class World:
 
     ``new_disk_queue(name)`` creates a FIFO worker for blocking disk calls. A node has one for each
     log directory and one for its Raft log, so that a slow device delays only itself.
+
+    ``thread_time()`` is the processor time that the calling thread has used, in seconds. Background
+    work paces itself by it. By default, work takes no time.
     """
 
     clock: Clock
@@ -30,3 +33,4 @@ class World:
     disk: Disk
     new_disk_queue: Callable[[str], DiskQueue]
     random: random.Random
+    thread_time: Callable[[], float] = lambda: 0.0

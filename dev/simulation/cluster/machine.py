@@ -75,6 +75,7 @@ class Machine:
             self.disk,
             lambda name: SimDiskQueue(self.scheduler, loop, self.disk),
             Random(self.random.getrandbits(64)),
+            lambda: self.disk.work,  # of the current job in a disk queue
         )
 
     def end_process(self) -> None:

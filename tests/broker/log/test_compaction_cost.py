@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import asyncio
+import itertools
 import random
 import weakref
 from collections import Counter
 from collections.abc import Iterable
+from dataclasses import replace
 from typing import Any
 
 import pytest
@@ -176,6 +178,31 @@ def test_only_the_producers_of_a_chunk_are_looked_up(
         assert await Cleaner(h.world, manager).clean_dirtiest()
         assert sum(known) == 500
         assert max(known) < 50
+
+    asyncio.run(main())
+
+
+def test_the_cleaner_pauses_for_the_processor_time_of_its_steps(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    """Not for their duration, which is mostly waiting on a busy machine."""
+    pauses: list[float] = []
+    real_sleep = asyncio.sleep
+
+    async def sleep(seconds: float) -> None:
+        pauses.append(seconds)
+        await real_sleep(0)
+
+    async def main() -> None:
+        h = Harness()
+        manager = await _manager(h)
+        log = manager.create("t", 0, TOPIC_ID)
+        await _put(log, [1, 1], per_batch=1)
+        world = replace(h.world, thread_time=itertools.count(0, 0.25).__next__)
+        monkeypatch.setattr(asyncio, "sleep", sleep)
+        await Cleaner(world, manager).clean(log)
+        assert log.cleaned_offset == 2
+        assert set(pauses) == {0.25}
 
     asyncio.run(main())
 

@@ -261,19 +261,26 @@ class Cleaner:
         )
 
     async def _step(self, call: Callable[[], T], size: int = 0) -> T:
-        """Run ``call`` off the event loop, then pause for as long as it took.
+        """Run ``call`` off the event loop, then pause for as long as it has used the processor.
 
         Compaction shares the interpreter with the event loop, and must not take more than half of
-        it. After ``size`` bytes the pause is longer if the limit requires it.
+        it. Waits for the disk, the interpreter or a core do not count: pausing for those too would
+        slow compaction down twice over on a busy broker, which needs it most.
+
+        After ``size`` bytes the pause is longer if the limit requires it.
         """
         if self._queue is None:
             self._queue = self._world.new_disk_queue("log-cleaner")
-        began = self._world.clock.monotonic()
-        result = await self._queue.submit(call)
-        await asyncio.sleep(self._world.clock.monotonic() - began)
+        result, used = await self._queue.submit(partial(_timed, call, self._world.thread_time))
+        await asyncio.sleep(used)
         if size:
             await self._pause(lambda: size / max(self._bytes_per_second(), 1.0))
         return result
+
+
+def _timed(call: Callable[[], T], thread_time: Callable[[], float]) -> tuple[T, float]:
+    began = thread_time()
+    return call(), thread_time() - began
 
 
 def _may_compact(log: PartitionLog) -> bool:
