@@ -151,14 +151,13 @@ class BlockingClient:
         """The coordinator of each group.
 
         Raises:
-            OSError: the first broker cannot be reached.
+            ConnectionFailedError: no broker responds.
             PegelError: some groups have none for longer than ``wait``, or will have none.
         """
         deadline = time.monotonic() + wait
         request = FindCoordinatorRequest(key_type=0, coordinator_keys=list(groups))
-        address = self.addresses()[0]
         while True:
-            answer = self.ask(address, request, _FIND_COORDINATOR_VERSION, FindCoordinatorResponse)
+            answer = self._ask_any(request, _FIND_COORDINATOR_VERSION, FindCoordinatorResponse)
             errors = {found.error_code for found in answer.coordinators if found.error_code}
             if not errors:
                 return {found.key: (found.host, found.port) for found in answer.coordinators}
