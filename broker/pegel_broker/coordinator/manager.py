@@ -171,6 +171,8 @@ class CoordinatorManager:
         for partition in runtime.partitions():
             shard = runtime.shard(partition)
             assert shard is not None
+            assert isinstance(shard.log, ReplicaLog)
+            shard.log.follow_epoch()
             if not self._is_current(shard.log, runtime.topic, partition):
                 runtime.unload(partition)
         for partition in runtime.standbys.partitions():
@@ -199,9 +201,14 @@ class CoordinatorManager:
         state = self.image.topics_by_name.get(topic)
         return None if state is None else state.topic_id
 
-    def is_loading(self) -> bool:
-        """Whether the controller should wait before it makes this broker a coordinator again."""
-        return any(runtime.standbys.is_loading() for runtime in self.runtimes)
+    def loading(self) -> tuple[tuple[UUID, int], ...]:
+        """The partitions, by topic id, for which the controller should prefer other leaders."""
+        return tuple(
+            (topic_id, partition)
+            for runtime in self.runtimes
+            if (topic_id := self._topic_id(runtime.topic)) is not None
+            for partition in runtime.standbys.loading()
+        )
 
     def group_states(self) -> Counter[str]:
         """How many groups are in each state; can be called from another thread.

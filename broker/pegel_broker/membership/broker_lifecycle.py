@@ -246,7 +246,7 @@ class BrokerSession:
             features=self._registration.features,
             clock_ahead_ms=self.clock_ahead_ms,
             unreachable=self._status.unreachable(),
-            is_loading=self._status.is_loading(),
+            loading=self._status.loading(),
         )
         self._expect_response()
         try:

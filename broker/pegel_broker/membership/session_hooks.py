@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
+from uuid import UUID
 
 from pegel_controller.metadata import MetadataDelta, MetadataImage
 from pegel_controller.rpc.messages import HandOver
@@ -45,7 +46,7 @@ class BrokerStatus:
         has_unreported_failures: whether logs have failed that the controller does not know of. It
             must not elect this broker until it does.
         has_pending_replicas: whether some replicas have yet to apply the newest metadata.
-        is_loading: whether its standby coordinators are still replaying their logs.
+        loading: (topic id, partition) whose standby coordinators are still replaying their logs.
         unreachable: the nodes that do not respond to this one.
         log_ends: the log ends of these leaderless partitions, as far as they no longer change.
     """
@@ -54,6 +55,6 @@ class BrokerStatus:
     disk_full: Callable[[], bool] = lambda: False
     has_unreported_failures: Callable[[], bool] = lambda: False
     has_pending_replicas: Callable[[], bool] = lambda: False
-    is_loading: Callable[[], bool] = lambda: False
+    loading: Callable[[], tuple[tuple[UUID, int], ...]] = lambda: ()
     unreachable: Callable[[], tuple[int, ...]] = lambda: ()
     log_ends: Callable[[tuple[Wanted, ...]], tuple[LogEnd, ...]] = lambda _wanted: ()

@@ -228,7 +228,7 @@ class BrokerPart:
                 disk_full=lambda: logs.is_full,
                 has_unreported_failures=self.offline.pending,
                 has_pending_replicas=replicas.pending_replicas.pending,
-                is_loading=self.broker.coordinators.is_loading,
+                loading=self.broker.coordinators.loading,
                 unreachable=self._unreachable,
                 log_ends=replicas.log_ends,
             ),

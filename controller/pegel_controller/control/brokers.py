@@ -8,7 +8,7 @@ from pegel_controller.control.crash_loops import CrashLoops
 from pegel_controller.control.deferred_changes import DeferredChanges
 from pegel_controller.control.heartbeat_gaps import HeartbeatGaps
 from pegel_controller.control.options import ControllerOptions
-from pegel_controller.control.proposed_state import ProposedState
+from pegel_controller.control.proposed_state import PartitionKey, ProposedState, Replica
 from pegel_controller.metadata.image import BrokerState, MetadataImage
 from pegel_controller.metadata.records import (
     BrokerFencedRecord,
@@ -49,7 +49,7 @@ class Session:
     applied_index: int = -1
     connection_lost: bool = False
     disk_full: bool = False
-    is_loading: bool = False
+    loading: tuple[PartitionKey, ...] = ()
     features: levels.Abilities | None = None
     clock_ahead_ms: int = 0
     unreachable: tuple[int, ...] = ()
@@ -178,7 +178,7 @@ class BrokerControl:
         session.connection_lost = False
         session.applied_index = max(session.applied_index, request.applied_index)
         session.disk_full = request.disk_full
-        session.is_loading = request.is_loading
+        session.loading = request.loading
         session.clock_ahead_ms = request.clock_ahead_ms
         session.unreachable = request.unreachable[:UNREACHABLE_MAX]
         caught_up = request.applied_index >= session.serve_from_index
@@ -216,10 +216,10 @@ class BrokerControl:
         if not broker.shutting_down:
             asked = BrokerShutdownRequestedRecord(broker_id, broker.broker_epoch)
             proposed.apply([asked])
-            return [
-                asked,
-                *self.deferred_changes.on_broker_left(proposed, broker_id, "shutdown"),
-            ], False
+            changes = self.deferred_changes.on_broker_left(
+                proposed, broker_id, "shutdown", self.loading()
+            )
+            return [asked, *changes], False
         if broker_id in self.deferred_changes:
             return [], False
         if self.behind(proposed, self.sessions[broker_id].shutdown_index):
@@ -244,7 +244,7 @@ class BrokerControl:
         )
         proposed.apply([fenced])
         self.crash_loops.on_fenced(now, broker_id, planned=reason == "shutdown")
-        changes = self.deferred_changes.on_broker_left(proposed, broker_id, reason)
+        changes = self.deferred_changes.on_broker_left(proposed, broker_id, reason, self.loading())
         session = self.sessions.get(broker_id)
         if session is not None:
             session.serve_from_index = NEVER
@@ -275,9 +275,9 @@ class BrokerControl:
         """Brokers that reject records because their disk is full."""
         return frozenset(broker for broker, s in self.sessions.items() if s.disk_full)
 
-    def loading(self) -> frozenset[int]:
-        """Brokers whose standby coordinators are still replaying their logs."""
-        return frozenset(broker for broker, s in self.sessions.items() if s.is_loading)
+    def loading(self) -> frozenset[Replica]:
+        """Replicas whose standby coordinators are still replaying their logs."""
+        return frozenset((key, broker) for broker, s in self.sessions.items() for key in s.loading)
 
     def replayed(self, record: Record, index: int) -> None:
         """Note at which index registrations, fences, unfencings and shutdowns were committed."""

@@ -10,10 +10,10 @@ the remaining work in the metadata.
 """
 
 from collections import deque
-from collections.abc import Iterable
+from collections.abc import Iterable, Set
 from itertools import islice
 
-from pegel_controller.control.proposed_state import PartitionKey, ProposedState
+from pegel_controller.control.proposed_state import PartitionKey, ProposedState, Replica
 from pegel_controller.metadata.records import Record
 
 # Partitions examined for one Raft entry.
@@ -60,7 +60,9 @@ class DeferredChanges:
         if left := deque(partitions):
             self._gone[broker] = reason, left
 
-    def on_broker_left(self, proposed: ProposedState, broker: int, reason: str) -> list[Record]:
+    def on_broker_left(
+        self, proposed: ProposedState, broker: int, reason: str, loading: Set[Replica] = frozenset()
+    ) -> list[Record]:
         """The first changes for a broker that may no longer lead; applied to `proposed`."""
         partitions = proposed.partitions_of(broker)
         later: list[PartitionKey] = []
@@ -69,7 +71,7 @@ class DeferredChanges:
             for key in partitions:
                 (led if proposed.partition(key).leader == broker else later).append(key)
             partitions = led
-        changes = proposed.without(broker, reason, partitions)
+        changes = proposed.without(broker, reason, partitions, loading=loading)
         proposed.apply(changes)
         self._leave(broker, reason, later)
         return changes

@@ -15,11 +15,10 @@ from pegel_controller.control.partitions import (
     needed_in_sync,
     next_partition,
 )
-from pegel_controller.control.proposed_state import PartitionKey, ProposedState
+from pegel_controller.control.proposed_state import PartitionKey, ProposedState, Replica
 from pegel_controller.control.recovery import Recoveries
 from pegel_controller.control.topics import MIN_ISR
 from pegel_controller.metadata.image import (
-    INTERNAL_TOPICS,
     NO_LEADER,
     BrokerState,
     MetadataImage,
@@ -308,12 +307,12 @@ def balance(
     limit: int,
     handovers: Handovers,
     unfit: Set[int] = frozenset(),
-    loading: Set[int] = frozenset(),
+    loading: Set[Replica] = frozenset(),
 ) -> None:
     """Ask leaders to hand over to eligible preferred replicas, at most `limit` at a time.
 
     `unfit`: brokers that get their partitions back later, such as those whose disk is full.
-    `loading`: those that get internal topics back later, because their clients would have to wait.
+    `loading`: replicas that lead later, because clients would have to wait for their coordinator.
     """
     asked = 0
     for topic_id, topic in proposed.image.topics_by_id.items():
@@ -321,7 +320,7 @@ def balance(
             preferred = old.preferred_leader
             if old.leader in (preferred, NO_LEADER) or preferred not in old.isr:
                 continue
-            if preferred in unfit or (preferred in loading and topic.name in INTERNAL_TOPICS):
+            if preferred in unfit or ((topic_id, number), preferred) in loading:
                 continue
             if proposed.eligible_for((topic_id, number))(preferred):
                 handovers.ask((topic_id, number), old.leader_epoch)

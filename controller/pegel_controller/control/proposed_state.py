@@ -1,6 +1,6 @@
 """The speculative image (committed and proposed records), with indexes by broker and state."""
 
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence, Set
 from dataclasses import replace
 from uuid import UUID
 
@@ -25,6 +25,8 @@ from pegel_controller.metadata.records import (
 )
 
 PartitionKey = tuple[UUID, int]
+# A partition, and the id of a broker.
+Replica = tuple[PartitionKey, int]
 
 
 class ProposedState:
@@ -187,11 +189,14 @@ class ProposedState:
         *,
         lost: bool = False,
         emptied: bool = False,
+        loading: Set[Replica] = frozenset(),
     ) -> list[Record]:
         """Changes that remove an ineligible broker from ISRs and replace it as leader.
 
         `partitions`: which ones to examine, if the broker still has a replica of them; None: all of
         its partitions. `lost`: it lost its page cache; `emptied`: it lost a log directory as well.
+        `loading`: replicas that are elected only if no other is in sync, because clients would have
+        to wait for their coordinator.
         """
         changes: list[Record] = []
         cause = _Cause(self, reason, lost=broker if lost else NO_LEADER, emptied=emptied)
@@ -209,7 +214,12 @@ class ProposedState:
                 or (emptied and broker in old.last_known_elr)
             ):
                 continue
-            change = cause.change(key, old, tuple([r for r in old.isr if r in stay]))
+            isr = tuple([r for r in old.isr if r in stay])
+            prefer = NO_LEADER
+            if loading and old.leader == broker:
+                ready = (r for r in old.replicas if r in isr and (key, r) not in loading)
+                prefer = next(ready, NO_LEADER)
+            change = cause.change(key, old, isr, prefer)
             if change is not None:
                 changes.append(_with_who_is_needed(change) if lost else change)
         return changes
@@ -245,22 +255,27 @@ class _Cause:
         self._known: dict[object, PartitionChangeRecord | None] = {}
 
     def change(
-        self, key: PartitionKey, old: PartitionState, isr: tuple[int, ...]
+        self, key: PartitionKey, old: PartitionState, isr: tuple[int, ...], prefer: int = NO_LEADER
     ) -> PartitionChangeRecord | None:
         """Like `next_partition`."""
         policy = self._policies.get(key[0])
         if policy is None:
             policy = self._policies[key[0]] = self._proposed.policy(key[0])
         if key in self._failed:
-            return self._work_out(key, old, isr, policy)
-        alike = (isr, policy, election_inputs(old))
+            return self._work_out(key, old, isr, prefer, policy)
+        alike = (isr, prefer, policy, election_inputs(old))
         if alike not in self._known:
-            self._known[alike] = self._work_out(key, old, isr, policy)
+            self._known[alike] = self._work_out(key, old, isr, prefer, policy)
         found = self._known[alike]
         return None if found is None else change_like(found, *key, old)
 
     def _work_out(
-        self, key: PartitionKey, old: PartitionState, isr: tuple[int, ...], policy: tuple[int, bool]
+        self,
+        key: PartitionKey,
+        old: PartitionState,
+        isr: tuple[int, ...],
+        prefer: int,
+        policy: tuple[int, bool],
     ) -> PartitionChangeRecord | None:
         min_isr, unclean = policy
         return next_partition(
@@ -272,6 +287,7 @@ class _Cause:
             unclean=unclean,
             lost=self._lost,
             emptied=self._emptied,
+            prefer=prefer,
             reason=self._reason,
         )
 

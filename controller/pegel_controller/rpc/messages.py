@@ -85,7 +85,7 @@ class HeartbeatRequest(Wire):
     `lease_remaining_ms` is for information only. `disk_full`: the broker rejects records, and a
     replica with free space should lead instead. `features`: as in the registration, which only an
     earlier controller may have received. `clock_ahead_ms` and `unreachable`: see `NodeStatus`.
-    `is_loading`: its standby coordinators are not ready to take their partitions back.
+    `loading`: (topic id, partition) whose standby coordinators have much left to replay.
     """
 
     broker_id: int
@@ -98,7 +98,7 @@ class HeartbeatRequest(Wire):
     features: tuple[tuple[str, int], ...] = ()
     clock_ahead_ms: int = 0
     unreachable: tuple[int, ...] = ()
-    is_loading: bool = False
+    loading: tuple[tuple[UUID, int], ...] = ()
 
 
 @immutable

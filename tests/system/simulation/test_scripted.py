@@ -12,6 +12,8 @@ from dev.simulation.cluster.checks import Checker, Observer
 from dev.simulation.cluster.cluster import Cluster, Shape
 from dev.simulation.cluster.health import unhealthy
 from dev.simulation.cluster.machine import DATA, NodeMachine
+from pegel import TopicPartition
+from pegel.protocol.partitioning import partition_for
 from pegel.runtime.reserved_space import RESERVED_SPACE_FILE
 from pegel_broker.replication.partition.partition import Leader
 
@@ -105,6 +107,24 @@ def test_a_leader_that_is_stopped_hands_over_first(caplog: pytest.LogCaptureFixt
         assert "leadership handed over" in caplog.text
         machine.release()
         told.until_healthy()
+
+
+def test_a_coordinator_keeps_its_groups_when_a_follower_is_removed() -> None:
+    """That starts a new leader epoch, and replaying a large log would take seconds."""
+    with story() as told:
+        cluster, admin = told.cluster, told.client.admin
+        told.write(b"a", b"b")
+        cluster.complete(told.loop, admin.alter_group_offsets("g", {("t", 0): 1}), 30.0)
+        where = TopicPartition("__consumer_offsets", partition_for("g", 2))
+        before = cluster.image().partition(*where)
+        groups = cluster.nodes[before.leader].node.broker.coordinators.groups
+        shard = groups.machine(where.partition)
+        cluster.complete(told.loop, admin.alter_reassignments({where: before.replicas[:2]}), 30.0)
+        told.pass_time(1.0)
+        after = cluster.image().partition(*where)
+        assert (after.leader, after.leader_epoch) == (before.leader, before.leader_epoch + 1)
+        cluster.complete(told.loop, admin.alter_group_offsets("g", {("t", 0): 2}), 30.0)
+        assert shard.offset("g", "t", 0).offset == 2
 
 
 def _fill(machine: NodeMachine) -> None:

@@ -55,10 +55,9 @@ class Groups(dict[str, Group]):
 
     def count_in(self, counters: GroupCounters) -> None:
         """Count all groups there, now and from now on."""
+        for state, count in self._counters.groups_by_state.items():
+            counters.groups_by_state[state] += count
         self._counters = counters
-        for group in self.values():
-            if isinstance(group, ClassicGroup):
-                counters.created(group.state.value)
 
     @property
     def is_full(self) -> bool:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass
+from itertools import islice
 from random import Random
 from typing import TypeVar
 from uuid import UUID
@@ -55,6 +56,7 @@ from pegel_broker.coordinator.group.records import (
 from pegel_broker.coordinator.group.registry import Group, Groups, exists, is_empty, is_of_addon
 from pegel_broker.coordinator.group.sessions import Session
 from pegel_broker.coordinator.group.timer_keys import TimerKey, TimerKind
+from pegel_broker.coordinator.runtime import steps
 from pegel_broker.coordinator.runtime.effects import (
     TOO_LARGE,
     WRITE_MAX_BYTES,
@@ -142,6 +144,10 @@ class GroupShard:
         )
         # Producers with an open transaction, and the groups that they have committed offsets for.
         self._open: dict[int, dict[str, None]] = {}
+        # While this broker takes over: the groups that are left, the last one next, and the effects
+        # of restoring the others.
+        self._unrestored: list[Group] | None = None
+        self._restore_effects = Effects()
 
     # -- groups
 
@@ -259,23 +265,49 @@ class GroupShard:
             if self._is_standby:
                 self._drop_if_vacant(group_id)
 
-    # -- StateMachine
+    # -- Large
 
-    def on_loaded(self, now: Moment) -> Effects:
-        effects = Effects()
+    def restore_some(self, now: Moment) -> bool:
+        left = self.groups if self._unrestored is None else self._unrestored
+        if len(left) <= steps.GROUPS_PER_STEP:
+            return False
+        self._restore(now, steps.GROUPS_PER_STEP)
+        return True
+
+    def _restore(self, now: Moment, most: int) -> None:
         if self._is_standby:
             self._is_standby = False
             self.groups.count_in(self._counters)
-        for group_id in sorted(self.groups):
-            group = self.groups[group_id]
+        if self._unrestored is None:
+            self._unrestored = list(reversed(self.groups.values()))
+        for _ in range(min(most, len(self._unrestored))):
+            group = self._unrestored.pop()
             if isinstance(group, ClassicGroup):
-                group.restore(now, effects)
+                group.restore(now, self._restore_effects)
             elif isinstance(group, ConsumerGroup):
                 self.consumers.on_loaded(now, group)
             else:
                 self._addons[type(group)].on_loaded(now, group)
             self._forget_if_vacant(now, group)
+
+    def release_some(self, effects: Effects) -> bool:
+        if len(self.groups) <= steps.GROUPS_PER_STEP:
+            return False
+        self._release(effects, steps.GROUPS_PER_STEP)
+        return True
+
+    def _release(self, effects: Effects, most: int) -> None:
+        for group_id in list(islice(self.groups, most)):
+            group = self.groups.replace(group_id, None)
+            if isinstance(group, ClassicGroup):
+                group.fail_waiting(effects, ErrorCode.NOT_COORDINATOR)
+
+    # -- StateMachine
+
+    def on_loaded(self, now: Moment) -> Effects:
+        self._restore(now, len(self.groups))
         self._cleanup.schedule_retention(now)
+        effects, self._restore_effects, self._unrestored = self._restore_effects, Effects(), None
         return effects
 
     def on_committed(self, now: Moment, write: Write) -> Effects:
@@ -384,10 +416,7 @@ class GroupShard:
 
     def on_unload(self) -> Effects:
         effects = Effects()
-        for group_id in list(self.groups):
-            group = self.groups.replace(group_id, None)
-            if isinstance(group, ClassicGroup):
-                group.fail_waiting(effects, ErrorCode.NOT_COORDINATOR)
+        self._release(effects, len(self.groups))
         return effects
 
     # -- members

@@ -135,6 +135,23 @@ class AheadOfLog(Protocol):
 
 
 @runtime_checkable
+class Large(Protocol):
+    """A state machine that may be too large to take over or give up in one step.
+
+    Before ``on_loaded`` or ``on_unload``, the runtime calls one of these once in each iteration of
+    the event loop, until it returns False. It passes on no requests in between.
+    """
+
+    def restore_some(self, now: Moment) -> bool:
+        """Do a step of the work of ``on_loaded``. False if no more than one is left."""
+        ...
+
+    def release_some(self, effects: Effects) -> bool:
+        """Do a step of the work of ``on_unload``. False if no more than one is left."""
+        ...
+
+
+@runtime_checkable
 class InTransactions(Protocol):
     """A state machine that takes part in producers' transactions, in log order."""
 

@@ -93,19 +93,25 @@ class LocalReplicaLog:
 
 
 class ReplicaLog(LocalReplicaLog):
-    """A ``CoordinatorLog``, valid while this broker leads the partition in ``epoch``."""
+    """A ``CoordinatorLog``, valid while this broker has led the partition since ``epoch``."""
 
     def __init__(self, replicas: ReplicaManager, replica: LocalReplica) -> None:
         state = replica.core.state
         assert isinstance(state, Leader)
         super().__init__(replica)
         self.epoch = state.epoch
+        self.epoch_start_offset = state.epoch_start_offset
         self._replicas = replicas
         self._state = state
 
-    @property
-    def epoch_start_offset(self) -> int:
-        return self._state.epoch_start_offset
+    def follow_epoch(self) -> None:
+        """Stay valid if this broker has succeeded itself, as when a replica is moved away.
+
+        After a gap in the epochs, another broker may have been the coordinator meanwhile.
+        """
+        state = self.replica.core.state
+        if isinstance(state, Leader) and state.epoch == self._state.epoch + 1:
+            self._state = state
 
     @property
     def is_current(self) -> bool:

@@ -38,6 +38,7 @@ from pegel_broker.coordinator.runtime.effects import (
     Cumulative,
     Effects,
     InTransactions,
+    Large,
     Moment,
     StateMachine,
     Transaction,
@@ -53,6 +54,8 @@ NO_LEASE_RETRY = 0.1
 TIMERS_AT_ONCE = 4
 # Partitions being loaded at the same time.
 MAX_LOADING = 4
+# After this many committed records, further writes wait for the next iteration of the event loop.
+REPLAYED_AT_ONCE = 1_000
 # Uncommitted writes of one partition; more are rejected.
 MAX_PENDING_WRITES = 10_000
 # Records that no longer count are deleted once there are this many.
@@ -65,7 +68,10 @@ OnMarker = Callable[[EndMarker, int], None]
 
 
 class CoordinatorLog(Protocol):
-    """One partition of an internal topic, in one leader epoch of this broker."""
+    """One partition of an internal topic, for as long as this broker leads it without a break.
+
+    ``epoch`` is the leader epoch in which that began.
+    """
 
     epoch: int
 
@@ -246,6 +252,9 @@ class CoordinatorRuntime(Generic[S]):
             return
         finally:
             self._replaying -= 1
+        if isinstance(shard.machine, Large):
+            while shard.machine.restore_some(self._now()):  # noqa: ASYNC110 (it does not poll)
+                await asyncio.sleep(0)
         took = self._clock.monotonic() - started
         # Markers appended meanwhile, of which those up to this offset have been loaded.
         while shard.pending and shard.pending[0].end_offset <= offset:
@@ -266,7 +275,7 @@ class CoordinatorRuntime(Generic[S]):
             self._on_loaded(partition)
 
     def unload(self, partition: int) -> None:
-        """This broker no longer leads the partition, or not in that epoch."""
+        """This broker no longer leads the partition, or another may have led it meanwhile."""
         shard = self._shards.pop(partition)
         shard.log.watch(None)
         if shard.task is not None:
@@ -279,7 +288,7 @@ class CoordinatorRuntime(Generic[S]):
                 # Further writes of the state machine are ignored: the partition is gone.
                 effects = shard.machine.on_failed(now, pending.write, ErrorCode.NOT_COORDINATOR)
                 _send_replies(effects)
-        _send_replies(shard.machine.on_unload())
+        _release(shard.machine)
         shard.ready = False
         standby = self.standbys.get(partition)
         if standby is not None:
@@ -364,9 +373,15 @@ class CoordinatorRuntime(Generic[S]):
 
     def _on_high_watermark(self, shard: LoadedShard[S]) -> None:
         """Replay what is committed now, then notify those who waited for it."""
-        reached = shard.log.high_watermark
+        if not shard.ready:
+            return  # unloaded between two turns
+        reached, replayed = shard.log.high_watermark, 0
         while shard.pending and shard.pending[0].end_offset <= reached:
+            if replayed >= REPLAYED_AT_ONCE:
+                asyncio.get_running_loop().call_soon(self._on_high_watermark, shard)
+                break
             pending = shard.pending.popleft()
+            replayed += len(pending.write.records)
             shard.given_up = max(0, shard.given_up - 1)
             if shard.cumulative is None:
                 _replay_write(shard.machine, pending.write, pending.marker)
@@ -432,6 +447,15 @@ class CoordinatorRuntime(Generic[S]):
             machine = shard.machine
             on_late = machine.on_late if isinstance(machine, AheadOfLog) else machine.on_failed
             self._perform(shard, on_late(now, pending.write, error))
+
+
+def _release(machine: StateMachine) -> None:
+    effects = Effects()
+    if isinstance(machine, Large) and machine.release_some(effects):
+        asyncio.get_running_loop().call_soon(_release, machine)
+    else:
+        effects = machine.on_unload()
+    _send_replies(effects)
 
 
 def _next_deadline(shard: LoadedShard[S]) -> float:

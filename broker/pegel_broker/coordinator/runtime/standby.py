@@ -175,9 +175,9 @@ class Standbys(Generic[S]):
     def partitions(self) -> list[int]:
         return sorted(self._standbys)
 
-    def is_loading(self) -> bool:
-        """Whether clients would have to wait if this broker got its preferred partitions now."""
-        return any(one.is_preferred and one.is_loading for one in self._standbys.values())
+    def loading(self) -> list[int]:
+        """The partitions whose clients would have to wait if this broker led them now."""
+        return [partition for partition, one in self._standbys.items() if one.is_loading]
 
     def add(self, partition: int, log: LocalLog) -> Standby[S]:
         """This broker has a replica of the partition."""

@@ -8,6 +8,8 @@ takes one step, waits until its tombstones are committed, and looks at its state
 TOMBSTONES_PER_STEP = 100
 # A step ends when it has looked at this many offsets, groups or transactional ids.
 CHECKS_PER_STEP = 1_000
+# Groups that one step restores or gives up, when their partition moves.
+GROUPS_PER_STEP = 250
 # Seconds until a step is repeated, if the log has refused it or something was in the way.
 STEP_RETRY = 0.5
 # A deadline that has always passed, for code that is not told the time.

@@ -7,8 +7,11 @@ import errno
 from types import SimpleNamespace
 from typing import Any
 
+import pytest
+
 from dev.support.logs import TOPIC_ID, Harness, batch, config, settle
 from dev.support.replicas import Replicas
+from pegel.protocol.errors import ErrorCode
 from pegel_broker.coordinator.runtime import replica_log
 
 
@@ -34,6 +37,26 @@ def test_a_read_that_fails_temporarily_is_retried(monkeypatch) -> None:  # type:
             log = replica_log.ReplicaLog(member.manager, member.replica())
             pieces, offset = await log.read(0, 1000)
             assert (len(pieces), offset, len(failed)) == (1, 1, 3)
+
+    asyncio.run(main())
+
+
+@pytest.mark.parametrize(("leaders", "stays"), [((1,), True), ((2, 1), False), ((2,), False)])
+def test_a_log_stays_valid_only_if_nobody_else_has_led(leaders: tuple[int], stays: bool) -> None:
+    async def main() -> None:
+        async with Replicas(2) as replicas:
+            replicas.create(1, 2)
+            replicas.tell()
+            await replicas.produce(1, b"a")
+            member = replicas.members[1]
+            log = replica_log.ReplicaLog(member.manager, member.replica())
+            for leader in leaders:
+                replicas.elect(leader)
+            replicas.tell()
+            log.follow_epoch()
+            assert (log.may_act, log.epoch, log.epoch_start_offset) == (stays, 0, 0)
+            error, _ = log.append(bytearray(batch()))
+            assert error is (ErrorCode.NONE if stays else ErrorCode.NOT_LEADER_OR_FOLLOWER)
 
     asyncio.run(main())
 

@@ -173,6 +173,27 @@ async def loaded(runtime: Runtime, log: FakeLog) -> Diary:
     return runtime.machine(PARTITION)
 
 
+@pytest.mark.parametrize("is_unloaded", [False, True])
+def test_many_committed_records_are_replayed_in_several_turns(
+    is_unloaded: bool, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Such as the tombstones of a group with thousands of offsets."""
+    monkeypatch.setattr(runtime_module, "REPLAYED_AT_ONCE", 2)
+
+    async def main(runtime: Runtime) -> None:
+        diary = await loaded(runtime, log := FakeLog())
+        *_, last = [write(runtime, value, value) for value in (b"a", b"b", b"c")]
+        log.commit()
+        assert diary.replayed == [b"a", b"a"]
+        assert not runtime.is_settled(PARTITION)
+        if is_unloaded:
+            runtime.unload(PARTITION)
+        all_values = [b"a", b"a", b"b", b"b", b"c", b"c"]
+        assert await last == (ErrorCode.NOT_COORDINATOR if is_unloaded else all_values)
+
+    run(main)
+
+
 def test_a_coordinator_serves_requests_once_its_log_is_committed_and_replayed() -> None:
     async def main(runtime: Runtime) -> None:
         log = FakeLog([batch(b"1", b"2"), batch(b"3")])

@@ -148,6 +148,22 @@ def test_a_former_coordinator_stands_by_again() -> None:
     run(main)
 
 
+def test_a_standby_counts_as_loading_until_it_has_caught_up(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    monkeypatch.setattr(standby, "FEW_RECORDS", 1)
+
+    async def main(runtime: Runtime) -> None:
+        short, long = FollowedLog(b"a"), FollowedLog(b"a", b"b")
+        runtime.standbys.add(0, short)
+        runtime.standbys.add(1, long)
+        assert runtime.standbys.loading() == [1]
+        await until(lambda: long.rounds > 0)
+        assert runtime.standbys.loading() == []
+
+    run(main)
+
+
 def test_partitions_that_will_move_here_are_replayed_first() -> None:
     async def main(runtime: Runtime) -> None:
         other, preferred = FollowedLog(b"a"), FollowedLog(b"a")
