@@ -575,7 +575,7 @@ _TABLE: list[tuple[str, str, str, str]] = [
         "a transaction has ended only when its marker is committed",
         "pegel_broker.log.producers.last_stable_offset:OpenTransactions.end",
         "del self._open[first_offset]",
-        "del self._open[first_offset], self._unstable[first_offset]; return",
+        "del self._open[first_offset]; self.on_committed(marker_offset + 1)",
     ),
     (
         "the first batch of a transaction is verified with its coordinator (KIP-890)",

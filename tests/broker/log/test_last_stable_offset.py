@@ -2,6 +2,10 @@
 
 from __future__ import annotations
 
+from random import Random
+
+import pytest
+
 from pegel_broker.log.producers.last_stable_offset import OpenTransactions
 
 
@@ -20,6 +24,25 @@ def test_a_transaction_is_unstable_until_its_marker_is_committed() -> None:
     assert unstable.first_open_offset is None
     unstable.on_committed(11)
     assert (unstable.first_offset, len(unstable)) == (None, 0)
+
+
+@pytest.mark.parametrize("seed", range(20))
+def test_it_is_the_first_offset_of_any_transaction_without_a_committed_marker(seed: int) -> None:
+    random, unstable = Random(seed), OpenTransactions({})
+    markers: dict[int, int | None] = {}  # by first offset
+    committed = 0
+    for offset in range(200):
+        begun = [first for first, marker in markers.items() if marker is None]
+        if begun and random.random() < 0.55:
+            markers[first := random.choice(begun)] = offset
+            unstable.end(first, offset)
+        else:
+            markers[offset] = None
+            unstable.begin(offset, producer_id=offset)
+        if random.random() < 0.2:
+            unstable.on_committed(committed := random.randint(committed, offset + 1))
+        left = [first for first, marker in markers.items() if marker is None or marker >= committed]
+        assert (unstable.first_offset, len(unstable)) == (min(left, default=None), len(left))
 
 
 def test_transactions_may_end_in_another_order_than_they_began() -> None:

@@ -25,7 +25,7 @@ from dev.support.logs import (
 from dev.support.memory_disk import MemoryDisk, MemoryFile
 from pegel.protocol.record_batch.control import EndMarker
 from pegel.protocol.record_batch.encode import encode_batch
-from pegel_broker.log.directory import save_turns
+from pegel_broker.log.directory import checkpointing, save_turns
 from pegel_broker.log.producers import replay
 from pegel_broker.log.read import timestamp_lookup
 from pegel_broker.log.segments import reading, recovery
@@ -191,6 +191,41 @@ def test_a_log_without_saves_is_read_once_in_linear_time_and_then_saved():
 
     small, large = at_n_and_ten_n(measure)
     assert large.calls < 11 * small.calls
+
+
+def test_a_long_recovery_is_not_repeated_after_another_crash_at_once(monkeypatch):
+    async def main():
+        with patch.object(saving, "TAIL_COST", 2**60):
+            harness, log = await aged(plain, 10 * N)
+        harness.kill()
+        monkeypatch.setattr(save_turns, "INTERVAL", 3600)
+        monkeypatch.setattr(checkpointing, "CHECKPOINT_INTERVAL", 3600)
+        second = Harness(disk=harness.disk)
+        await second.manager()
+        await drain()
+        second.kill()
+        with counted() as cost:
+            _, again = await reopen(harness.disk)
+        assert again.log_end_offset == log.log_end_offset
+        assert cost.bytes < log.size_bytes / 10
+
+    asyncio.run(main())
+
+
+def test_batches_are_not_read_again_if_the_snapshot_has_them(monkeypatch):
+    def one_producer(log, number):
+        log.append_as_leader(batch(size=100, producer=(7, 0, number)), 1, NOW)
+
+    async def read_by_recovery(refill_bytes):
+        harness, log = await aged(one_producer, 10 * N)
+        harness.kill()
+        monkeypatch.setattr(replay, "REFILL_BYTES", refill_bytes)
+        with counted() as cost:
+            _, again = await reopen(harness.disk)
+        assert again.producers == log.producers
+        return cost.bytes
+
+    assert asyncio.run(read_by_recovery(1 << 20)) == asyncio.run(read_by_recovery(0))
 
 
 @pytest.mark.parametrize("operation", ["roll", "retention"])

@@ -79,6 +79,15 @@ class DirectoryCheckpoints:
         self._timer: asyncio.TimerHandle | None = None
         self._loop = asyncio.get_running_loop()
 
+    def on_loaded(self) -> None:
+        """Save at once what took long to recover.
+
+        With turns and checkpoints, that takes about ten seconds. A broker that crashed again within
+        this time would read it all again, and one in a crash loop every time.
+        """
+        if self.saves.save_urgent():
+            self.directory.run("background", lambda: None, lambda _: self.write_checkpoints())
+
     # --- checkpoint files ---
 
     def mark(self, file_name: str) -> None:

@@ -47,6 +47,16 @@ class SaveTurns:
     def forget(self, tail: Tail) -> None:
         self._waiting.pop(tail, None)
 
+    def save_urgent(self) -> bool:
+        """Save all urgent tails without waiting for their turns. False if there are none."""
+        urgent = [tail for tail in self._waiting if tail.urgency >= URGENT]
+        if not urgent or self._directory.room.refuses_clients:
+            return False
+        for tail in urgent:
+            del self._waiting[tail]
+            tail.save()
+        return True
+
     def _on_turn(self) -> None:
         directory, waiting = self._directory, self._waiting
         # A save can wait: for a slow disk to finish the last one, and for a full one to have room.

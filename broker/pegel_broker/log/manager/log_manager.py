@@ -134,6 +134,7 @@ class LogManager:
             checkpoints.on_gone(
                 opened.checkpointed - checkpoints.logs.keys() - checkpoints.refused.keys()
             )
+            checkpoints.on_loaded()
             for path in opened.to_remove:
                 remove = partial(checkpoints.directory.disk.remove_tree, path)
                 checkpoints.directory.run("background", remove, makes_room=True)

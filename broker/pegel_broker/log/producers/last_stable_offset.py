@@ -6,7 +6,9 @@ written again, and until then the outcome of the transaction is not certain.
 
 from __future__ import annotations
 
-from collections import OrderedDict, deque
+from array import array
+from bisect import bisect_left
+from collections import OrderedDict
 from collections.abc import Mapping
 
 
@@ -19,18 +21,18 @@ class OpenTransactions:
         first_offset: of the oldest transaction, or None. Every fetch needs it.
     """
 
-    __slots__ = ("_ended", "_open", "_unstable", "first_offset")
+    __slots__ = ("_markers", "_oldest_before", "_open", "first_offset")
 
     def __init__(self, begun: Mapping[int, int]) -> None:
         """``begun``: the producer ids of open transactions, by first offset."""
         self._open = OrderedDict(sorted(begun.items()))  # those without a marker
-        self._unstable = OrderedDict.fromkeys(self._open)  # those without a committed marker
-        # (offset of the marker, first offset) of transactions whose markers are not committed.
-        self._ended: deque[tuple[int, int]] = deque()
-        self.first_offset = next(iter(self._unstable), None)
+        # Offsets of the markers that are not committed, and where the oldest transaction began just
+        # before each. A replica that does not know the high watermark yet may have very many.
+        self._markers, self._oldest_before = array("q"), array("q")
+        self.first_offset = self.first_open_offset
 
     def __len__(self) -> int:
-        return len(self._unstable)
+        return len(self._open) + len(self._markers)
 
     @property
     def first_open_offset(self) -> int | None:
@@ -45,19 +47,19 @@ class OpenTransactions:
 
     def begin(self, first_offset: int, producer_id: int) -> None:
         self._open[first_offset] = producer_id
-        self._unstable[first_offset] = None
         if self.first_offset is None:
             self.first_offset = first_offset
 
     def end(self, first_offset: int, marker_offset: int) -> None:
         """The transaction's marker was appended."""
+        self._markers.append(marker_offset)
+        self._oldest_before.append(next(iter(self._open)))
         del self._open[first_offset]
-        self._ended.append((marker_offset, first_offset))
 
     def on_committed(self, high_watermark: int) -> None:
         """Markers below the high watermark cannot be lost any more."""
-        ended = self._ended
-        if ended and ended[0][0] < high_watermark:
-            while ended and ended[0][0] < high_watermark:
-                self._unstable.pop(ended.popleft()[1], None)
-            self.first_offset = next(iter(self._unstable), None)
+        markers, oldest_before = self._markers, self._oldest_before
+        if markers and markers[0] < high_watermark:
+            committed = bisect_left(markers, high_watermark)
+            del markers[:committed], oldest_before[:committed]
+            self.first_offset = oldest_before[0] if markers else self.first_open_offset

@@ -27,8 +27,10 @@ from pegel_broker.log.segments.segment import (
 # Snapshots of Kafka and of format 3 have only one batch of each producer. The others, which
 # distinguish a retry from a gap, are read again from this many bytes before the snapshot.
 REFILL_BYTES = 512 << 10
-# A long replay packs the producers after this many of their batches, to bound its memory.
-PACK_AFTER = 100_000
+# A long replay packs the producers after this many of their batches, to bound its memory. Packing
+# copies them all, so it also waits for one batch per so many producers.
+PACK_AFTER = 20_000
+PRODUCERS_PER_BATCH = 50
 
 OnBatch = Callable[[Segment, recovery.Reader, int, BatchHeader], None]
 
@@ -65,7 +67,7 @@ class ProducerReplay:
         self.unusable: list[int] = []
         snapshot = self._load_snapshot(at_most)
         self._table = ProducerTable(snapshot)
-        self._has_snapshot = len(snapshot) > 0
+        self._may_lack_batches = len(snapshot) > 0 and not snapshot.has_earlier_batches
         self.start = self._next_offset = max([segments[0].base_offset, *self.snapshots[-1:]])
         self.aborted = bytearray()
         self.cost = 0
@@ -112,7 +114,7 @@ class ProducerReplay:
         else:
             table.update(header, offset)
         self._unpacked += 1
-        if self._unpacked == PACK_AFTER:
+        if self._unpacked >= PACK_AFTER and self._unpacked * PRODUCERS_PER_BATCH >= len(table):
             self._unpacked = 0
             table.unstable.on_committed(self._high_watermark)
             table.store.adopt(table.store.freeze().packed())
@@ -138,7 +140,7 @@ class ProducerReplay:
     def finish(self, log_end_offset: int) -> ProducerTable:
         """The producers at the end of the log."""
         self.catch_up(log_end_offset)
-        if self._has_snapshot:
+        if self._may_lack_batches:
             self._refill()
         return self._table
 

@@ -89,6 +89,11 @@ class Snapshot:
         start, end = self._entries_of(producer_id)
         return start < end
 
+    @property
+    def has_earlier_batches(self) -> bool:
+        """Whether some producer has several entries. If so, all have those of their batches."""
+        return len(self._ids) > self._producers
+
     def ids(self) -> Iterator[int]:
         """In ascending order."""
         return (producer_id for producer_id, _ in groupby(self._ids))
