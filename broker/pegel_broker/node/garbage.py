@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import ctypes
 import gc
 from collections.abc import Callable
 from random import Random
@@ -16,6 +17,22 @@ GC_THRESHOLDS = (10_000, 4, 250)
 YOUNG_AFTER = 200
 # After so many of these collections, or up to twice as many, comes a full one.
 FULL_AFTER = 10_000
+
+
+def prepare() -> None:
+    """Call this before the node starts, while nobody is waiting for it.
+
+    With Python's default thresholds, loading logs would cause one full collection after another.
+    """
+    gc.collect()
+    gc.freeze()  # modules stay, so the garbage collector need not check them again
+    gc.set_threshold(*GC_THRESHOLDS)
+
+
+def _return_free_memory() -> None:
+    """glibc keeps the memory of large buffers for reuse, but those of recovery are needed once."""
+    if trim := getattr(ctypes.CDLL(None), "malloc_trim", None):
+        trim(0)
 
 
 class Collector:
@@ -33,10 +50,13 @@ class Collector:
         self._full_after = random.randint(FULL_AFTER, 2 * FULL_AFTER)  # not on all nodes at once
 
     def start(self) -> None:
-        """Call this when the node has started; it ends with the event loop."""
-        gc.collect()
-        gc.freeze()  # these objects stay, so the garbage collector need not check them again
-        gc.set_threshold(*GC_THRESHOLDS)
+        """Call this when the node has started; it ends with the event loop.
+
+        Clients are being served already, so it must not look at everything that has been loaded.
+        """
+        gc.collect(1)
+        gc.freeze()  # most of these objects stay as well
+        _return_free_memory()
         self._on_beat()
 
     def _on_beat(self) -> None:

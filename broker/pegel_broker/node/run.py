@@ -22,8 +22,8 @@ from pegel.runtime.version import current_version
 from pegel_broker.config.node_config import NodeConfig
 from pegel_broker.log.open_files import OpenFiles, largest_file, raise_limit
 from pegel_broker.monitoring.http.views import why_not_in_sync, why_not_ready
+from pegel_broker.node import garbage
 from pegel_broker.node.errors import NodeError
-from pegel_broker.node.garbage import Collector
 from pegel_broker.node.node import Node
 from pegel_broker.node.service_manager import ServiceManager
 
@@ -113,7 +113,7 @@ async def _serve(
     )
     if ready.done() and not stop.done() and not node.failed.done():
         await ready  # raises what start raised
-        Collector(lambda: _metadata_index(node), world.random).start()
+        garbage.Collector(lambda: _metadata_index(node), world.random).start()
         if service is not None:
             service.ready(service_status(node))
         on_ready(node)
@@ -234,6 +234,7 @@ def run_node(
     # systemd's watchdog ends a node that hangs with SIGABRT: show where each thread was.
     faulthandler.enable(_STANDARD_ERROR)
     sys.setswitchinterval(SWITCH_INTERVAL)
+    garbage.prepare()
     os.umask(0o077)  # the files contain records, and the metadata log proofs of identity
     make_private(Path(config.data_dir) / "raft")
     try:

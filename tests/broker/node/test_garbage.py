@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 from random import Random
 
 import pytest
@@ -18,9 +19,12 @@ class FakeGc:
         self.since_full = 0
         self.thresholds = GC_THRESHOLDS
 
-    def collect(self, generation: int) -> None:
+    def collect(self, generation: int = 2) -> None:
         self.collected.append(generation)
         self.since_full = 0 if generation == 2 else self.since_full + 1
+
+    def freeze(self) -> None:
+        self.collected.append("frozen")
 
     def get_count(self) -> tuple[int, int, int]:
         return 0, 0, self.since_full
@@ -42,6 +46,16 @@ def test_nothing_is_collected_until_enough_has_changed(gc: FakeGc) -> None:
         collector.collect_if_due()
         counts.append(len(gc.collected))
     assert (counts, gc.collected) == ([0, 0, 1, 1], [1])
+
+
+def test_the_full_collection_of_a_start_comes_before_clients_wait_for_it(gc: FakeGc) -> None:
+    async def start() -> None:
+        Collector(lambda: 0, Random(0)).start()
+
+    garbage.prepare()
+    assert gc.collected == [2, "frozen"]
+    asyncio.run(start())
+    assert gc.collected[2:] == [1, "frozen"]
 
 
 def test_full_collections_are_rare_but_come(gc: FakeGc) -> None:
