@@ -25,7 +25,7 @@ from dev.support.logs import (
 from dev.support.memory_disk import MemoryDisk, MemoryFile
 from pegel.protocol.record_batch.control import EndMarker
 from pegel.protocol.record_batch.encode import encode_batch
-from pegel_broker.log.directory import checkpointing, save_turns
+from pegel_broker.log.directory import checkpointing, log_directory, save_turns
 from pegel_broker.log.producers import replay
 from pegel_broker.log.read import timestamp_lookup
 from pegel_broker.log.segments import reading, recovery
@@ -226,6 +226,16 @@ def test_batches_are_not_read_again_if_the_snapshot_has_them(monkeypatch):
         return cost.bytes
 
     assert asyncio.run(read_by_recovery(1 << 20)) == asyncio.run(read_by_recovery(0))
+
+
+def test_small_batches_in_memory_count_with_their_objects(monkeypatch):
+    monkeypatch.setattr(log_directory, "TAIL_CACHE_BYTES", 10 * log_directory.CACHED_BATCH_BYTES)
+
+    async def main():
+        _, log = await aged(plain, N)
+        assert 0 < len(log._tail) < 10
+
+    asyncio.run(main())
 
 
 @pytest.mark.parametrize("operation", ["roll", "retention"])

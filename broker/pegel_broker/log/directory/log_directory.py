@@ -41,6 +41,8 @@ CROWDED_BYTES = 16 << 20
 # client may have five requests of a megabyte in flight; with less than that, followers would have
 # to read them back from the file.
 TAIL_CACHE_BYTES = 8 << 20
+# Each batch there counts this much more, for its objects. Small ones take several times their size.
+CACHED_BATCH_BYTES = 512
 # Writes up to this size that need no sync are done by the event loop itself while the write queue
 # is idle: writing to the page cache takes microseconds, handing over to a thread and back a
 # hundred. After a slow write, the queue does all writes for this many times as long, so a slow disk
@@ -289,7 +291,7 @@ class LogDirectory:
         ``log`` keeps it in memory until ``drop_cached``, oldest first.
         """
         self._cached.append((log, base_offset, size))
-        self._cached_bytes += size
+        self._cached_bytes += size + CACHED_BATCH_BYTES
         self.unwritten_bytes += size
         self.room.take(size)
         if log not in self._dirty:
@@ -385,7 +387,7 @@ class LogDirectory:
             if not log.drop_cached(base_offset):
                 return
             cached.popleft()
-            self._cached_bytes -= size
+            self._cached_bytes -= size + CACHED_BATCH_BYTES
 
     def forget(self, log: WritableLog) -> None:
         """``log`` is deleted: write nothing more of it."""
