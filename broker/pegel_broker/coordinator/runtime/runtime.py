@@ -252,9 +252,7 @@ class CoordinatorRuntime(Generic[S]):
             return
         finally:
             self._replaying -= 1
-        if isinstance(shard.machine, Large):
-            while shard.machine.restore_some(self._now()):  # noqa: ASYNC110 (it does not poll)
-                await asyncio.sleep(0)
+        await self._restore(shard.machine)
         took = self._clock.monotonic() - started
         # Markers appended meanwhile, of which those up to this offset have been loaded.
         while shard.pending and shard.pending[0].end_offset <= offset:
@@ -273,6 +271,11 @@ class CoordinatorRuntime(Generic[S]):
         self._perform(shard, shard.machine.on_loaded(self._now()))
         if self._on_loaded is not None:
             self._on_loaded(partition)
+
+    async def _restore(self, machine: StateMachine) -> None:
+        if isinstance(machine, Large):
+            while machine.restore_some(self._now()):  # noqa: ASYNC110 (it does not poll)
+                await asyncio.sleep(0)
 
     def unload(self, partition: int) -> None:
         """This broker no longer leads the partition, or another may have led it meanwhile."""
