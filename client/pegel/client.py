@@ -76,7 +76,7 @@ from pegel.types import (
 class _Member(Protocol):
     """What an add-on has opened, and what has to leave its group when the client is closed."""
 
-    async def close_with_client(self) -> None: ...
+    async def _close_with_client(self) -> None: ...
 
 
 class AsyncClient:
@@ -181,8 +181,8 @@ class AsyncClient:
                 last_first.push_async_callback(self._heartbeat_runner.close)
             last_first.push_async_callback(self._services.aclose)
             closing = [reader.close() for reader in list(self._readers)]
-            closing += [member.close_with_client() for member in list(self._other_members)]
-            closing += [producer.close_with_client() for producer in list(self._producers)]
+            closing += [member._close_with_client() for member in list(self._other_members)]
+            closing += [producer._close_with_client() for producer in list(self._producers)]
             closing.append(unclosed.close_dropped(self._cluster))
             for outcome in await asyncio.gather(*closing, return_exceptions=True):
                 if outcome is not None:

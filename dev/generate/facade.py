@@ -120,7 +120,7 @@ TYPES = {
 
 _ENTERED = """
         def __enter__(self) -> Ownership:
-            inner = self._portal.take(self._inner.__aenter__, self._inner.abandon)
+            inner = self._portal.take(self._inner.__aenter__, self._inner._abandon)
             return Ownership(self._portal, inner)
 """
 # What is not simply the asynchronous method run elsewhere.
@@ -217,7 +217,7 @@ BODIES = {
             DOC
             loop = Reader()
             try:
-                while (batch := self._portal.call(self._inner.read(None, loop))) is not None:
+                while (batch := self._portal.call(self._inner._read(None, loop))) is not None:
                     yield batch
             finally:
                 loop.has_ended = True
@@ -229,7 +229,7 @@ BODIES = {
             try:
                 while True:
                     yield from loop.records  # without a way into the other thread
-                    yield self._portal.call(self._inner.next_record(loop))
+                    yield self._portal.call(self._inner._next_record(loop))
             except StopAsyncIteration:
                 return
             finally:
@@ -239,7 +239,7 @@ BODIES = {
         def __next__(self) -> ConsumerRecord[K, V]:
             DOC
             with self._lock:  # several threads may take turns
-                record = self._inner.next_of_batch()
+                record = self._inner._next_of_batch()
                 if record is not None:
                     return record
                 try:
@@ -261,7 +261,7 @@ BODIES = {
                 job.release()
 
             try:
-                return self._portal.take(lambda: self._inner.next_job(loop), release)
+                return self._portal.take(lambda: self._inner._next_job(loop), release)
             except StopAsyncIteration:
                 raise StopIteration from None
     ''',
@@ -355,13 +355,8 @@ BODIES = {
             return self
     ''',
 }  # fmt: skip
-# Of use to this package alone.
-LEFT_OUT = {
-    "next_of_batch", "next_record", "read", "take_part", "__repr__", "delivery_timeout",
-    "partitions_now", "has_own_partitioner", "choose_now", "watch_arriving", "look_up",
-    "close_with_client", "put_row", "lose_row", "cancel_when_lost", "leave_block", "mark_set",
-    "mark_released", "on_gone", "abandon", "send_checked", "lender", "next_job",
-}  # fmt: skip
+# Deprecated, and never in the synchronous client.
+LEFT_OUT = {"lender", "send_checked"}
 # The asynchronous object behind one that is given.
 UNWRAPPED = {
     "consumer": "None if consumer is None else consumer._inner",

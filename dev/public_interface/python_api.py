@@ -128,6 +128,8 @@ def _members(cls: type, *, with_constructor: bool) -> Iterator[tuple[str, str, l
                 continue
             seen.add(name)
             value = vars(owner).get(name)
+            if type(value).__name__ == "DeprecatedAlias":
+                value = inspect.getattr_static(cls, value.target, None)
             function = getattr(value, "fget", getattr(value, "__func__", value))
             result = getattr(function, "__annotations__", {}).get("return")
             shape = _shape(value, bound=True)

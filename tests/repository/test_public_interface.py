@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+import asyncio
+import re
 from fnmatch import fnmatchcase
 from typing import Any
 
 import pytest
 
+import pegel
 from dev.generate.facade import EXPORTS, exports, formatted
 from dev.public_interface.compare import breaks
 from dev.public_interface.python_api import DOCUMENTED_MODULES
@@ -114,3 +117,25 @@ def test_the_page_names_every_release_and_documented_module() -> None:
 
 def test_type_checkers_see_the_same_exports() -> None:
     assert formatted(exports(), EXPORTS) == EXPORTS.read_text(), "run `make facade`"
+
+
+def test_plumbing_stays_callable_with_a_warning() -> None:
+    async def program() -> None:
+        async with pegel.AsyncClient() as client:
+            producer = client.producer()
+            with pytest.warns(DeprecationWarning, match="Producer.partitions_now is deprecated"):
+                assert producer.partitions_now("orders") is None
+
+    asyncio.run(program())
+
+
+def test_the_manual_names_nothing_deprecated() -> None:
+    manual = "".join(page.read_text() for page in (ROOT / "docs").glob("*.md"))
+    deprecated = [
+        f"{owner}.{name}"
+        for owner, cls in {"producer": pegel.AsyncProducer, "consumer": pegel.AsyncConsumer}.items()
+        for name, member in vars(cls).items()
+        if hasattr(member, "__deprecated__")
+    ]
+    assert "producer.put_row" in deprecated
+    assert not [name for name in deprecated if re.search(rf"\b{name}\b", manual)]

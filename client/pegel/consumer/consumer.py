@@ -28,6 +28,7 @@ from pegel.consumer.subscription import UNKNOWN, PartitionState, Subscription
 from pegel.consumer.topics import Topics, TopicWatch
 from pegel.errors import ClosedError, ConnectionFailedError, PegelError, RequestTimeoutError
 from pegel.metrics import clients
+from pegel.runtime.deprecation import deprecated_plumbing
 from pegel.runtime.parsing.times import to_milliseconds
 from pegel.runtime.plurals import span
 from pegel.types import (
@@ -51,6 +52,7 @@ Offsets = (
 )
 
 
+@deprecated_plumbing("next_of_batch", "next_record", "read", "take_part")
 class Consumer(Generic[K, V]):
     """Reads records; create one with ``AsyncClient.consumer(...)``, use it with ``async with``.
 
@@ -277,15 +279,15 @@ class Consumer(Generic[K, V]):
 
     def __aiter__(self) -> AsyncIterator[ConsumerRecord[K, V]]:
         """All records, endlessly. A new loop starts with the one that an earlier loop left."""
-        return Loop(self.next_record)
+        return Loop(self._next_record)
 
     async def __anext__(self) -> ConsumerRecord[K, V]:
         """The next record; calling this means that the previous one has been processed."""
-        return await self.next_record(BY_HAND)
+        return await self._next_record(BY_HAND)
 
-    async def next_record(self, reader: object) -> ConsumerRecord[K, V]:
+    async def _next_record(self, reader: object) -> ConsumerRecord[K, V]:
         """The next record for ``reader``: a loop, or ``BY_HAND``."""
-        record = self.next_of_batch(reader)
+        record = self._next_of_batch(reader)
         if record is not None:
             return record
         batch = await self._next(None, reader)
@@ -299,7 +301,7 @@ class Consumer(Generic[K, V]):
             self._progress.interrupt()
         return record
 
-    def next_of_batch(self, reader: object = BY_HAND) -> ConsumerRecord[K, V] | None:
+    def _next_of_batch(self, reader: object = BY_HAND) -> ConsumerRecord[K, V] | None:
         """The next record if that needs no wait, because its batch is already being read."""
         return self._progress.next_record(reader)
 
@@ -312,7 +314,7 @@ class Consumer(Generic[K, V]):
         return Loop(self._read_on)
 
     async def _read_on(self, reader: object) -> ConsumerBatch[K, V]:
-        batch = await self.read(None, reader)
+        batch = await self._read(None, reader)
         if batch is None:
             raise StopAsyncIteration  # ``stop`` was called
         return batch
@@ -331,9 +333,9 @@ class Consumer(Generic[K, V]):
             CorruptResponseError: the broker sent malformed data; seek past it.
             BrokerError: the partition cannot be read. ClosedError: the consumer is closed.
         """
-        return await self.read(timeout, BY_HAND)
+        return await self._read(timeout, BY_HAND)
 
-    async def read(self, timeout: float | None, reader: object) -> ConsumerBatch[K, V] | None:
+    async def _read(self, timeout: float | None, reader: object) -> ConsumerBatch[K, V] | None:
         """``next_batch`` for ``reader``: a loop, or ``BY_HAND``."""
         return await self._next(timeout, reader)
 
@@ -488,7 +490,7 @@ class Consumer(Generic[K, V]):
             await self._started(timeout)
         return self._group
 
-    async def take_part(self, cluster: Cluster) -> InTransaction:
+    async def _take_part(self, cluster: Cluster) -> InTransaction:
         """Start a transaction that includes everything read since the last commit.
 
         Raises:

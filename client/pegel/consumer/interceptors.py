@@ -76,8 +76,8 @@ class InterceptedConsumer(Consumer[K, V]):
         super().__init__(**settings)
         self._progress = _ShownProgress(self._subscription, self._show)
 
-    async def read(self, timeout: float | None, reader: object) -> ConsumerBatch[K, V] | None:
-        batch = await super().read(timeout, reader)
+    async def _read(self, timeout: float | None, reader: object) -> ConsumerBatch[K, V] | None:
+        batch = await super()._read(timeout, reader)
         if batch is not None:
             self._show(batch)
         return batch

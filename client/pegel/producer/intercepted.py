@@ -102,7 +102,7 @@ class InterceptedProducer(Producer[K, V]):
         timestamps: Iterable[int] | int | None,
         timeout: float | None,
     ) -> ManyDelivery:
-        wait = self.delivery_timeout if timeout is None else timeout
+        wait = self._delivery_timeout if timeout is None else timeout
         ends = self._loop.time() + wait
         sent = self._intercept(topic, given_values, given_keys, partition, headers, timestamps)
         delivery = ManyDelivery()
@@ -116,7 +116,7 @@ class InterceptedProducer(Producer[K, V]):
             async with self._turn(topic, row.sizes, ends - self._loop.time()) as count:
                 for chosen in {p for p in row.partitions if p is not None}:
                     check_partition(topic, chosen, count)
-                await self._put_row(row, count, ends, transaction)
+                await self._append_row(row, count, ends, transaction)
         except BaseException as error:
             for one in row.tell():
                 assert isinstance(one, Intercepted)

@@ -48,13 +48,24 @@ from pegel.producer.sender import Sender
 from pegel.producer.serializers import Serializers
 from pegel.producer.transaction import Transaction
 from pegel.producer.transactor import Transactor
-from pegel.runtime.deprecation import deprecated
+from pegel.runtime.deprecation import deprecated, deprecated_plumbing
 from pegel.runtime.plurals import span
 from pegel.types import Headers, K, RecordMetadata, SendResult, V
 
 _CLOSE_TIMEOUT = 10.0
 
 
+@deprecated_plumbing(
+    "choose_now",
+    "close_with_client",
+    "delivery_timeout",
+    "has_own_partitioner",
+    "look_up",
+    "lose_row",
+    "partitions_now",
+    "put_row",
+    "watch_arriving",
+)
 class Producer(Generic[K, V]):
     """Writes records; create one with ``AsyncClient.producer(...)``, use it with ``async with``.
 
@@ -243,7 +254,7 @@ class Producer(Generic[K, V]):
         if (index == 0 and queue.pending[0] is not batch) or self._sender.is_kept_waiting:
             await asyncio.sleep(0)  # send what there is, and let others work, before accepting more
         elif timestamp is None and not (self._transactor or queue.attempts):
-            count = self.partitions_now(topic)
+            count = self._partitions_now(topic)
             if count is not None and not self._lookups.hold(topic):
                 reservations.make(
                     batch, index, count, sticky=partition is None and key_data is None
@@ -464,7 +475,7 @@ class Producer(Generic[K, V]):
         Args:
             sizes: of the records; ``None`` if they are not known yet.
         """
-        count = self.partitions_now(topic)
+        count = self._partitions_now(topic)
         size = inf if sizes is None or len(sizes) > AT_ONCE else sum(sizes)
         if (
             count is not None
@@ -480,11 +491,11 @@ class Producer(Generic[K, V]):
     # -- for the synchronous client, whose records come from another thread
 
     @property
-    def delivery_timeout(self) -> float:
+    def _delivery_timeout(self) -> float:
         """Seconds from a call until its records are acknowledged or have failed."""
         return self._options.delivery_timeout
 
-    def partitions_now(self, topic: str) -> int | None:
+    def _partitions_now(self, topic: str) -> int | None:
         """How many partitions a topic has; ``None`` if it has to be looked up first.
 
         Raises:
@@ -501,24 +512,24 @@ class Producer(Generic[K, V]):
         return None
 
     @property
-    def has_own_partitioner(self) -> bool:
+    def _has_own_partitioner(self) -> bool:
         """Whether the user's function chooses the partitions of keys."""
         return self._chooses
 
-    def choose_now(self, topic: str, key: bytes) -> int | None:
+    def _choose_now(self, topic: str, key: bytes) -> int | None:
         """The partition for a key; ``None``: any, or the topic has to be looked up first.
 
         Raises:
             Exception: whatever the user's function raises.
         """
-        count = self.partitions_now(topic)
+        count = self._partitions_now(topic)
         return None if count is None else self._keys.partition(key, count)
 
-    def watch_arriving(self, count: Callable[[], int]) -> None:
+    def _watch_arriving(self, count: Callable[[], int]) -> None:
         """``count`` tells how many records another thread still has for this producer."""
         self._sender.arriving = count
 
-    async def look_up(self, topic: str) -> int:
+    async def _look_up(self, topic: str) -> int:
         """How many partitions a topic has, waiting for that if necessary.
 
         Raises:
@@ -527,18 +538,18 @@ class Producer(Generic[K, V]):
         self._transaction()
         return await self._partitions(topic, self._options.delivery_timeout)
 
-    async def put_row(self, row: Row) -> None:
+    async def _put_row(self, row: Row) -> None:
         """Put the records of ``row`` into batches, and note there where they are.
 
         Raises:
             PegelError: some of them are in no batch.
         """
-        ends = self._loop.time() + self.delivery_timeout
+        ends = self._loop.time() + self._delivery_timeout
         transaction = self._transaction()
-        count = await self._partitions(row.topic, self.delivery_timeout)
-        await self._put_row(row, count, ends, transaction)
+        count = await self._partitions(row.topic, self._delivery_timeout)
+        await self._append_row(row, count, ends, transaction)
 
-    async def _put_row(self, row: Row, count: int, deadline: float, transaction: int) -> None:
+    async def _append_row(self, row: Row, count: int, deadline: float, transaction: int) -> None:
         groups: Mapping[int | None, Sequence[int]] = {None: range(len(row))}
         if row.keys or row.partitions:
             groups = self._appender.by_key(row.keys, count, row.partitions)
@@ -550,7 +561,7 @@ class Producer(Generic[K, V]):
         )
         row.tell()
 
-    def lose_row(self, row: Row, error: PegelError) -> None:
+    def _lose_row(self, row: Row, error: PegelError) -> None:
         """The records of ``row`` that are in no batch have failed."""
         row.error = error
         told = 0
@@ -606,7 +617,7 @@ class Producer(Generic[K, V]):
             unclosed.forget(self._sender)
         self._raise_lost()
 
-    async def close_with_client(self) -> None:
+    async def _close_with_client(self) -> None:
         """Close a producer that may have been forgotten. Records that are left then are logged."""
         if self._closed:
             return

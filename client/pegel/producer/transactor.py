@@ -178,7 +178,7 @@ class Transactor:
         self._reads = None
         if consumer is not None:
             try:
-                self._reads = await consumer.take_part(self._cluster)
+                self._reads = await consumer._take_part(self._cluster)
             except BaseException:
                 await self.abort()
                 raise

@@ -9,6 +9,7 @@ from inspect import iscoroutinefunction
 from typing import Any, TypeVar, cast
 
 _Function = TypeVar("_Function", bound=Callable[..., Any])
+_Class = TypeVar("_Class", bound=type)
 
 INTERNAL = "it is an internal part of the client"
 
@@ -65,3 +66,17 @@ class DeprecatedAlias:
         for step in path:
             instance = getattr(instance, step)
         return instance, name
+
+
+def deprecated_plumbing(*names: str) -> Callable[[_Class], _Class]:
+    """For members that a release had without their leading underscore; those names still work."""
+
+    def decorate(cls: _Class) -> _Class:
+        for name in names:
+            assert hasattr(cls, f"_{name}"), name
+            alias = DeprecatedAlias(f"_{name}")
+            alias.__set_name__(cls, name)
+            setattr(cls, name, alias)
+        return cls
+
+    return decorate

@@ -110,7 +110,7 @@ class Consumer(ABC, Generic[K, V]):
         try:
             while True:
                 yield from loop.records  # without a way into the other thread
-                yield self._portal.call(self._inner.next_record(loop))
+                yield self._portal.call(self._inner._next_record(loop))
         except StopAsyncIteration:
             return
         finally:
@@ -119,7 +119,7 @@ class Consumer(ABC, Generic[K, V]):
     def __next__(self) -> ConsumerRecord[K, V]:
         """The next record; calling this means that the previous one has been processed."""
         with self._lock:  # several threads may take turns
-            record = self._inner.next_of_batch()
+            record = self._inner._next_of_batch()
             if record is not None:
                 return record
             try:
@@ -135,7 +135,7 @@ class Consumer(ABC, Generic[K, V]):
         """
         loop = Reader()
         try:
-            while (batch := self._portal.call(self._inner.read(None, loop))) is not None:
+            while (batch := self._portal.call(self._inner._read(None, loop))) is not None:
                 yield batch
         finally:
             loop.has_ended = True

@@ -70,7 +70,7 @@ class Handover(Caller):
         self._now = self._clock.monotonic
         self._rows: deque[Row] = deque()  # not taken yet, the oldest first
         # The user's own function: its errors belong to the call, not to all records of a row.
-        self._chooses = producer.has_own_partitioner
+        self._chooses = producer._has_own_partitioner
         self._serializers = producer.serializers
         self._converts = producer.serializers.are_needed
         self._renew_lock()
@@ -79,7 +79,7 @@ class Handover(Caller):
         self._taking = False
         self._is_closing = False
         self._task: asyncio.Task[None] | None = None
-        producer.watch_arriving(lambda: sum(map(len, list(rows))))
+        producer._watch_arriving(lambda: sum(map(len, list(rows))))
 
     def forget(self) -> None:
         """After a fork: the next call finds no open row, and raises an error."""
@@ -218,7 +218,7 @@ class Handover(Caller):
         """Add any record to the open row, or to a new one."""
         size = record_size(value, key, headers, timestamp)
         if self._chooses and key is not None and partition is None:
-            partition = self._producer.choose_now(topic, key)
+            partition = self._producer._choose_now(topic, key)
         with self._lock:
             row = self._open.find(topic)
             if row is not None and partition is not None and row.partition_count is None:
@@ -238,13 +238,13 @@ class Handover(Caller):
                 self._open.room -= size
                 return pending_record(self._portal, row, index)
         self._portal.check(waits=False)
-        count = self._producer.partitions_now(topic)
-        # A callback cannot wait for a look-up, so ``put_row`` does that.
+        count = self._producer._partitions_now(topic)
+        # A callback cannot wait for a look-up, so ``_put_row`` does that.
         is_left_to_row = partition is None and self._portal.is_here
         if count is None and not is_left_to_row:
-            count = self.call(self._producer.look_up(topic))
+            count = self.call(self._producer._look_up(topic))
             if self._chooses and key is not None and partition is None:
-                partition = self._producer.choose_now(topic, key)
+                partition = self._producer._choose_now(topic, key)
         if partition is not None and count is not None:
             check_partition(topic, partition, count)
         row = Row(topic, count, self._clock.wall_ms())
@@ -256,7 +256,7 @@ class Handover(Caller):
 
     def _begin(self, row: Row, size: int) -> None:
         """Add a new row, once there is room for it. Raises BufferFullError."""
-        timeout = self._producer.delivery_timeout
+        timeout = self._producer._delivery_timeout
         ends = self._now() + timeout
         with self._lock:
             while self._open.room <= 0 and not (self._is_closing or self._portal.is_here):
@@ -299,13 +299,13 @@ class Handover(Caller):
                         del self._open.rows[row.topic]
                 row.close()
                 try:
-                    await self._producer.put_row(row)
+                    await self._producer._put_row(row)
                 except PegelError as error:
-                    self._producer.lose_row(row, error)
+                    self._producer._lose_row(row, error)
                 except Exception as error:  # the rows behind it must be taken all the same
                     lost = PegelError(f"the record could not be put into a batch: {error!r}")
                     lost.__cause__ = error
-                    self._producer.lose_row(row, lost)
+                    self._producer._lose_row(row, lost)
                 self._on_taken(row)
         except asyncio.CancelledError:
             with self._lock:
@@ -314,7 +314,7 @@ class Handover(Caller):
                 rows = list(self._rows)
             for row in rows:
                 row.close()
-                self._producer.lose_row(row, ClosedError("the producer was closed before"))
+                self._producer._lose_row(row, ClosedError("the producer was closed before"))
                 self._on_taken(row)
             raise
 

@@ -12,7 +12,6 @@ import pytest
 from dev.generate.facade import (
     CLIENT,
     FACADES,
-    LEFT_OUT,
     TYPES,
     formatted,
     generate,
@@ -62,7 +61,7 @@ def test_names_parameters_and_types_are_the_same(theirs: type, ours: type) -> No
         return {
             name: member
             for name, member in inspect.getmembers(cls)
-            if not name.startswith("_") and name not in LEFT_OUT
+            if not name.startswith("_") and not hasattr(member, "__deprecated__")
         }
 
     expected, found = public(theirs), public(ours)

@@ -6,8 +6,10 @@ from types import TracebackType
 
 from pegel.addons.locks.ownership import Ownership
 from pegel.addons.locks.turns import Contender, Contest
+from pegel.runtime.deprecation import deprecated_plumbing
 
 
+@deprecated_plumbing("abandon")
 class Exclusive:
     """Something that one owner has at a time, for the length of an ``async with`` block."""
 
@@ -25,6 +27,6 @@ class Exclusive:
     ) -> None:
         await self._contender.exit(self._contest, error)
 
-    async def abandon(self, ownership: Ownership) -> None:
+    async def _abandon(self, ownership: Ownership) -> None:
         """Give back what ``__aenter__`` has returned, as there will be no block."""
         await self._contender.abandon(ownership)

@@ -9,8 +9,10 @@ from contextlib import suppress
 from pegel.addons.locks.places import Place
 from pegel.addons.locks.session import Session
 from pegel.errors import LockError, LockLostError
+from pegel.runtime.deprecation import deprecated_plumbing
 
 
+@deprecated_plumbing("mark_released", "mark_set")
 class Loss:
     """An event: the lock may belong to somebody else soon. It is set before that can happen."""
 
@@ -32,15 +34,16 @@ class Loss:
                 await self._decided.wait()
         return self.is_set()
 
-    def mark_set(self) -> None:
+    def _mark_set(self) -> None:
         self._is_lost = True
         self._decided.set()
 
-    def mark_released(self) -> None:
+    def _mark_released(self) -> None:
         """It can no longer be lost: nobody has to wait for that."""
         self._decided.set()
 
 
+@deprecated_plumbing("cancel_when_lost", "leave_block", "on_gone")
 class Ownership:
     """A lock that this client has, or an office that it was elected to.
 
@@ -100,14 +103,14 @@ class Ownership:
         if not self.is_released:
             self.is_released = True
             self._session.forget(self._on_lost)
-            self.lost.mark_released()
+            self.lost._mark_released()
             await self._leave()
 
     async def resign(self) -> None:
         """``release``, as it is called in elections."""
         await self.release()
 
-    def on_gone(self) -> LockLostError:
+    def _on_gone(self) -> LockLostError:
         """The cluster says that somebody else may be the owner; the error for it."""
         self._is_gone = True
         self._on_lost()
@@ -115,13 +118,13 @@ class Ownership:
 
     # -- blocks
 
-    def cancel_when_lost(self, *tasks: asyncio.Task[object]) -> None:
+    def _cancel_when_lost(self, *tasks: asyncio.Task[object]) -> None:
         """From now on, the first of ``tasks`` that goes on must not do so without the lock."""
         self._tasks = {task: task.cancelling() for task in tasks}
         if self.lost.is_set():  # the process stood still just now
             self._cancel()
 
-    async def leave_block(self, error: BaseException | None) -> None:
+    async def _leave_block(self, error: BaseException | None) -> None:
         """The block has ended, perhaps with an error.
 
         Raises:
@@ -146,12 +149,12 @@ class Ownership:
             error.add_note(str(self._lost_error()))
 
     def _on_lost(self) -> None:
-        self.lost.mark_set()
+        self.lost._mark_set()
         if asyncio.current_task() not in self._tasks:
             self._cancel()
 
     def _cancel(self) -> None:
-        """Once: ``leave_block`` takes back one cancellation, and others are somebody else's."""
+        """Once: ``_leave_block`` takes back one cancellation, and others are somebody else's."""
         task = next((task for task in self._tasks if not task.done()), None)
         if task is not None and self._cancelled is None:
             self._cancelled = task

@@ -156,7 +156,7 @@ class State:
         keys = ", ".join(f"{operation.key!r:.100}" for operation in request.success[:3])
         response = await self._requests.transact(request, f"changing {keys}", timeout)
         if lock is not None and not response.succeeded and not response.results[0].entries:
-            raise lock.on_gone()
+            raise lock._on_gone()
         return response.succeeded
 
     async def watch(

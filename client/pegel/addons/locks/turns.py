@@ -97,7 +97,7 @@ class Contender:
         self._blocks.append(_Block(contest, owner, ownership))
         if thread is None and task is not None and entering is not None:
             # A thread cannot be interrupted. ``wait_for`` may have run only this in a task.
-            ownership.cancel_when_lost(entering, task)
+            ownership._cancel_when_lost(entering, task)
         return ownership
 
     async def exit(self, contest: Contest, error: BaseException | None) -> None:
@@ -107,7 +107,7 @@ class Contender:
         # Test fixtures, for example, may leave a block in another task than that which entered it.
         block = next((block for block in reversed(mine) if block.owner is owner), mine[-1])
         self._blocks.remove(block)
-        await block.ownership.leave_block(error)
+        await block.ownership._leave_block(error)
 
     async def abandon(self, ownership: Ownership) -> None:
         """The thread was interrupted before its block could begin."""

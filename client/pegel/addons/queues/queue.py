@@ -76,7 +76,7 @@ class Queue:
         await self._close(error=error)
 
     def __aiter__(self) -> AsyncIterator[Job]:
-        return AsyncJobIterator(self.next_job)
+        return AsyncJobIterator(self._next_job)
 
     async def __anext__(self) -> Job:
         """The next job; calling this means that the previous one is done.
@@ -84,9 +84,9 @@ class Queue:
         Raises:
             PegelError: the group or a topic cannot be used.
         """
-        return await self.next_job(Loop())
+        return await self._next_job(Loop())
 
-    async def next_job(self, loop: Loop) -> Job:
+    async def _next_job(self, loop: Loop) -> Job:
         """As ``__anext__``, for this loop."""
         if self._closing is not None:
             raise ClosedError("the queue is closed")
@@ -176,7 +176,7 @@ class Queue:
         """
         await self._close(error=sys.exception())
 
-    async def close_with_client(self) -> None:
+    async def _close_with_client(self) -> None:
         """Close a queue that may have been forgotten."""
         await self._close(if_unseen=_NOT_CLOSED)
 

@@ -50,7 +50,7 @@ class Queue:
             job.release()
 
         try:
-            return self._portal.take(lambda: self._inner.next_job(loop), release)
+            return self._portal.take(lambda: self._inner._next_job(loop), release)
         except StopAsyncIteration:
             raise StopIteration from None
 

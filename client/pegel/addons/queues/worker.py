@@ -112,7 +112,7 @@ class Worker:
         if self._error is not None:
             raise self._error
 
-    async def close_with_client(self) -> None:
+    async def _close_with_client(self) -> None:
         """Give back the jobs in progress: without the client, their functions may fail."""
         self._fail(ClosedError("the client was closed while it worked on jobs"))
         self._is_aborted = True

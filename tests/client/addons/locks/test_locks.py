@@ -220,7 +220,7 @@ def test_the_block_is_cancelled_once_however_often_the_loss_is_told() -> None:
         async def work(client: AsyncClient) -> None:
             async with client.lock("x") as lock:
                 loop = asyncio.get_running_loop()
-                loop.call_soon(lock.on_gone)
+                loop.call_soon(lock._on_gone)
                 try:
                     await asyncio.Event().wait()
                 finally:
@@ -260,11 +260,11 @@ def test_a_lock_that_is_lost_before_the_block_begins_cancels_it_too() -> None:
             lock._session.end("ended")
             task = asyncio.current_task()
             assert task is not None
-            lock.cancel_when_lost(task)
+            lock._cancel_when_lost(task)
             with pytest.raises(asyncio.CancelledError) as cancelled:
                 await asyncio.sleep(0)
             with pytest.raises(LockLostError):
-                await lock.leave_block(cancelled.value)
+                await lock._leave_block(cancelled.value)
 
     run(main)
 

@@ -21,7 +21,7 @@ class Election:
         self._portal, self._inner = portal, inner
 
     def __enter__(self) -> Ownership:
-        inner = self._portal.take(self._inner.__aenter__, self._inner.abandon)
+        inner = self._portal.take(self._inner.__aenter__, self._inner._abandon)
         return Ownership(self._portal, inner)
 
     def __exit__(
