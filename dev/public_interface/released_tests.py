@@ -6,8 +6,9 @@ A test file is selected if
 
 1. all that it imports from Pegel is in the release's snapshot of the public interface;
 2. it uses no attribute with a leading underscore, except those of ``self`` and of named tuples;
-3. the helpers in ``tests`` that it imports, directly or not, import nothing from the servers or
-   from ``grafana`` (they may use the library's internals, to speak the wire protocol);
+3. the helpers in ``tests`` that it imports, directly or not, import nothing from the servers,
+   from ``grafana`` or from the comparison with etcd, which is no longer installed (they may use
+   the library's internals, to speak the wire protocol);
 4. it is not in ``tests/repository``, whose tests are about the release's source tree.
 """
 
@@ -27,7 +28,7 @@ from dev.public_interface.snapshots import Interface, read, unpack
 from pegel_bench.chaos.releases import RELEASES
 
 _OURS = ("pegel", "grafana")
-_NOT_FOR_HELPERS = ("pegel_broker", "pegel_controller", "grafana")
+_NOT_FOR_HELPERS = ("pegel_broker", "pegel_controller", "pegel_bench.etcd", "grafana")
 _NOT_PRIVATE = {"_asdict", "_exit", "_fields", "_replace"}
 
 
