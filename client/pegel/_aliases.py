@@ -72,8 +72,9 @@ class _Finder:
         return spec
 
     def _with_former_members(self, name: str, path: Sequence[str] | None) -> ModuleSpec | None:
-        for finder in sys.meta_path:
-            if finder is not self and (spec := finder.find_spec(name, path)) is not None:
+        # Only the later ones: an earlier one may be asking us in the same way.
+        for finder in sys.meta_path[sys.meta_path.index(self) + 1 :]:
+            if hasattr(finder, "find_spec") and (spec := finder.find_spec(name, path)):
                 spec.loader = _FolderLoader(spec.loader)  # type: ignore[assignment]
                 return spec
         return None
@@ -108,6 +109,9 @@ class _FolderLoader:
 
     def __init__(self, loader: Any) -> None:
         self._loader = loader
+
+    def __getattr__(self, name: str) -> Any:
+        return getattr(self._loader, name)
 
     def create_module(self, spec: ModuleSpec) -> None:
         return None

@@ -136,6 +136,17 @@ def test_python_runs_a_module_by_its_old_name() -> None:
     assert _python("-m", "pegel_broker.gate.document") == (ROOT / "docs" / "rights.md").read_text()
 
 
+def test_the_package_can_be_imported_a_second_time() -> None:
+    """As by tools that reload code; there are two finders then."""
+    code = """
+import sys, pegel
+for name in [name for name in sys.modules if name.startswith("pegel")]:
+    del sys.modules[name]
+import pegel.sync, pegel.tls
+"""
+    _python("-c", code)
+
+
 def test_aliases_load_nothing_until_they_are_used() -> None:
     code = "import sys, pegel.cluster, pegel_broker.node; print(*sys.modules)"
     ours = {name for name in _python("-c", code).split() if name.startswith("pegel")}

@@ -248,7 +248,7 @@ def test_what_waits_to_be_taken_is_bounded(monkeypatch: pytest.MonkeyPatch) -> N
         client.create_topic("t")
         with client.producer() as producer:
             producer.send("t", b"")
-            monkeypatch.setattr(AsyncProducer, "delivery_timeout", 0.2)
+            monkeypatch.setattr(AsyncProducer, "_delivery_timeout", 0.2)
             with _busy(producer):
                 for _ in range(11):  # more than a megabyte
                     producer.send_soon("t", bytes(100_000))
@@ -451,7 +451,7 @@ def test_rows_are_taken_whatever_happens_to_one(monkeypatch: pytest.MonkeyPatch)
         with client.producer() as producer:
             producer.send("t", b"")
             with monkeypatch.context() as patch:
-                patch.setattr(AsyncProducer, "put_row", lambda *_: 1 / 0)
+                patch.setattr(AsyncProducer, "_put_row", lambda *_: 1 / 0)
                 lost = producer.send_soon("t", b"")
                 with pytest.raises(PegelError, match="ZeroDivisionError"):
                     lost.result(timeout=60)
