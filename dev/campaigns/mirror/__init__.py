@@ -1,0 +1,1 @@
+"""Campaigns of `pegel mirror`: ``outage``, ``move`` and ``backlog``, each a command."""
