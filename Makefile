@@ -166,6 +166,9 @@ exactly-once: $(STAMP) ## check that Kafka Streams and two loops count exactly w
 jobs: $(STAMP) ## check that none of JOBS=10000 jobs is lost while they fail, and workers and brokers die
 	@$(BIN)/python -m dev.campaigns.jobs --jobs $(or $(JOBS),10000)
 
+mirror: $(STAMP) ## run a campaign of the mirror: WITH=outage (needs root), move (needs Java) or backlog
+	@$(BIN)/python -m dev.campaigns.mirror.$(or $(WITH),outage) $(ARGS)
+
 one-of-many: SECONDS := $(if $(filter command line environment,$(origin SECONDS)),$(SECONDS),600)
 one-of-many: $(STAMP) ## kill and pause ten copies of a program like cron at random, for SECONDS=600: never two at once
 	@$(BIN)/python -m dev.campaigns.one_of_many --seconds $(SECONDS)

@@ -263,6 +263,7 @@ def _write_service(home: Path, options: Options, requirements: str, wheel: bytes
         "install.py": files.template("install.py"),
         "pegel.service": unit,
         "pegel@.service": planning.unit_of_further_brokers(unit),
+        "pegel-mirror.service": files.template("pegel-mirror.service"),
         "requirements.txt": requirements,
     }.items():
         save(home / name, text)

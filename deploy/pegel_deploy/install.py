@@ -258,6 +258,8 @@ class Installer:
             else:
                 self._system.say(f"{node} runs, and waits for {absent}: install there next")
         self._update_registry(is_stale=bool(stale), can_serve=not absent)
+        if stale and (self._etc / "mirror.toml").exists():  # it may still run the old release
+            self._system.run("systemctl", "try-restart", "pegel-mirror")
         self._remove_old_releases()
 
     # -- checks, which change nothing that runs

@@ -7,6 +7,7 @@ from grafana.boards.cluster import CLUSTER
 from grafana.boards.controller import CONTROLLER
 from grafana.boards.exporter import EXPORTER
 from grafana.boards.groups import GROUPS
+from grafana.boards.mirror import MIRROR
 from grafana.boards.topics import TOPICS
 
-BOARDS = (CLUSTER, BROKER, TOPICS, CONTROLLER, GROUPS, EXPORTER, CLIENTS, BENCH)
+BOARDS = (CLUSTER, BROKER, TOPICS, CONTROLLER, GROUPS, EXPORTER, MIRROR, CLIENTS, BENCH)

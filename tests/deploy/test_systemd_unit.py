@@ -18,11 +18,11 @@ EXPOSURE_MAX = 20
 
 
 @pytest.mark.skipif(TOOL is None, reason="needs systemd-analyze")
-@pytest.mark.parametrize("name", ["pegel.service", "pegel@2.service"])
+@pytest.mark.parametrize("name", ["pegel.service", "pegel@2.service", "pegel-mirror.service"])
 def test_systemd_accepts_the_unit(name: str, tmp_path: Path) -> None:
     assert TOOL is not None
     unit = tmp_path / name
-    text = (files("pegel_deploy") / "pegel.service").read_text()
+    text = (files("pegel_deploy") / name.replace("@2", "")).read_text()
     if "@" in name:
         text = unit_of_further_brokers(text)
     unit.write_text(text.replace("/opt/pegel/bin/pegel", sys.executable))

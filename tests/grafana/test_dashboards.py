@@ -20,6 +20,7 @@ from grafana.panels import Dashboard, Panel
 from pegel.metrics.clients import CLIENTS
 from pegel_bench.report.declared import BENCH
 from pegel_broker.monitoring.metrics.declared import BROKER
+from pegel_tools.addons.mirror.metrics import MIRROR
 from pegel_tools.exporter.declared import EXPORTER
 from tests.grafana.tools import ROOT, tool
 
@@ -136,7 +137,7 @@ def test_no_panels_overlap() -> None:
 
 def _known() -> set[str]:
     names: set[str] = set()
-    for catalogue in (BROKER, EXPORTER, CLIENTS, BENCH):
+    for catalogue in (BROKER, EXPORTER, MIRROR, CLIENTS, BENCH):
         for metric in catalogue:
             names.add(metric.name)
             if metric.kind == "histogram":

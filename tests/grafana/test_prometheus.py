@@ -16,6 +16,7 @@ from dev.support.node import free_port
 from grafana.boards import BOARDS
 from grafana.panels import Panel
 from pegel.testing import LocalCluster
+from pegel_tools.addons.mirror.metrics import MIRROR
 from tests.grafana.load import Load
 from tests.grafana.stack import RULES, Stack
 
@@ -130,8 +131,9 @@ def test_alerts_use_existing_series(stack: Stack) -> None:
         for name in re.findall(r"\b(?:pegel|process|kafka)_\w+|\b\w+:pegel_[\w:]+", rule["expr"])
     }
     assert len(names) > 25
-    # This cluster has no certificates and no backups.
+    # This cluster has no certificates, no backups and no mirror.
     absent = {"pegel_certificate_expiry_timestamp_seconds", "pegel_last_backup_timestamp_seconds"}
+    absent |= names & {metric.name for metric in MIRROR}
     assert {name for name in names if not stack.query(name)} == absent
 
 

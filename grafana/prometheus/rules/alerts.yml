@@ -370,3 +370,45 @@ groups:
           summary: 'The clocks of {{ $labels.cluster }} are {{ $value | humanizeDuration }} apart'
           description: 'Records get wrong timestamps, which affects retention and searches by time.'
           runbook: docs/runbook.md#pegelclockoff
+  - name: pegel-mirror
+    rules:
+      - alert: PegelMirrorDown
+        expr: |
+          pegel_mirror_connected == 0 or up{job="pegel-mirror"} == 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'The mirror on {{ $labels.instance }} does not copy'
+          description: 'It is not running, or cannot reach one of its clusters. Records wait in the source.'
+          runbook: docs/runbook.md#pegelmirrordown
+      - alert: PegelMirrorBehind
+        expr: |
+          pegel_mirror_stopped_partitions > 0 or pegel_mirror_lag_seconds > 900
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'The copy of {{ $labels.topic }} from {{ $labels.source }} to {{ $labels.destination }} is behind'
+          description: 'A partition is stopped, or records have waited for more than 15 minutes.'
+          runbook: docs/runbook.md#pegelmirrorbehind
+      - alert: PegelMirrorRetention
+        expr: |
+          pegel_mirror_retention_left_seconds < 86400 and pegel_mirror_lag_seconds > pegel_mirror_retention_left_seconds / 4
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: 'In {{ $value | humanizeDuration }}, {{ $labels.source }} may delete records of {{ $labels.topic }} that are not copied'
+          description: 'They would never reach {{ $labels.destination }}.'
+          runbook: docs/runbook.md#pegelmirrorretention
+      - alert: PegelMirrorLoss
+        expr: |
+          (pegel_mirror_last_incident_timestamp_seconds unless pegel_mirror_last_incident_timestamp_seconds == pegel_mirror_last_incident_timestamp_seconds offset 1h) > time() - 86400
+        for: 15s
+        labels:
+          severity: critical
+        annotations:
+          summary: 'The copy of {{ $labels.topic }} from {{ $labels.source }} to {{ $labels.destination }} may be incomplete'
+          description: 'Records were deleted before they were copied, or a topic was deleted, created again or truncated.'
+          runbook: docs/runbook.md#pegelmirrorloss

@@ -712,3 +712,77 @@ tests:
       - expr: 'count(ALERTS{alertname="PegelClockOff",alertstate="firing"})'
         eval_time: 45m
         exp_samples: [{labels: '{}', value: 1}]
+  - name: PegelMirrorDown
+    interval: 15s
+    input_series:
+      - series: 'pegel_mirror_connected{cluster="c",job="pegel-mirror",instance="a",source="s",destination="d",topic="t"}'
+        values: '1x79 0x119 1x200'
+    promql_expr_test:
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+        eval_time: 15m
+        exp_samples: [{labels: '{}', value: 0}]
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+        eval_time: 45m
+        exp_samples: [{labels: '{}', value: 1}]
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+        eval_time: 92m
+        exp_samples: [{labels: '{}', value: 0}]
+      - expr: 'count(ALERTS{alertname="PegelMirrorDown",alertstate="firing"})'
+        eval_time: 45m
+        exp_samples: [{labels: '{}', value: 1}]
+  - name: PegelMirrorBehind
+    interval: 15s
+    input_series:
+      - series: 'pegel_mirror_lag_seconds{cluster="c",job="pegel-mirror",instance="a",source="s",destination="d",topic="t"}'
+        values: '0x79 1000x119 0x200'
+    promql_expr_test:
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+        eval_time: 15m
+        exp_samples: [{labels: '{}', value: 0}]
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+        eval_time: 45m
+        exp_samples: [{labels: '{}', value: 1}]
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+        eval_time: 92m
+        exp_samples: [{labels: '{}', value: 0}]
+      - expr: 'count(ALERTS{alertname="PegelMirrorBehind",alertstate="firing"})'
+        eval_time: 45m
+        exp_samples: [{labels: '{}', value: 1}]
+  - name: PegelMirrorRetention
+    interval: 15s
+    input_series:
+      - series: 'pegel_mirror_lag_seconds{cluster="c",job="pegel-mirror",instance="a",source="s",destination="d",topic="t"}'
+        values: '10x79 800x119 10x200'
+      - series: 'pegel_mirror_retention_left_seconds{cluster="c",job="pegel-mirror",instance="a",source="s",destination="d",topic="t"}'
+        values: '3590x79 2800x119 3590x200'
+    promql_expr_test:
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+        eval_time: 15m
+        exp_samples: [{labels: '{}', value: 0}]
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+        eval_time: 45m
+        exp_samples: [{labels: '{}', value: 1}]
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+        eval_time: 92m
+        exp_samples: [{labels: '{}', value: 0}]
+      - expr: 'count(ALERTS{alertname="PegelMirrorRetention",alertstate="firing"})'
+        eval_time: 45m
+        exp_samples: [{labels: '{}', value: 1}]
+  - name: PegelMirrorLoss
+    interval: 15s
+    input_series:
+      - series: 'pegel_mirror_last_incident_timestamp_seconds{cluster="c",job="pegel-mirror",instance="a",source="s",destination="d",topic="t"}'
+        values: '_x80 1200x320'
+    promql_expr_test:
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+        eval_time: 15m
+        exp_samples: [{labels: '{}', value: 0}]
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+        eval_time: 45m
+        exp_samples: [{labels: '{}', value: 1}]
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+        eval_time: 92m
+        exp_samples: [{labels: '{}', value: 0}]
+      - expr: 'count(ALERTS{alertname="PegelMirrorLoss",alertstate="firing"})'
+        eval_time: 45m
+        exp_samples: [{labels: '{}', value: 1}]

@@ -15,6 +15,7 @@ from tests.grafana.runbook import (  # noqa: F401 (they say what they try)
     test_controllers,
     test_damage,
     test_disks,
+    test_mirror,
     test_replicas,
 )
 from tests.grafana.runbook.text import RUNBOOK, head, panel_queries, sections

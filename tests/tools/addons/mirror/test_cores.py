@@ -92,16 +92,23 @@ def test_entries_translate_every_offset_to_the_next_record(seed: int) -> None:
             assert found == [next(pair[side.other] for pair in pairs if pair[side] >= offset)]
 
 
-def test_only_changes_of_the_original_change_a_copy() -> None:
+def test_a_copy_follows_the_settings_of_its_original() -> None:
     original = TopicSettings(
         {"segment.ms": "5", "min.insync.replicas": "3"}, {"retention.ms": "9", "flush.ms": "1"}
     )
     wanted = settings.to_copy(original)
     assert wanted == {"segment.ms": "5", "retention.ms": "9"}
-    copy = TopicSettings({"retention.ms": "-1", "segment.ms": "4", "flush.ms": "2"}, {})
-    assert settings.changes(None, wanted, copy) == {}
     before = {"segment.ms": "4", "retention.ms": "9", "flush.ms": "2"}
-    assert settings.changes(before, wanted, copy) == {"segment.ms": "5", "flush.ms": None}
+    copy = TopicSettings(before, {})
+    assert settings.update(None, wanted, copy) == ({}, wanted)
+    assert settings.update(before, wanted, copy) == ({"segment.ms": "5", "flush.ms": None}, wanted)
+
+
+def test_a_copy_keeps_its_own_retention_whatever_the_original_has_meanwhile() -> None:
+    copy, followed = TopicSettings({"retention.ms": "-1"}, {}), {"retention.ms": "9"}
+    for value in ("9", "-1", "9", "5"):
+        changes, followed = settings.update(followed, {"retention.ms": value}, copy)
+        assert not changes
 
 
 @pytest.mark.parametrize(

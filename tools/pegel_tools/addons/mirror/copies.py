@@ -77,8 +77,10 @@ class Copies:
             try:
                 if copy in found:
                     copy_id = str(existing[copy].topic_id)
-                    in_effect = await self._alter(existing[copy], found[copy], topic)
+                    changes, followed = await self._alter(existing[copy], found[copy], topic)
+                    in_effect = found[copy].in_effect | {k: v for k, v in changes.items() if v}
                 else:
+                    followed = dict(topic.settings)
                     in_effect = settings.for_new_copy(topic.settings, known)
                     copy_id = await self._create(copy, topic.partitions, in_effect)
             except BrokerError as error:
@@ -86,7 +88,7 @@ class Copies:
                     raise
                 self._refuse(prepared, copy, topic, f"the destination refuses: {error}")
             else:
-                prepared.settings[copy] = topic.settings
+                prepared.settings[copy] = followed
                 new = Position(source_id=topic.topic_id, copy_id=copy_id, generation=now_ms)
                 max_bytes = int(in_effect.get(settings.MAX_BATCH_BYTES, _DEFAULT_BATCH_BYTES))
                 self._resume(prepared, name, topic, new, max_bytes)
@@ -106,15 +108,14 @@ class Copies:
 
     async def _alter(
         self, copy: TopicDescription, now: TopicSettings, topic: SourceTopic
-    ) -> dict[str, str]:
-        """Returns the values that are in effect afterwards."""
-        copied = self._ledger.settings.get(copy.name) or self._opposite.settings.get(copy.name)
-        changes = settings.changes(copied, topic.settings, now)
-        if changes:
-            await self._client.admin.alter_config("topic", copy.name, changes)
+    ) -> settings.Update:
+        followed = self._ledger.settings.get(copy.name) or self._opposite.settings.get(copy.name)
+        update = settings.update(followed, topic.settings, now)
+        if update.changes:
+            await self._client.admin.alter_config("topic", copy.name, update.changes)
         if len(copy.partitions) < topic.partitions:
             await self._client.admin.grow_topic(copy.name, topic.partitions)
-        return now.in_effect | {key: value for key, value in changes.items() if value is not None}
+        return update
 
     def _refuse(self, prepared: Prepared, copy: str, topic: SourceTopic, problem: str) -> None:
         nothing = Position(source_id=topic.topic_id, copy_id="", generation=0)
@@ -139,7 +140,9 @@ class Copies:
 
     async def _check_ends(self, prepared: Prepared) -> None:
         """Stop the partitions whose logs do not end with what the mirror wrote last."""
-        ends = await self._fetcher.ends(prepared.targets, committed=False)
+        # Asking for its end waits until a new partition has a leader, which the map needs too.
+        offset_map = TopicPartition(self._route.offsets_topic, 0)
+        ends = await self._fetcher.ends([*prepared.targets, offset_map], committed=False)
         stable = await self._fetcher.ends(prepared.targets)
 
         async def check(tp: TopicPartition) -> None:

@@ -1,7 +1,7 @@
 """A route's two topics in its destination: the positions, and the offset map.
 
 Positions are in a compacted topic and so never expire, as the offsets of a group would. Its keys:
-``position/COPY/PARTITION``, ``settings/COPY`` (what was last copied) and ``owner``. Values are
+``position/COPY/PARTITION``, ``settings/COPY`` (what the copy follows) and ``owner``. Values are
 JSON.
 """
 

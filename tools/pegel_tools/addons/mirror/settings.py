@@ -1,12 +1,13 @@
 """Which settings a copy gets from its original. Pure.
 
-It gets them when it is created, and later only those that change. So an operator can give the copy
-other values, such as a longer retention, and the mirror leaves them alone.
+A setting follows the original as long as the copy has the value that the mirror gave it. So an
+operator can give the copy other values, such as a longer retention, and they stay.
 """
 
 from __future__ import annotations
 
 from collections.abc import Collection, Mapping
+from typing import NamedTuple
 
 from pegel_tools.copying.settings import (
     ANY_TIMESTAMP,
@@ -53,22 +54,27 @@ def for_new_copy(wanted: Mapping[str, str], known: Collection[str]) -> dict[str,
     return {key: value for key, value in {**wanted, **ANY_TIMESTAMP}.items() if key in known}
 
 
-def changes(
-    copied: Mapping[str, str] | None, wanted: Mapping[str, str], copy: TopicSettings
-) -> dict[str, str | None]:
-    """What to alter in an existing copy; ``None`` as a value removes the setting.
+class Update(NamedTuple):
+    """What to alter in a copy (``None`` removes a setting), and what it follows afterwards."""
 
-    Args:
-        copied: what was ``wanted`` the last time; ``None`` if somebody else created the copy.
-    """
-    before = wanted if copied is None else copied
-    changed = {k: wanted.get(k) for k in {*before, *wanted} if before.get(k) != wanted.get(k)}
-    now = copy.in_effect
-    return {
-        key: value
-        for key, value in sorted({**changed, **ANY_TIMESTAMP}.items())
-        if key in now and now[key] != value
-    }
+    changes: dict[str, str | None]
+    followed: dict[str, str]
+
+
+def update(
+    followed: Mapping[str, str] | None, wanted: Mapping[str, str], copy: TopicSettings
+) -> Update:
+    """``followed`` is from the last update; ``None`` if somebody else has created the copy."""
+    before, now = wanted if followed is None else followed, copy.in_effect
+    after = dict(before)
+    changes: dict[str, str | None] = {k: v for k, v in ANY_TIMESTAMP.items() if now.get(k, v) != v}
+    for key in sorted({*before, *wanted} & now.keys()):
+        # The old value stays in ``after``, or the original could meet the copy's and take it along.
+        is_overridden = now[key] != before[key] if key in before else key in copy.own
+        if not is_overridden and before.get(key) != wanted.get(key):
+            changes[key] = wanted.get(key)
+            after.pop(key, None)
+    return Update(changes, after | {key: wanted[key] for key in changes if key in wanted})
 
 
 def tombstones_kept_ms(settings: Mapping[str, str]) -> int | None:
