@@ -41,6 +41,7 @@ _LATE = (
     "uvloop",
 )
 _ADOPT = 36  # prctl: PR_SET_CHILD_SUBREAPER
+_ENVIRONMENT = dict(os.environ)  # before any test changes it
 _start_cold = getattr(subprocess.Popen, "_execute_child", None)
 
 
@@ -86,7 +87,7 @@ def _is_usual(asked: Mapping[str, Any], environment: Mapping[str, str]) -> bool:
         not isinstance(args, str | bytes | os.PathLike)
         and list(args[:3]) == _COMMAND
         and all(asked[name] == value for name, value in _USUAL.items())
-        and _python(environment) == _python(os.environ)
+        and _python(environment) == _python(_ENVIRONMENT)
     )
 
 
