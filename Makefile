@@ -169,6 +169,9 @@ jobs: $(STAMP) ## check that none of JOBS=10000 jobs is lost while they fail, an
 mirror: $(STAMP) ## run a campaign of the mirror: WITH=outage (needs root), move (needs Java) or backlog
 	@$(BIN)/python -m dev.campaigns.mirror.$(or $(WITH),outage) $(ARGS)
 
+schema-changes: $(STAMP) ## check the schema registry's verdicts on random changes with Java's Avro and with data (ONLY=json)
+	@$(BIN)/python -m dev.campaigns.schema_changes $(if $(ONLY),--only $(ONLY))
+
 one-of-many: SECONDS := $(if $(filter command line environment,$(origin SECONDS)),$(SECONDS),600)
 one-of-many: $(STAMP) ## kill and pause ten copies of a program like cron at random, for SECONDS=600: never two at once
 	@$(BIN)/python -m dev.campaigns.one_of_many --seconds $(SECONDS)

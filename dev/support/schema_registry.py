@@ -68,6 +68,14 @@ class SchemaRegistry:
             return 503, {"error_code": 50302, "message": "away"}
         if self.proof and proof != self.proof:
             return 401, {"error_code": 401, "message": "Unauthorized"}
+        if path == "/subjects":
+            return 200, list(self._subjects)
+        if path == "/config":
+            return 200, {"compatibilityLevel": "BACKWARD"}
+        if (found := re.fullmatch(r"/subjects/(.+)/versions", path)) and method == "GET":
+            if found[1] not in self._subjects:
+                return 404, {"error_code": 40401, "message": "Subject not found."}
+            return 200, list(range(1, len(self._subjects[found[1]]) + 1))
         if found := re.fullmatch(r"/subjects/(.+)/versions", path):
             if self.is_strict and self._find(found[1], json.loads(body)) is None:
                 return 409, {

@@ -197,6 +197,7 @@ CORES = [
     "tools/pegel_tools/addons/page/guard.py",
     "tools/pegel_tools/addons/page/event_summaries.py",
     "tools/pegel_tools/addons/page/stalls.py",
+    "tools/pegel_tools/addons/page/schema_diff.py",
     "tools/pegel_tools/addons/page/view.py",
     "tools/pegel_tools/addons/registry/core",
     "tools/pegel_tools/health/problem.py",

@@ -6,7 +6,7 @@ import asyncio
 import json
 from collections import OrderedDict
 from collections.abc import Callable, Iterable, Mapping
-from typing import NamedTuple
+from typing import NamedTuple, TypeVar
 
 from pegel.addons.schemas.framing import Framed
 from pegel.addons.schemas.reading import Reading
@@ -29,6 +29,7 @@ _KEPT_MAX, _KEPT_EACH = 16 << 20, 4096
 _ASK_AGAIN = 10.0
 _INSTALL = "decoding it needs two more packages: pip install 'pegel[schemas]'"
 
+T = TypeVar("T")
 Read = Callable[[bytes], tuple[str, object]]
 
 
@@ -48,6 +49,7 @@ class Schemas:
         self._size = 0
         self._silent_until, self._silence = 0.0, ""
         self._turn = asyncio.Lock()  # so that waiting callers do not occupy threads
+        self._question_turn = asyncio.Lock()  # so that questions do not delay decoding
 
     @property
     def silence(self) -> str:
@@ -63,6 +65,11 @@ class Schemas:
             return {}
         async with self._turn:
             return await asyncio.to_thread(self._read_all, wanted, seconds)
+
+    async def ask(self, question: Callable[[Registry], T]) -> T:
+        """Call the registry from a thread. Raises SchemaRegistryError."""
+        async with self._question_turn:
+            return await asyncio.to_thread(question, self._registry)
 
     def _read_all(self, wanted: Iterable[Framed], seconds: float) -> Mapping[Framed, Reading]:
         until = self._clock.monotonic() + seconds

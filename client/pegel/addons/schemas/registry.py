@@ -7,7 +7,7 @@ from base64 import b64encode
 from contextlib import suppress
 from dataclasses import dataclass
 from functools import partial
-from typing import TypedDict
+from typing import Any, NamedTuple, TypedDict, TypeVar
 from urllib.parse import quote, unquote, urlsplit, urlunsplit
 
 from pegel.errors import SchemaRegistryError
@@ -19,6 +19,8 @@ TIMEOUT = 3.0
 # Maximum number of files that a schema can refer to.
 REFERENCES_MAX = 100
 PROTOBUF = "PROTOBUF"
+
+T = TypeVar("T")
 
 # Bytes of a response: the largest schema that registries take, with the escapes of JSON.
 _ANSWER_BYTES_MAX = 4 << 20
@@ -37,6 +39,10 @@ class SilentRegistryError(SchemaRegistryError):
     default_retriable = True
 
 
+class _NotFoundError(SchemaRegistryError):
+    """The registry answers 404."""
+
+
 @dataclass(frozen=True, slots=True)
 class Source:
     """A registered schema, and those it refers to, by the names it uses for them.
@@ -53,6 +59,15 @@ class Source:
     @property
     def size(self) -> int:
         return len(self.text) + sum(len(text) for _, text in self.references)
+
+
+class Version(NamedTuple):
+    """A version of a subject as it is registered; ``references`` are name, subject and version."""
+
+    id: int
+    kind: str
+    text: str
+    references: list[tuple[str, str, int]]
 
 
 def without_login(url: str) -> tuple[str, str]:
@@ -140,21 +155,58 @@ class Registry:
         found = self._ask(path, body, "version")
         return _number(found, "id"), _number(found, "version")
 
+    def subjects(self) -> list[str]:
+        """Raises SchemaRegistryError."""
+        return self._list("/subjects", str)
+
+    def versions(self, subject: str) -> list[int]:
+        """Raises SchemaRegistryError."""
+        return sorted(self._list(f"/subjects/{quote(subject, safe='')}/versions", int))
+
+    def version(self, subject: str, number: int) -> Version:
+        """Also finds a soft-deleted one. Raises SchemaRegistryError."""
+        self._until = RealClock().monotonic() + TIMEOUT
+        found = self._ask(f"/subjects/{quote(subject, safe='')}/versions/{number}?deleted=true")
+        kind = str(found.get("schemaType") or "AVRO")
+        return Version(_number(found, "id"), kind, _text(found), self._listed(found))
+
+    def level(self, subject: str) -> str:
+        """The compatibility level that applies; "" if the registry does not say."""
+        self._until = RealClock().monotonic() + TIMEOUT
+        # Not every registry has the parameter, and not every user may see the levels.
+        for path in (f"/config/{quote(subject, safe='')}?defaultToGlobal=true", "/config"):
+            try:
+                return str(self._ask(path, wanted="compatibilityLevel")["compatibilityLevel"])
+            except SchemaRegistryError as error:
+                if not isinstance(error, _NotFoundError):
+                    break
+        return ""
+
+    def _list(self, path: str, kind: type[T]) -> list[T]:
+        self._until = RealClock().monotonic() + TIMEOUT
+        found = self._request(path)
+        if not isinstance(found, list) or not all(isinstance(each, kind) for each in found):
+            raise SchemaRegistryError(
+                f"the response of {self.url} is not a list: is it a schema registry?"
+            )
+        return found
+
+    def _listed(self, document: dict[str, Any]) -> list[tuple[str, str, int]]:
+        """The direct references of a schema."""
+        try:
+            return [
+                (str(each["name"]), str(each["subject"]), int(each["version"]))
+                for each in document.get("references") or ()
+            ]
+        except (LookupError, TypeError, ValueError):
+            raise SchemaRegistryError(f"the response of {self.url} contains no schema") from None
+
     def _references(
         self, document: dict[str, object], form: str, known: dict[str, str] | None = None
     ) -> dict[str, str]:
         known = {} if known is None else known
-        listed = document.get("references") or []
-        if not isinstance(listed, list):
-            raise SchemaRegistryError(f"the response of {self.url} contains no schema")
-        for each in listed:
-            try:
-                name, subject = str(each["name"]), quote(str(each["subject"]), safe="")
-                path = f"/subjects/{subject}/versions/{int(each['version'])}"
-            except (LookupError, TypeError, ValueError):
-                raise SchemaRegistryError(
-                    f"the response of {self.url} contains no schema"
-                ) from None
+        for name, subject, version in self._listed(document):
+            path = f"/subjects/{quote(subject, safe='')}/versions/{version}"
             if name in known:
                 continue
             if len(known) >= REFERENCES_MAX:
@@ -183,7 +235,7 @@ class Registry:
             return json.loads(self._fetch_with_retries(path, body))
         except WebError as error:
             if error.status == 404:
-                raise SchemaRegistryError("the schema registry has no such schema") from None
+                raise _NotFoundError("the schema registry has no such schema") from None
             if error.status in {401, 403}:
                 raise SchemaRegistryError(
                     f"the schema registry denies access ({error.status}): check the user and the "

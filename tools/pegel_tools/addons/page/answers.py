@@ -20,7 +20,7 @@ from pegel.metrics.http_types import Page
 from pegel.protocol.shared_state import ELECTIONS
 from pegel.types import TopicPartition
 from pegel_tools.addons.locks.waiting import Place, lock_queues
-from pegel_tools.addons.page import changes
+from pegel_tools.addons.page import changes, subjects
 from pegel_tools.addons.page.arguments import INT_MAX, ArgumentError, Arguments
 from pegel_tools.addons.page.browse import ask_to_read, newest_first, onwards, read_window
 from pegel_tools.addons.page.contents import DecodedRecord, document, parts_of
@@ -436,7 +436,12 @@ async def _quotas(client: AsyncClient, _given: Arguments) -> Told:
 
 def answers(schemas: Schemas | None = None) -> Mapping[str, Answer]:
     """``schemas`` decode data written with a schema registry; else it is shown as it is."""
+    of_registry = {}
+    if schemas is not None:
+        of_registry["subjects"] = Answer("GET", Access.READ, partial(subjects.subjects, schemas))
+        of_registry["subject"] = Answer("GET", Access.READ, partial(subjects.subject, schemas))
     return {
+        **of_registry,
         "explain": Answer("GET", Access.LOOK, _explain),
         "settings": Answer("GET", Access.LOOK, _topic_settings),
         "health": Answer("GET", Access.LOOK, _health),

@@ -40,7 +40,7 @@ class PageSite:
         self.live = live
         self._clients = clients
         self._look_up = look_up
-        self._about = about
+        self._about = {**about, "schemas": True} if "subjects" in answers else about
         self._answers = answers
         self._files = Files()
 

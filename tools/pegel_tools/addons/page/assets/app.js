@@ -5,6 +5,7 @@ import { Cluster } from "./cluster.js";
 import { Groups } from "./groups.js";
 import { Learn } from "./learn.js";
 import { Picture } from "./picture.js";
+import { Schemas } from "./schemas.js";
 import { Topics } from "./topics.js";
 import { useAnswer } from "./parts.js";
 import { clockTime, language, speak, t } from "./words.js";
@@ -37,7 +38,7 @@ function App() {
   const [[name, ...rest], asked] = useAddress();
   const [about, unknown] = useAnswer("about", {});
   // Nodes can be broken only where pegel up runs them.
-  const views = about?.workshop ? { ...VIEWS, learn: Learn } : VIEWS;
+  const views = { ...VIEWS, ...(about?.schemas && { schemas: Schemas }), ...(about?.workshop && { learn: Learn }) };
   const chosen = Object.hasOwn(views, name) ? name : "picture";
   useEffect(() => { document.title = `${t(`nav.${chosen}`)} · Pegel`; });
   useEffect(() => scrollTo(0, 0), [chosen, rest.join("/")]);

@@ -12,7 +12,7 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import Any, Self
 
-from pegel_tools.addons.registry.formats.json_text import dump, excerpt, load
+from pegel_tools.addons.registry.formats.json_text import check_nesting, dump, excerpt, load
 from pegel_tools.addons.registry.formats.limits import (
     RECORD_FIELDS_MAX,
     Budget,
@@ -47,12 +47,14 @@ class AvroSchema(ParsedSchema):
             assert isinstance(other, AvroSchema)
             known |= other._own_types
         parser = _Parser(known)
-        self._root = parser.parse(load(text), "", "the schema")
+        self._root = parser.parse_schema(load(text))
         self._own_types = parser.defined
         # Records, enums and fixed types by full name. Inside them, and in ``_root``, every such
         # type is replaced by its full name.
         self._types = known | parser.defined
-        super().__init__(dump(self._written(self._root, "", set(), False)), references)
+        stored = dump(self._written(self._root, "", set(), False))
+        check_nesting(stored)  # which grows where definitions move
+        super().__init__(stored, references)
 
     @property
     def normalized_text(self) -> str:
@@ -130,6 +132,17 @@ class _Parser:
     def __init__(self, known: Mapping[str, Any]) -> None:
         self._known = known
         self.defined: dict[str, Any] = {}
+        self._expected: dict[str, tuple[str, str]] = {}  # by full name: as written, and where
+
+    def parse_schema(self, document: Any) -> Any:
+        root = self.parse(document, "", "the schema")
+        for full_name, (name, where) in self._expected.items():
+            if full_name not in self.defined:
+                raise InvalidSchemaError(
+                    f"{where}: the type {excerpt(name)} is not defined. Define it, add a reference "
+                    f"to it, or use one of {', '.join(PRIMITIVES)}"
+                )
+        return root
 
     def parse(self, part: Any, namespace: str, where: str) -> Any:
         if isinstance(part, str):
@@ -158,10 +171,9 @@ class _Parser:
         for candidate in (_full(name, namespace), name):
             if candidate in self.defined or candidate in self._known:
                 return candidate
-        raise InvalidSchemaError(
-            f"{where}: the type {excerpt(name)} is not defined. Define it before it is used, add a "
-            f"reference to it, or use one of {', '.join(PRIMITIVES)}"
-        )
+        # Java allows a name before its definition. In ``text``, the definition moves there.
+        self._expected.setdefault(_full(name, namespace), (name, where))
+        return _full(name, namespace)
 
     def _union(self, part: list[Any], namespace: str, where: str) -> list[Any]:
         branches: dict[str, Any] = {}

@@ -19,7 +19,7 @@ _STRING_OR_BRACKET = re.compile(r'"(?:[^"\\]++|\\.)*+"?|[\[\]{}]', re.DOTALL)
 
 def load(text: str) -> Any:
     """Raises InvalidSchemaError."""
-    _check_nesting(text)
+    check_nesting(text)
     try:
         return json.loads(text, parse_constant=_finite, parse_float=_finite)
     except ValueError as error:
@@ -44,7 +44,8 @@ def _finite(text: str) -> float:
     return number
 
 
-def _check_nesting(text: str) -> None:
+def check_nesting(text: str) -> None:
+    """Raises SchemaTooLargeError."""
     depth = 0
     for token in _STRING_OR_BRACKET.finditer(text):
         first = text[token.start()]

@@ -1,0 +1,1 @@
+"""Checks the schema registry's verdicts on random changes of random schemas."""
