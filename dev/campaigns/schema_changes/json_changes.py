@@ -197,29 +197,36 @@ def _value(schema: Any, root: Any, random: Random, depth: int) -> Any:
     }
 
 
+def changes(seeds: Iterable[int]) -> Iterator[tuple[int, str, str]]:
+    """Seed, reader and writer: each change in both directions."""
+    for seed in seeds:
+        old, new = map(json.dumps, _Generator(seed).pair())
+        yield seed, new, old
+        yield seed, old, new
+
+
+def _values(reader: Any, writer: Any, random: Random) -> list[Any]:
+    """Values that the writer allows. Some are made for the reader, to come close to its bounds."""
+    models = (random.choice((writer, writer, reader)) for _ in range(_VALUES_EACH))
+    allows = validator_for(writer)(writer).is_valid
+    return list(filter(allows, (_value(model, model, random, 4) for model in models)))
+
+
 def check(seeds: Iterable[int]) -> Tally:
     """Also counts the refusals that a value confirms, which shows how sharp the values are."""
     tally = Tally()
-    for seed in seeds:
-        old, new = _Generator(seed).pair()
-        for reader, writer in ((new, old), (old, new)):
-            texts = json.dumps(reader), json.dumps(writer)
-            parsed, earlier = (parse("JSON", text, {}) for text in texts)
-            refused = incompatibilities("BACKWARD", parsed, [earlier])
-            reads, writes = (validator_for(each)(each).is_valid for each in (reader, writer))
-            random = Random(seed)
-            tried = (
-                _value(random.choice((writer, writer, reader)), writer, random, 4)
-                for _ in range(_VALUES_EACH)
-            )
-            values = list(filter(writes, tried))
-            rejected = [value for value in values if not reads(value)]
-            if refused:
-                tally.counts["refused"] += 1
-                tally.counts["refusals confirmed by a value"] += bool(rejected)
-                continue
-            tally.counts["compatible"] += 1
-            tally.counts["values read by compatible schemas"] += len(values)
-            if rejected:
-                tally.fail(seed, f"compatible, but it rejects {json.dumps(rejected[0])}", *texts)
+    for seed, *texts in changes(seeds):
+        reader, writer = map(json.loads, texts)
+        values = _values(reader, writer, Random(seed))
+        accepts = validator_for(reader)(reader).is_valid
+        rejected = [value for value in values if not accepts(value)]
+        new, old = (parse("JSON", text, {}) for text in texts)
+        if incompatibilities("BACKWARD", new, [old]):
+            tally.counts["refused"] += 1
+            tally.counts["refusals confirmed by a value"] += bool(rejected)
+            continue
+        tally.counts["compatible"] += 1
+        tally.counts["values read by compatible schemas"] += len(values)
+        if rejected:
+            tally.fail(seed, f"compatible, but it rejects {json.dumps(rejected[0])}", *texts)
     return tally

@@ -68,7 +68,9 @@ def outline(root: Any, types: Mapping[str, Any], budget: Budget) -> Schema:
             return _ROOT + part
         done.add(part)
         named = types[part]
-        found = {"name": _ROOT + part, "aliases": [_ROOT + a for a in named.get("aliases", ())]}
+        # Java ignores an alias without a namespace if the type has one.
+        aliases = [each for each in named.get("aliases", ()) if "." in each or "." not in part]
+        found = {"name": _ROOT + part, "aliases": [_ROOT + each for each in aliases]}
         if named["type"] == "fixed":
             return found | {"type": "fixed", "size": named["size"]}
         if named["type"] == "enum":
@@ -117,6 +119,12 @@ class _Checker(ReaderWriterCompatibilityChecker):
         location: list[str] | None = None,
     ) -> SchemaCompatibilityResult:
         self._budget.spend()
+        if (
+            isinstance(reader, NamedSchema)
+            and isinstance(writer, NamedSchema)
+            and not schema_name_equals(reader, writer)
+        ):
+            return _INCOMPATIBLE  # the library would compare all fields of each pair in a union
         found = super().get_compatibility(reader, writer)
         # Without the list of reasons: it doubles with each type that uses another one twice.
         if found.compatibility is SchemaCompatibilityType.incompatible:
@@ -126,12 +134,10 @@ class _Checker(ReaderWriterCompatibilityChecker):
     def calculate_compatibility(
         self, reader: Schema, writer: Schema, location: list[str]
     ) -> SchemaCompatibilityResult:
-        if isinstance(reader, NamedSchema) and isinstance(writer, NamedSchema):
-            if not schema_name_equals(reader, writer):
-                return _INCOMPATIBLE  # comparing the fields too makes unions of records slow
-            if isinstance(reader, RecordSchema) and isinstance(writer, RecordSchema):
-                # The library builds a dictionary of the writer's fields for each of the reader's.
-                self._budget.spend(len(reader.fields) * len(writer.fields) // 100)
+        self._budget.spend(2)
+        if isinstance(reader, RecordSchema) and isinstance(writer, RecordSchema):
+            # The library builds a dictionary of the writer's fields for each of the reader's.
+            self._budget.spend(len(reader.fields) * len(writer.fields) // 100)
         return super().calculate_compatibility(reader, writer, location)
 
 
@@ -194,11 +200,13 @@ class _Explainer:
     def _named(self, reader: NamedSchema, writer: NamedSchema, path: str) -> Iterator[str]:
         reading, writing, _ = self._roles
         if not schema_name_equals(reader, writer):
+            may_alias = "." in _name(writer) or "." not in _name(reader)
+            alias = f', or add "aliases": ["{_name(writer)}"]' if may_alias else ""
             yield self._say(
                 path,
                 f"the {reader.type} is named {_name(writer)} in {writing} and {_name(reader)} in "
                 f"{reading}",
-                backward=f'Keep the name, or add "aliases": ["{_name(writer)}"]',
+                backward=f"Keep the name{alias}",
                 forward="Keep the name",
             )
         elif isinstance(reader, FixedSchema) and isinstance(writer, FixedSchema):

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from abc import ABC, abstractmethod
 from collections.abc import Iterator, Mapping
-from hashlib import sha256
 from typing import ClassVar, NamedTuple, Self
 
 from pegel_tools.addons.registry.formats.limits import Budget
@@ -24,8 +23,8 @@ class ParsedSchema(ABC):
     schema_type: ClassVar[str]
 
     def __init__(self, text: str, references: Mapping[str, ParsedSchema]) -> None:
-        # What to store and return. Ways to spell the same schema have the same text, and parsing
-        # this text gives it again.
+        # What to store and return. It is also the schema's key: ways to spell the same schema have
+        # the same text, and parsing this text gives it again.
         self.text = text
         self.references = dict(references)
 
@@ -33,16 +32,6 @@ class ParsedSchema(ABC):
     @abstractmethod
     def normalized_text(self) -> str:
         """Like ``text``, with everything sorted whose order means nothing: ``normalize=true``."""
-
-    @property
-    def key(self) -> str:
-        """Equal for the same schema, provided that the references are the same too."""
-        return key_of(self.schema_type, self.text)
-
-    @property
-    def normalized_key(self) -> str:
-        """The ``key`` of ``normalized_text``."""
-        return key_of(self.schema_type, self.normalized_text)
 
     def formatted(self, name: str | None) -> str:
         """The text for a request with ``format=name``; ``text`` if the format has no such form.
@@ -54,11 +43,6 @@ class ParsedSchema(ABC):
     @abstractmethod
     def problems_reading(self, writer: Self, roles: Roles, budget: Budget) -> Iterator[str]:
         """Why this schema cannot read all that ``writer`` allows. Raises CheckTooLongError."""
-
-
-def key_of(schema_type: str, text: str) -> str:
-    """The ``key`` of a schema whose ``text`` was stored, without parsing it again."""
-    return sha256(f"{schema_type}\n{text}".encode(errors="surrogatepass")).hexdigest()
 
 
 def all_references(references: Mapping[str, ParsedSchema]) -> list[tuple[str, ParsedSchema]]:

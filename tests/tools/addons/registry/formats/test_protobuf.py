@@ -1,0 +1,171 @@
+"""Protobuf schemas: text and descriptor are one schema, and which changes pass."""
+
+from __future__ import annotations
+
+import re
+from base64 import b64decode, b64encode
+from functools import cache
+from pathlib import Path
+
+import pytest
+from google.protobuf.descriptor_pb2 import FileDescriptorProto
+
+from dev.campaigns.schema_changes import protobuf_changes
+from dev.support.seeds import quick_first
+from pegel_tools.addons.registry.formats.limits import InvalidSchemaError
+from pegel_tools.addons.registry.formats.parsed import ParsedSchema
+from pegel_tools.addons.registry.formats.schemas import incompatibilities, parse
+
+EVERYTHING = [
+    r"""
+    syntax = "proto3"; package shop; // a comment
+    import "google/type/date.proto"; import public "confluent/meta.proto";
+    option java_package = "com.shop";
+    message Order {
+      message Before {}
+      map<string, Order> by_name = 7;
+      message After { enum Kind { option allow_alias = true; A = 0; B = 0; reserved 3 to 5; } }
+      optional string note = 3 [json_name = "n", (confluent.field_meta) = {doc: "K\"öln\n"}];
+      oneof due { google.type.Date day = 5; int32 import = 2 [deprecated = true]; }
+      reserved 9 to max; reserved "old";
+    }
+    service Shop { rpc Watch(Order) returns (stream Order); }
+    """,
+    r"""
+    import "google/protobuf/descriptor.proto";
+    extend google.protobuf.MessageOptions { repeated float weights = 50000; }
+    message Old {
+      option (weights) = 0.1; option (weights) = -inf;
+      required bytes mark = 1 [default = "\001\"x"];
+      repeated group Part = 2 { optional string text = 1 [default = "é\\"]; }
+      extensions 100 to 200;
+      extend Old { optional sint32 more = 100 [default = -1]; }
+    }
+    """,
+    """edition = "2023";
+    message New { int32 a = 1 [features.field_presence = IMPLICIT]; reserved b;
+      New next = 2 [features.message_encoding = DELIMITED]; }
+    """,
+]
+
+
+@cache
+def proto(body: str) -> ParsedSchema:
+    return parse("PROTOBUF", f'syntax = "proto2"; package p; {body}', {})
+
+
+def descriptor(schema: ParsedSchema) -> FileDescriptorProto:
+    return FileDescriptorProto.FromString(b64decode(schema.formatted("serialized")))
+
+
+def from_descriptor(file: FileDescriptorProto) -> ParsedSchema:
+    return parse("PROTOBUF", b64encode(file.SerializeToString()).decode(), {})
+
+
+@pytest.mark.parametrize("text", EVERYTHING, ids=["proto3", "proto2", "editions"])
+def test_text_and_descriptor_are_the_same_schema(text: str) -> None:
+    """The descriptor is printed and compiled again, so the printer has lost nothing."""
+    schema = parse("PROTOBUF", text.replace("\n", "\r\n"), {})
+    file = descriptor(schema)
+    file.name = "any/name.proto"
+    again = from_descriptor(file)
+    assert again.text == schema.text
+    assert descriptor(again) == descriptor(schema)
+
+
+def test_a_generated_class_is_the_same_schema_as_its_source() -> None:
+    from google.type import postal_address_pb2 as generated
+
+    source = Path(generated.__file__).with_name("postal_address.proto").read_text()
+    compiled = b64encode(generated.DESCRIPTOR.serialized_pb).decode()
+    assert parse("PROTOBUF", source, {}).text == parse("PROTOBUF", compiled, {}).text
+
+
+def test_map_entries_that_are_spelled_out_keep_their_positions() -> None:
+    """Confluent's serializer for Java sends them like this."""
+    entry = "{ option map_entry = true; optional string key = 1; optional int32 value = 2; }"
+    fields = "repeated .p.M.AEntry a = 1; repeated .p.M.BEntry b = 2;"
+    usual = proto(f"message M {{ {fields} message AEntry {entry} message BEntry {entry} }}")
+    assert "map<string, int32> a = 1;\n  map<string, int32> b = 2;" in usual.text
+    swapped = proto(f"message M {{ {fields} message BEntry {entry} message AEntry {entry} }}")
+    nested = descriptor(parse("PROTOBUF", swapped.text, {})).message_type[0].nested_type
+    assert [(m.name, m.options.map_entry) for m in nested] == [("BEntry", True), ("AEntry", True)]
+
+
+def test_normalizing_sorts_fields_but_not_messages() -> None:
+    schema = proto("message Z { optional int32 b = 2; optional int32 a = 1; } message A {}")
+    assert re.findall(r"\b[abAZ]\b", schema.text) == ["Z", "b", "a", "A"]
+    assert re.findall(r"\b[abAZ]\b", schema.normalized_text) == ["Z", "a", "b", "A"]
+
+
+def test_changes_that_pass() -> None:
+    old = """message M { optional int32 a = 1; optional string b = 2; optional int32 gone = 3;
+        optional E e = 4; map<string, int32> m = 5; optional M one = 6; oneof o { int32 x = 7; } }
+        enum E { A = 0; B = 1; }"""
+    new = """message First {} message M { optional uint64 renamed = 1; repeated bytes b = 2;
+        optional int32 e = 4; map<string, int64> n = 5; oneof fresh { M one = 6; bool y = 9; }
+        oneof o { int32 x = 7; string z = 8; } }"""
+    assert incompatibilities("BACKWARD", proto(new), [proto(old)]) == []
+
+
+def test_a_refusal_names_the_field_and_what_is_allowed() -> None:
+    old = """message Gone {} message A {} message M {
+        optional sint32 a = 1; repeated int32 b = 2; optional A c = 3; required int32 d = 4;
+        map<string, int32> m = 5; optional int32 e = 6; optional int32 f = 7;
+        oneof o { int32 g = 8; int32 h = 9; } }"""
+    new = """message A {} message M {
+        optional int32 a = 1; optional int32 b = 2; optional M c = 3; required int32 must = 10;
+        map<string, float> m = 5; oneof both { int32 e = 6; int32 f = 7; }
+        oneof o { int32 g = 8; } }"""
+    found = incompatibilities("BACKWARD", proto(new), [proto(old)], [2])
+    expected = [
+        r"p\.Gone: version 2 can write this message.* Keep the message",
+        r"p\.M\.a \(field 1\): .* Use sint32 or sint64, or give the field a new number",
+        r"p\.M\.b \(field 2\): the field is repeated in version 2",
+        r"p\.M\.c \(field 3\): .* Use message p\.A,",
+        r"p\.M\.must \(field 10\): the new schema requires .* use optional ones",
+        r"the value of p\.M\.m \(field 5\): the type is int32",
+        r"p\.M\.d \(field 4\): version 2 requires",
+        r"p\.M\.both: version 2 can write several of e, f at once",
+        r"p\.M\.h \(field 9\): .* Keep it there",
+    ]
+    assert [e for e, each in zip(expected, found, strict=True) if not re.match(e, each)] == []
+    other = parse("PROTOBUF", "package q;", {})
+    assert incompatibilities("FORWARD", other, [proto(old)])[0].endswith("Keep the package")
+
+
+def test_a_change_inside_a_reference_counts() -> None:
+    def order(cents: str) -> ParsedSchema:
+        money = proto(f"message Money {{ optional {cents} cents = 1; }}")
+        text = 'import "a/money.proto"; message Order { optional p.Money sum = 1; }'
+        return parse("PROTOBUF", text, {"a/money.proto": money})
+
+    (found,) = incompatibilities("BACKWARD", order("float"), [order("int32")])
+    assert found.startswith("p.Money.cents (field 1): ")
+
+
+@pytest.mark.parametrize(
+    ("text", "why"),
+    [
+        ('syntax = "proto3";\nmessage A { B b = 1; }', 'line 2, column 13: "B" is not defined'),
+        ("abcd", "neither the text of a .proto file nor a FileDescriptorProto"),
+        (" \n", "empty"),
+    ],
+)
+def test_invalid_schemas(text: str, why: str) -> None:
+    with pytest.raises(InvalidSchemaError, match=why):
+        parse("PROTOBUF", text, {})
+
+
+def test_an_invalid_descriptor() -> None:
+    file = FileDescriptorProto(syntax="proto3")
+    file.message_type.add(name="A").field.add(name="b", number=1, type=11, type_name=".B")
+    with pytest.raises(InvalidSchemaError, match=r"invalid: .*\.B"):
+        from_descriptor(file)
+
+
+@pytest.mark.parametrize("first", quick_first([0, 4, 8, 12, 16], 1))
+def test_generated_messages_confirm_each_verdict_of_compatible(first: int) -> None:
+    tally = protobuf_changes.check(range(first, first + 4))
+    assert tally.wrong == []
+    assert tally.counts["compatible"]
