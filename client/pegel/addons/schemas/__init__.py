@@ -1,5 +1,6 @@
-"""Decodes keys and values written with a schema registry, as JSON.
+"""Keys and values whose schemas are in a schema registry.
 
-``framing`` parses what serializers write before the data, ``registry`` fetches schemas, and
-``avro_data`` and ``protobuf_data`` decode with them. ``reader`` combines these.
+``framing`` is what comes before the data, and ``registry`` fetches and registers schemas.
+``serializers`` converts objects for programs, with the ``*_codec`` modules. ``reader`` decodes any
+record to JSON for people, with ``avro_data`` and ``protobuf_data``.
 """

@@ -24,7 +24,7 @@ def test_both_languages_have_the_same_words() -> None:
 
 def test_problems_are_translated_by_the_kinds_that_the_verdict_has() -> None:
     """A kind that was renamed would silently be told in English."""
-    operations = ASSETS.parents[1]
+    operations = ASSETS.parents[2]
     told = "".join(path.read_text() for path in operations.rglob("*.py"))
     text = (ASSETS / "words" / "zh-hant.js").read_text()
     kinds = set(re.findall(r'^  "(?:problem|next|headline)\.([^"]+)":', text, re.MULTILINE))
