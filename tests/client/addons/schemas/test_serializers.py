@@ -311,7 +311,7 @@ def test_a_registry_that_does_not_respond(registry: SchemaRegistry) -> None:
                     print(record.value)
                 assert caught.value.retriable
                 assert isinstance(caught.value.__cause__, pegel.SchemaRegistryError)
-            assert len(registry.asked) < 10
+            assert len(registry.asked) < 30  # three attempts each time
             with pytest.raises(pegel.DeserializationError, match="without a schema reg") as caught:
                 print(bad.value)
             assert not caught.value.retriable

@@ -33,6 +33,12 @@ CONTENT = {
 }
 _NAME = re.compile(r"[^\W\d]\w*")  # Java allows letters of any script
 _ORDERS = ("ascending", "descending", "ignore")
+_AS_IF_ABSENT: tuple[tuple[str, object], ...] = (
+    ("doc", None),
+    ("aliases", None),
+    ("aliases", []),
+    ("order", "ascending"),
+)
 
 
 class AvroSchema(ParsedSchema):
@@ -48,7 +54,7 @@ class AvroSchema(ParsedSchema):
             known |= other._own_types
         parser = _Parser(known)
         self._root = parser.parse_schema(load(text))
-        self._own_types = parser.defined
+        self._own_types: dict[str, Any] = parser.defined
         # Records, enums and fixed types by full name. Inside them, and in ``_root``, every such
         # type is replaced by its full name.
         self._types = known | parser.defined
@@ -241,8 +247,7 @@ class _Parser:
 
 def _without_defaults(part: dict[str, Any]) -> dict[str, Any]:
     """Leave out attributes that say the same as their absence."""
-    absent = (("doc", None), ("aliases", None), ("aliases", []), ("order", "ascending"))
-    return {key: value for key, value in part.items() if (key, value) not in absent}
+    return {key: value for key, value in part.items() if (key, value) not in _AS_IF_ABSENT}
 
 
 def _check_name(name: Any, where: str) -> None:

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Iterable, Iterator
-from typing import Any
+from typing import Any, TypeAlias
 
 from google.protobuf.descriptor_pb2 import FieldDescriptorProto
 
@@ -16,7 +16,9 @@ from pegel_tools.addons.registry.formats.limits import Budget
 from pegel_tools.addons.registry.formats.parsed import Roles
 
 # Each implementation of protobuf has its own classes for descriptors.
-File = Message = Field = Any
+File: TypeAlias = Any
+Message: TypeAlias = Any
+Field: TypeAlias = Any
 
 # Types that are encoded alike.
 _GROUPS = (

@@ -274,7 +274,9 @@ def _visibility(declared: DescriptorProto | EnumDescriptorProto) -> str:
 
 
 def _quoted(value: str | bytes) -> str:
-    return f'"{text_encoding.CEscape(value, as_utf8=isinstance(value, str))}"'
+    # It takes strings too, whatever its annotation says.
+    escaped = text_encoding.CEscape(value, as_utf8=isinstance(value, str))  # type: ignore[arg-type]
+    return f'"{escaped}"'
 
 
 def _span(first: int, last: int) -> str:
