@@ -60,6 +60,9 @@ async def campaign(ours: str, kafka: str, seconds: float, folder: Path) -> list[
             await asyncio.sleep(seconds / 3)
             mirror = Program([*PEGEL, "mirror", "run", *route], folder / "mirror.log")
             try:
+                while f"{old} -> {new}: connected" not in mirror.log.read_text():
+                    assert mirror.process.poll() is None, mirror.log.read_text()
+                    await asyncio.sleep(0.2)
                 await asyncio.sleep(seconds / 3)
                 mirror.kill()
                 mirror.start()

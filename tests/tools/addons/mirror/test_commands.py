@@ -69,7 +69,7 @@ def test_a_route_with_the_rights_of_the_manual(tmp_path: Path) -> None:
         with subprocess.Popen(command, stderr=subprocess.PIPE, text=True) as first:
             try:
                 page = first.stderr.readline().split()[-1]
-                assert "edge -> centre: connected" in first.stderr.readline()
+                assert any("edge -> centre: connected" in line for line in first.stderr)
                 assert "equal, 3 records in 1 partition" in run("mirror", "check", *route).stdout
                 (status,) = json.loads(run("mirror", "status", *route, "--json").stdout)
                 assert [(t["copy"], t["lag_records"]) for t in status["topics"]] == [

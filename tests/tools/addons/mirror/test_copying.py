@@ -13,10 +13,13 @@ import pegel
 from pegel.batches import BatchFetcher, BatchProducer, Cursor
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.record_batch import encode_batch
+from pegel_tools.addons.mirror.comparing import Log, compare_keys, compare_records
+from pegel_tools.addons.mirror.ledger import Owner, as_batches, owner_record
 from pegel_tools.addons.mirror.metrics import readings
 from pegel_tools.addons.mirror.mirror import Mirror, ReplacedError
 from pegel_tools.addons.mirror.reports import findings
 from pegel_tools.addons.mirror.routes import MirrorError, Route
+from pegel_tools.copying.pace import Pace
 from tests.tools.addons.mirror.sites import (
     ROUTE,
     TIMEOUT,
@@ -34,6 +37,13 @@ TP, COPY = pegel.TopicPartition("t", 0), pegel.TopicPartition("a.t", 0)
 async def found_by_status(sites: Sites) -> str:
     seen = sites.inspect()
     return "\n".join(findings(ROUTE, await seen.status(), seen.clock.wall_ms()))
+
+
+async def until_status_says(sites: Sites, text: str) -> None:
+    async def says() -> bool:
+        return text in await found_by_status(sites)
+
+    await sites.until(says)
 
 
 async def differences(sites: Sites) -> dict[str, str]:
@@ -173,8 +183,7 @@ async def test_deleted_records_and_a_recreated_topic_are_reported(sites: Sites) 
     assert mirror.positions[COPY].incident
     await a.delete_topic("t")
     async with sites.mirror():
-        pass
-    assert "the source topic was deleted; records from offset 9" in await found_by_status(sites)
+        await until_status_says(sites, "the source topic was deleted; records from offset 9")
     await a.create_topic("t", partitions=1)
     async with sites.connect("a") as sites.a:
         await write(sites.a, "t", range(20, 40))
@@ -195,7 +204,7 @@ async def test_a_refused_record_stops_only_its_partition_until_it_is_accepted(si
     async with sites.mirror() as mirror:
         await sites.until(lambda: metric(mirror, "stopped_partitions") == [1])
         await sites.until(lambda: metric(mirror, "lag_records") == [2])
-        assert "refuses the batch at offset 1 of the source" in await found_by_status(sites)
+        await until_status_says(sites, "refuses the batch at offset 1 of the source")
         assert (await values(b, "a.t"), await values(b, "a.t", 1)) == ([1], [4])
         await b.admin.alter_config("topic", "a.t", {"max.message.bytes": 100_000})
         await sites.until(lambda: mirror.positions[COPY].offset == 3)
@@ -268,3 +277,55 @@ async def test_no_batch_follows_one_that_is_refused(sites: Sites) -> None:
         assert isinstance(appended.refusal, pegel.RecordTooLargeError)
     await producer.commit()
     assert await values(sites.a, "t") == [1, 1]
+
+
+@with_sites
+async def test_a_commit_whose_marker_is_late_is_not_forgotten(sites: Sites) -> None:
+    """Otherwise, a mirror would take its predecessor for its successor, and end."""
+    await sites.a.create_topic("t", partitions=1)
+    ledger = (await sites.copy()).ledger
+    producer = BatchProducer(sites.b, ROUTE.transactional_id)
+    await producer.start()
+    record = owner_record(Owner("next", "cluster", 1))
+    sent = await producer.send({ledger.tp: as_batches([record], 1)})
+    ledger.apply([record], sent[ledger.tp].offsets[0] + 1)
+    await ledger.refresh(sites.b)
+    assert ledger.owner.process == "next"
+
+
+@with_sites
+async def test_a_rate_limit_counts_every_byte_and_keeps_transactions_small(sites: Sites) -> None:
+    await sites.a.create_topic("t", partitions=1)
+    for _ in range(6):
+        await sites.a.send("t", bytes(9000))
+    sizes: list[int] = []
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(Pace, "pause", lambda pace, now, size: sizes.append(size) or 0.0)
+        mirror = await sites.copy(replace(ROUTE, rate=20_000))
+    assert sum(sizes) == mirror.totals.size > 6 * 9000
+    assert max(sizes) <= 20_000
+
+
+@with_sites
+async def test_a_check_allows_for_retention_and_compaction_but_for_nothing_else(
+    sites: Sites,
+) -> None:
+    await sites.a.create_topic("t", partitions=6)
+    logs = []
+    for partition, text in enumerate(["a1 b2 a3", "b2 a3", "a1 b2 a4", "b2 a1 a3", "a3", "a3 b"]):
+        keys = [word[:1].encode() for word in text.split()]
+        contents = [word[1:].encode() or None for word in text.split()]
+        await sites.a.send_many("t", contents, keys=keys, partition=partition, timestamps=1)
+        tp = pegel.TopicPartition("t", partition)
+        logs.append(Log(BatchFetcher(sites.a), tp, 0, len(keys), lambda size: None))
+    whole, compacted, changed, reordered, without_b, b_deleted = logs
+    assert await compare_records(whole, whole._replace(start=1)) == (2, "")
+    assert await compare_records(whole._replace(start=2), reordered) == (1, "")
+    assert await compare_records(whole, compacted) == (2, "the copy lacks 1 record")
+    for other in (changed, reordered):
+        assert await compare_records(whole, other) == (3, "the records differ")
+    assert (
+        await compare_keys(whole, compacted) == await compare_keys(b_deleted, without_b) == (2, "")
+    )
+    for other in (changed, without_b, b_deleted):
+        assert await compare_keys(whole, other) == (2, "1 key with another last value")

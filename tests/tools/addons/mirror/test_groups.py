@@ -70,6 +70,7 @@ async def test_a_cluster_moves_there_and_back_and_there_with_a_lagging_group(sit
     assert (await sites.b.admin.group_offsets("g"))[TP].metadata == "note"
 
 
+@pytest.mark.long
 @with_sites
 async def test_same_names_in_both_directions_do_not_make_records_go_round(sites: Sites) -> None:
     await sites.a.create_topic("t", partitions=1)

@@ -117,8 +117,10 @@ class Ledger:
             return
         fetcher = BatchFetcher(client)
         end = (await fetcher.ends([self.tp], committed=not settled))[self.tp]
-        if topic_id != self._topic_id or end < self._next_offset:
+        if topic_id != self._topic_id or (settled and end < self._next_offset):
             self._start_over(topic_id)
+        if end <= self._next_offset:
+            return  # the marker of our own last commit may be on its way, and we know it already
         latest: dict[bytes, bytes] = {}
         async for batch in fetcher.read(self.tp, self._next_offset, end):
             records = decode_batch(batch.data, check=False).records()
@@ -140,33 +142,33 @@ class Ledger:
 
 
 class OffsetMap:
-    """Searches a route's offset map, as far as it reached at the first search."""
+    """Searches a route's offset map. It has all entries of the positions that were read before."""
 
     def __init__(self, client: AsyncClient, route: Route) -> None:
         self._fetcher, self._tp = BatchFetcher(client), TopicPartition(route.offsets_topic, 0)
-        self._extent: tuple[int, int] | None = None
 
     async def translate(
         self, copy: TopicPartition, position: Position, offset: int, side: Side
     ) -> int | None:
         """The offset on the other side; ``None`` if the map does not have it (any more)."""
-        if self._extent is None:
-            starts, ends = (
-                await self._fetcher.starts([self._tp]),
-                await self._fetcher.ends([self._tp]),
-            )
-            self._extent = starts[self._tp], ends[self._tp]
-        low, high = self._extent
-        key = _entry_key(copy, position)
+        fetcher, tp, key = self._fetcher, self._tp, _entry_key(copy, position)
+        start, stable = (await fetcher.starts([tp]))[tp], (await fetcher.ends([tp]))[tp]
+        if (found := await self._search(key, offset, side, start, stable)) is not None:
+            return found
+        # The marker of the last transaction may reach the map later than the positions.
+        end = (await fetcher.ends([tp], committed=False))[tp]
+        return await self._search(key, offset, side, stable, end)
+
+    async def _search(self, key: bytes, offset: int, side: Side, low: int, high: int) -> int | None:
         while low < high:
             middle = (low + high) // 2
-            found = await self._first(key, middle, high)
-            if found is None or offset < found[1].start[side]:
+            at, entry = await self._first(key, middle, high) or (high, None)
+            if entry is None or offset < entry.start[side]:
                 high = middle
-            elif offset >= found[1].end[side]:
-                low = found[0] + 1
+            elif offset >= entry.end[side]:
+                low = at + 1
             else:
-                return found[1].translate(offset, side)
+                return entry.translate(offset, side)
         return None
 
     async def _first(self, key: bytes, start: int, end: int) -> tuple[int, Entry] | None:
