@@ -19,7 +19,7 @@ from pegel_tools.cli.group import Group
 from pegel_tools.cli.output import echo, print_json, show_progress
 from pegel_tools.cli.rates import size_text
 from pegel_tools.cli.signals import ending_signals
-from pegel_tools.cli.value_types import LISTENING, SECONDS, WAIT
+from pegel_tools.cli.value_types import LISTENING, RATE, SECONDS, WAIT
 
 if TYPE_CHECKING:
     from pegel_tools.addons.mirror.inspection import Inspection
@@ -54,7 +54,7 @@ def mirror() -> None:
     metavar="PATTERN",
     help="Keep the offsets of these groups ready in TO, in case FROM is lost; repeatable.",
 )
-@click.option("--limit", metavar="RATE", help="Copy at most this much, such as 20MB/s.")
+@click.option("--limit", type=RATE, metavar="RATE", help="Copy at most this much, such as 20MB/s.")
 @click.option(
     "--listen", type=LISTENING, metavar="HOST:PORT", help="Serve /metrics on this address."
 )
