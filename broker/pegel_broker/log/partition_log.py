@@ -78,10 +78,24 @@ class PartitionLog:
     """
 
     __slots__ = (
-        "_directory", "_files", "_log_start", "_reads", "_segments", "_tail", "_writer",
-        "checkpoints", "folder", "on_deleted", "on_log_start", "on_offline", "on_stable",
-        "partition", "sampling", "state", "topic",
-    )  # fmt: skip
+        "_directory",
+        "_files",
+        "_log_start",
+        "_reads",
+        "_segments",
+        "_tail",
+        "_writer",
+        "checkpoints",
+        "folder",
+        "on_deleted",
+        "on_log_start",
+        "on_offline",
+        "on_stable",
+        "partition",
+        "sampling",
+        "state",
+        "topic",
+    )
 
     def __init__(
         self,

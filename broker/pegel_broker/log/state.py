@@ -60,12 +60,33 @@ class LogState:
     """
 
     __slots__ = (
-        "aborted", "cleaned_offset", "config", "cuts", "deleted", "epochs", "folder",
-        "gaps", "high_watermark", "log_end_offset", "log_start_offset", "offline", "partition",
-        "producers", "ready", "recovery_point", "removals", "replacement", "segments",
-        "stable_offset", "tail_cost", "topic", "topic_id", "transactions_known_from",
-        "truncation", "written_offset",
-    )  # fmt: skip
+        "aborted",
+        "cleaned_offset",
+        "config",
+        "cuts",
+        "deleted",
+        "epochs",
+        "folder",
+        "gaps",
+        "high_watermark",
+        "log_end_offset",
+        "log_start_offset",
+        "offline",
+        "partition",
+        "producers",
+        "ready",
+        "recovery_point",
+        "removals",
+        "replacement",
+        "segments",
+        "stable_offset",
+        "tail_cost",
+        "topic",
+        "topic_id",
+        "transactions_known_from",
+        "truncation",
+        "written_offset",
+    )
 
     aborted: bytearray
     producers: ProducerTable

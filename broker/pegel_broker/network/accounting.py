@@ -68,7 +68,7 @@ class ResponseSlot:
         "stats",
         "throttled",
         "version",
-    )  # fmt: skip
+    )
 
     def __init__(
         self, correlation_id: int, version: int, stats: ApiStats, arrived: float, started: float

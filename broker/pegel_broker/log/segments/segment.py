@@ -44,10 +44,23 @@ class Segment:
     """
 
     __slots__ = (
-        "base_offset", "changed_ms", "created_ms", "cut_at", "doubtful", "entry_synced",
-        "first_timestamp", "folder", "index", "jitter_ms", "looked_at", "max_timestamp", "reader",
-        "size", "writer", "written",
-    )  # fmt: skip
+        "base_offset",
+        "changed_ms",
+        "created_ms",
+        "cut_at",
+        "doubtful",
+        "entry_synced",
+        "first_timestamp",
+        "folder",
+        "index",
+        "jitter_ms",
+        "looked_at",
+        "max_timestamp",
+        "reader",
+        "size",
+        "writer",
+        "written",
+    )
 
     def __init__(self, folder: str, base_offset: int, created_ms: int) -> None:
         self.folder = folder

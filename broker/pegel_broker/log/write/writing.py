@@ -33,10 +33,23 @@ class LogWriter:
     """
 
     __slots__ = (
-        "_checkpoints", "_directory", "_flush_waiters", "_flushed_offset", "_in_flight", "_on_idle",
-        "_on_offline", "_on_stable", "_pending", "_pending_bytes", "_segments", "_state",
-        "_sync_due", "_unsynced", "saver", "tail",
-    )  # fmt: skip
+        "_checkpoints",
+        "_directory",
+        "_flush_waiters",
+        "_flushed_offset",
+        "_in_flight",
+        "_on_idle",
+        "_on_offline",
+        "_on_stable",
+        "_pending",
+        "_pending_bytes",
+        "_segments",
+        "_state",
+        "_sync_due",
+        "_unsynced",
+        "saver",
+        "tail",
+    )
 
     def __init__(
         self,

@@ -77,7 +77,7 @@ class DelayedFetch(FetchWaiter):
         "_scheduled",
         "_source",
         "future",
-    )  # fmt: skip
+    )
 
     def __init__(
         self, source: ReadContext, purgatory: Purgatory, plan: FetchPlan, results: Results

@@ -198,10 +198,24 @@ class FollowerFetch(FetchWaiter):
     """Watches the partitions of one session, which it knows by their numbers there."""
 
     __slots__ = (
-        "_at_once", "_batching", "_changed", "_full_round_at", "_purgatory", "_quiet", "_replicas",
-        "_results", "_scheduled", "_sent", "_session", "_source", "_stats", "_unmarked", "_wait",
-        "_woken", "heard_at",
-    )  # fmt: skip
+        "_at_once",
+        "_batching",
+        "_changed",
+        "_full_round_at",
+        "_purgatory",
+        "_quiet",
+        "_replicas",
+        "_results",
+        "_scheduled",
+        "_sent",
+        "_session",
+        "_source",
+        "_stats",
+        "_unmarked",
+        "_wait",
+        "_woken",
+        "heard_at",
+    )
 
     def __init__(
         self,

@@ -50,11 +50,28 @@ class LocalReplica:
     """Everything this broker keeps for one replica. Used only on the event loop."""
 
     __slots__ = (
-        "_awaited_until", "acks_all", "acks_leader", "adding", "alone_until", "caught_up", "core",
-        "delayed_delete_records", "delayed_list_offsets", "in_sync", "log", "min_insync_replicas",
-        "on_committed", "on_marker", "purgatory", "read_elsewhere_until", "stats",
-        "throttled_as_follower", "throttled_as_leader", "topic_id", "watchers",
-    )  # fmt: skip
+        "_awaited_until",
+        "acks_all",
+        "acks_leader",
+        "adding",
+        "alone_until",
+        "caught_up",
+        "core",
+        "delayed_delete_records",
+        "delayed_list_offsets",
+        "in_sync",
+        "log",
+        "min_insync_replicas",
+        "on_committed",
+        "on_marker",
+        "purgatory",
+        "read_elsewhere_until",
+        "stats",
+        "throttled_as_follower",
+        "throttled_as_leader",
+        "topic_id",
+        "watchers",
+    )
 
     def __init__(
         self,

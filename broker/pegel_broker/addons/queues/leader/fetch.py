@@ -35,8 +35,18 @@ class ShareFetch(DelayedOperation):
     takes from the first that has.
     """
 
-    __slots__ = ("_found", "_purgatory", "_queues", "future", "is_waiting", "max_bytes",
-                 "max_records", "member", "waiting_from", "whole")  # fmt: skip
+    __slots__ = (
+        "_found",
+        "_purgatory",
+        "_queues",
+        "future",
+        "is_waiting",
+        "max_bytes",
+        "max_records",
+        "member",
+        "waiting_from",
+        "whole",
+    )
     kind = "share_fetch"
 
     def __init__(
