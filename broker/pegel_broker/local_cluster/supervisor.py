@@ -12,7 +12,7 @@ import time
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Protocol
 
 import click
 
@@ -45,7 +45,6 @@ from pegel_broker.membership.local_nodes import removed_brokers
 from pegel_broker.node.isolation import CUT, IS_POSSIBLE, JOIN
 
 if TYPE_CHECKING:
-    from pegel_broker.addons.registry.process import RegistryProcess
     from pegel_broker.config.node_config import NodeConfig
 
 # Since the start, or since a node last reported progress.
@@ -93,11 +92,35 @@ class ChildProcess:
         return self.state != "dead" and (self.exit_status is None or self.successor > 0)
 
 
+class LocalRegistry(Protocol):
+    """The process of a schema registry, which is started once the nodes are ready."""
+
+    @property
+    def url(self) -> str: ...
+
+    def start(self, lifeline: int) -> str:
+        """Returns "" when it serves, or why it does not. It exits when ``lifeline`` ends."""
+        ...
+
+    def reap(self) -> str:
+        """A line that says that it has exited by itself, once; otherwise ""."""
+        ...
+
+    def stop(self) -> None: ...
+
+
 class Supervisor:
     """Runs one process per node, and one for the live page."""
 
     def __init__(
-        self, directory: Path, claimed: Lock, ports: Ports, log_level: str, log_format: str
+        self,
+        directory: Path,
+        claimed: Lock,
+        ports: Ports,
+        log_level: str,
+        log_format: str,
+        *,
+        registry: LocalRegistry | None = None,
     ) -> None:
         self._directory = directory
         self._claimed = claimed
@@ -111,7 +134,7 @@ class Supervisor:
         # If set, the cluster stops when this file ends.
         self.input: int | None = None
         self.is_breakable = False  # tests can inject faults
-        self.registry: RegistryProcess | None = None  # started once the nodes are ready
+        self._registry = registry
         # The children inherit the reading end, which is closed when this process exits.
         self._lifeline = os.pipe()
         self._wake = os.pipe()
@@ -231,7 +254,7 @@ class Supervisor:
         return int(failed)
 
     def _start_registry(self) -> None:
-        if self.registry is not None and (failure := self.registry.start(self._lifeline[0])):
+        if self._registry is not None and (failure := self._registry.start(self._lifeline[0])):
             self._say(failure)
             self._stopping = True
             self._stop()
@@ -427,7 +450,7 @@ class Supervisor:
         """Collect exited processes without waiting: a process may hang in the kernel."""
         if self._page is not None:
             self._page.reap()
-        if self.registry is not None and (exited := self.registry.reap()):
+        if self._registry is not None and (exited := self._registry.reap()):
             self._say(exited)
         for child in self._alive():
             pid, status = os.waitpid(child.pid, os.WNOHANG)
@@ -462,7 +485,7 @@ class Supervisor:
 
     def _print_ready(self, layout: Layout, page: str, as_json: bool) -> None:
         nodes = [child.line or {} for _, child in sorted(self._children.items())]
-        registry = "" if self.registry is None else self.registry.url
+        registry = "" if self._registry is None else self._registry.url
         known = layout, self._directory, nodes, page, _age_of_this_process(), registry
         click.echo(
             json.dumps(ready_message.document(*known))
@@ -473,8 +496,8 @@ class Supervisor:
 
     def _stop(self) -> None:
         """Send SIGTERM to all, then SIGKILL to those that do not exit, or after a second signal."""
-        if self.registry is not None:
-            self.registry.stop()
+        if self._registry is not None:
+            self._registry.stop()
         if self._page is not None:
             self._page.close()
             self._page = None

@@ -224,9 +224,8 @@ def up(
         raise (
             click.UsageError(str(error)) if isinstance(error, NodeConfigError) else error
         ) from None
-    cluster = Supervisor(directory, claimed, ports, log_level, log_format)
+    cluster = Supervisor(directory, claimed, ports, log_level, log_format, registry=own_registry)
     cluster.is_breakable = breakable
-    cluster.registry = own_registry
     if until_eof:
         cluster.input = sys.stdin.fileno()
     cluster.start(configs)

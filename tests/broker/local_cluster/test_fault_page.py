@@ -188,6 +188,7 @@ def test_a_killed_process_that_does_not_exit_delays_nothing(
     up = object.__new__(Supervisor)
     up._directory, up._page, up._stopping, up._log_format = tmp_path, None, False, "text"
     up._configs = {1: NodeConfig(1, "", {1: ("127.0.0.1", 1)})}
+    up._registry = None
     up._children = {1: ChildProcess(1, 4711, -1)}
     for act in (NodeAction.KILL, NodeAction.START, NodeAction.TELL):
         assert up._carry_out(NodeCommand(act=act, node=1)) == {"error": "", "nodes": {"1": "dead"}}
