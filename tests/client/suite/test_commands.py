@@ -28,9 +28,10 @@ _TOPIC = re.compile(r"\b(orders(?!\.)|numbers|payments|reports|TOPIC)\b")
 _ENDLESS = re.compile(r"pegel consume (?!.*--exit-at-end)")
 _MIRRORED = re.compile(r"\S+\.internal\b|\bheartbeats\b")  # topics of MirrorMaker
 _LOWERED = re.compile(r"features downgrade (\S+)")
-# Locks, the history of the metadata, and a limit that ends with its moves.
+# Locks, the history of the metadata, a limit that ends with its moves, and dead letters, which
+# Apache Kafka has from 4.4 on.
 _ONLY_PEGEL = re.compile(
-    r"pegel (locks|state|cluster events) |fencing\.lock|state\.version|moves --limit"
+    r"pegel (locks|state|cluster events) |fencing\.lock|state\.version|moves --limit|dlq\.jobs"
 )
 _HEALTH = "pegel cluster health"  # its exit code says how the cluster is
 _LINES = 12_400  # more than an import in the manual skips
@@ -80,7 +81,7 @@ def test_command(
                 client.create_topic(name, partitions=1, replication=system.replication)
     if "dlq.jobs" in command and "topics create" not in command:
         with connect("sync", system.bootstrap) as client:
-            own = {"errors.deadletterqueue.group.enable": True} if system.name == "pegel" else {}
+            own = {"errors.deadletterqueue.group.enable": True}
             client.create_topic(f"dlq.{topic}", replication=system.replication, config=own)
     command = command.replace("dlq.jobs", "dlq.TOPIC")
     if "workers" in command:
