@@ -1,4 +1,4 @@
-"""ARCHITECTURE.md stays correct: every name in ``code`` exists, where it says."""
+"""The pages about the code stay correct: every name in ``code`` exists, where they say."""
 
 from __future__ import annotations
 
@@ -6,6 +6,8 @@ import ast
 import re
 from functools import cache
 from pathlib import Path
+
+import pytest
 
 from tests.repository.sources import ROOT, nodes
 
@@ -16,8 +18,8 @@ _DECLARATION = re.compile(r"^ *(?:async )?(class|def) (\w+)", re.MULTILINE)
 _MEMBER = re.compile(r"([A-Za-z_]\w*)\.([A-Za-z_]\w*)")
 
 
-def _names() -> list[str]:
-    text = re.sub(r"```.*?```", "", (ROOT / "ARCHITECTURE.md").read_text(), flags=re.DOTALL)
+def _names(page: str) -> list[str]:
+    text = re.sub(r"```.*?```", "", (ROOT / page).read_text(), flags=re.DOTALL)
     return sorted(set(re.findall(r"`([^`]+)`", text)))
 
 
@@ -101,9 +103,10 @@ def _exists(name: str) -> bool:
     return all(map(_is_word, _IDENTIFIER.findall(name)))
 
 
-def test_every_name_in_the_document_exists() -> None:
-    missing = [name for name in _names() if not _exists(name)]
-    assert not missing, f"ARCHITECTURE.md names what is nowhere: {missing}"
+@pytest.mark.parametrize("page", ["ARCHITECTURE.md", "docs/extending.md"])
+def test_every_name_in_the_page_exists(page: str) -> None:
+    missing = [name for name in _names(page) if not _exists(name)]
+    assert not missing, f"{page} names what is nowhere: {missing}"
 
 
 def test_an_unknown_name_is_detected() -> None:
