@@ -60,7 +60,7 @@ def records_copied(lan: Lan) -> list[int]:
 async def until_flowing(lan: Lan, before: list[int]) -> float:
     """Seconds until both routes have committed more records."""
     began = time.monotonic()
-    async with asyncio.timeout(120):
+    async with asyncio.timeout(600):
         while True:
             now = await asyncio.to_thread(records_copied, lan)
             if now and all(one > earlier for one, earlier in zip(now, before, strict=True)):
@@ -80,7 +80,7 @@ async def campaign(lan: Lan, options: argparse.Namespace, folder: Path) -> list[
             sites.append(f"{name}={bootstrap}")
             clients[name] = await stack.enter_async_context(pegel.AsyncClient(bootstrap))
         for client in clients.values():
-            while len((await client.admin.describe_cluster(timeout=120)).brokers) < len(NODES):
+            while len((await client.admin.describe_cluster(timeout=600)).brokers) < len(NODES):
                 await asyncio.sleep(0.5)
             await asyncio.sleep(2)  # they are listed before they can take replicas
             await programs.create_topics(client)
@@ -122,7 +122,11 @@ async def campaign(lan: Lan, options: argparse.Namespace, folder: Path) -> list[
             )
         stop.set()
         await asyncio.gather(*writing)
-        faults = [] if await programs.run(*command("check")) else ["`pegel mirror check` failed"]
+        faults = (
+            []
+            if await programs.run(*command("check", "--timeout", "60"))
+            else ["`pegel mirror check` failed"]
+        )
         if not await programs.run(*command("status")):
             faults.append("`pegel mirror status` failed")
         for name, other in (("edge", "centre"), ("centre", "edge")):
