@@ -104,7 +104,7 @@ def interrupt(
 
 STEPS = {
     "before the NOOP": ("send", 1),
-    "after deciding": ("send", 2),
+    "after deciding": ("send_many", 1),
     "before the commit": ("commit_transaction", 1),
 }
 

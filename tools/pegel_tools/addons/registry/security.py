@@ -128,7 +128,7 @@ class ClusterAcls:
             try:
                 await self.refresh()
                 is_failing = False
-            except PegelError as error:
+            except Exception as error:  # if this loop ended, revoked rights would stay for ever
                 if not is_failing:
                     _log.warning("keeping the ACLs as last read: %s", error)
                 is_failing = True

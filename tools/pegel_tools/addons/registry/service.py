@@ -64,11 +64,7 @@ class Registry:
         return query(self.state)
 
     async def change(self, decide: Callable[[State], Decision[T]]) -> T:
-        """Most requests register what is already there. These and refusals write nothing."""
-        if await self._store.catch_up():
-            decision = decide(self.state)
-            if not decision.changes:
-                return decision.result
+        """See ``Store.write``."""
         return await self._store.write(decide)
 
     async def register(self, proposal: Proposal) -> Version:

@@ -38,7 +38,9 @@ class Schema(NamedTuple):
     @property
     def guid(self) -> str:
         """A name that depends on the content alone, so that every copy finds the same."""
-        return str(UUID(bytes=hashlib.sha256(json.dumps(self).encode()).digest()[:16]))
+        references = json.dumps(self.references) if self.references else ""
+        content = f"{self.type}\n{references}\n{self.text}".encode(errors="surrogatepass")
+        return str(UUID(bytes=hashlib.sha256(content).digest()[:16]))
 
 
 class Version(NamedTuple):

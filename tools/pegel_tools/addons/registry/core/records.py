@@ -101,6 +101,8 @@ def decode(key: bytes | None, value: bytes | None) -> Replayed | None:
     Raises:
         UnreadableRecordError: it is not in Confluent's format.
     """
+    if key == NOOP.key:  # every other record
+        return None
     try:
         fields = None if value is None else _a(dict, json.loads(value.decode()))
         return _decode(_a(dict, json.loads((key or b"").decode())), fields)

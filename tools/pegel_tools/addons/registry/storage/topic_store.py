@@ -44,9 +44,10 @@ _log = logging.getLogger("pegel.registry")
 # Seconds that a read waits for the cluster before it is answered from memory.
 CATCH_UP_TIMEOUT = 2.0
 _FOLLOW_INTERVAL = 1.0
-# Seconds for a write with all of its attempts, and for one attempt.
+# Seconds for a write with all of its attempts, and for one attempt. That is longer than the client's
+# usual time-out, whose error says more.
 WRITE_TIMEOUT = 30.0
-_ATTEMPT_TIMEOUT = 10.0
+_ATTEMPT_TIMEOUT = 12.0
 # Seconds before the second attempt, at most; it doubles up to the maximum. Pauses are random, or
 # copies would keep fencing each other.
 _BACKOFF, _BACKOFF_MAX = 0.05, 1.0
@@ -100,8 +101,15 @@ class TopicStore:
         return True
 
     async def write(self, decide: Callable[[State], Decision[T]]) -> T:
+        # Most requests register what is already there. These and refusals need no transaction, and
+        # do not wait for those of others.
+        is_caught_up = await self.catch_up()
+        if is_caught_up and not (decision := decide(self.state)).changes:
+            return decision.result
         try:
             async with asyncio.timeout(WRITE_TIMEOUT), self._turn:
+                if is_caught_up and not (decision := decide(self.state)).changes:
+                    return decision.result  # a request before it in the queue has done the same
                 return await self._write(decide)
         except TimeoutError:
             raise RegistryError(
@@ -157,8 +165,10 @@ class TopicStore:
     async def _send(self, producer: AsyncProducer[bytes, bytes], decision: Decision[T]) -> int:
         """Returns the offset after the last record."""
         last = -1
-        for key, value in map(encode, decision.changes):
-            last = (await producer.send(self._topic, value, key=key, partition=0)).offset
+        if decision.changes:
+            keys, values = zip(*map(encode, decision.changes), strict=True)
+            sent = await producer.send_many(self._topic, values, keys=keys, partition=0)
+            last = max(each.first_offset + each.count for each in sent.ranges) - 1
         self._reader.watch(last)
         return last + 1
 
