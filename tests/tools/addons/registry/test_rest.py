@@ -11,7 +11,7 @@ from urllib.parse import quote
 
 import pytest
 
-from dev.support.processes import WAIT
+from dev.support.processes import WAIT, until
 from dev.support.registry_client import RegistryClient, record
 from pegel_tools.addons.registry import examiner
 from pegel_tools.addons.registry.core.decisions import Policy
@@ -238,6 +238,26 @@ def test_a_full_registry_says_so(policy: Policy) -> None:
 def test_references_are_limited(api: RegistryClient) -> None:
     many = [{"name": f"R{n}", "subject": "s", "version": 1} for n in range(REFERENCES_MAX + 1)]
     assert api.error("POST /subjects/t/versions", {"schema": ONE, "references": many}) == 42209
+
+
+def test_a_schema_is_registered_although_its_client_has_left(
+    schema_registry: str, api: RegistryClient, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    began, go_on, parse = threading.Event(), threading.Event(), examiner.parse
+
+    def parse_slowly(*arguments: Any) -> Any:
+        began.set()
+        assert go_on.wait(WAIT)
+        return parse(*arguments)
+
+    monkeypatch.setattr(examiner, "parse", parse_slowly)
+    connection = http.client.HTTPConnection(schema_registry.removeprefix("http://"), timeout=WAIT)
+    connection.request("POST", "/subjects/s/versions", json.dumps({"schema": ONE}))
+    assert began.wait(WAIT)
+    connection.close()
+    assert api.ok("GET /subjects") == []
+    go_on.set()
+    until(lambda: api.ok("GET /subjects") == ["s"], "it is registered")
 
 
 def test_a_slow_check_stops_nothing_and_is_repeated_if_its_subject_changes(

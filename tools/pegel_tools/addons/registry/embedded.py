@@ -52,4 +52,5 @@ async def _serve(policy: Policy, started: Future[str], stopped: Future[None]) ->
         await asyncio.wrap_future(stopped)
     finally:
         await server.close()
+        api.close()
         examiner.close()

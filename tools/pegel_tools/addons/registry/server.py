@@ -69,6 +69,7 @@ async def running_registry(
         examiner = Examiner()
         stack.callback(examiner.close)
         _keep_running(stack, store.follow())
+        _keep_running(stack, store.warm_up())
         rights_of: Callable[[str, str], Rights] = partial(Rights, None)
         if access is not None:
             _keep_running(stack, access.acls.follow())
@@ -84,6 +85,7 @@ async def running_registry(
             api=api,
             refusal=refusal,
         )
+        stack.callback(api.close)
         stack.push_async_callback(server.close)
         yield await server.start(*address)
 

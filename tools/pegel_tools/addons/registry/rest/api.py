@@ -69,11 +69,23 @@ class RestApi:
         self.responses: Counter[tuple[str, str]] = Counter()
         self.durations: dict[str, Histogram] = {}
         self._registry, self._rights_of, self._others = registry, rights_of, others
+        self._answering: set[asyncio.Task[Page]] = set()
 
     def serves(self, request: HttpRequest) -> bool:
         return request.path not in self._others
 
     async def answer(self, asked: SiteRequest) -> Page:
+        """Goes on if the client disconnects: one that gives up early succeeds when it retries."""
+        task = asyncio.create_task(self._answer(asked))
+        self._answering.add(task)
+        task.add_done_callback(self._answering.discard)
+        return await asyncio.shield(task)
+
+    def close(self) -> None:
+        for task in self._answering:
+            task.cancel()
+
+    async def _answer(self, asked: SiteRequest) -> Page:
         loop = asyncio.get_running_loop()
         began, route = loop.time(), ""
         try:

@@ -44,8 +44,8 @@ _log = logging.getLogger("pegel.registry")
 # Seconds that a read waits for the cluster before it is answered from memory.
 CATCH_UP_TIMEOUT = 2.0
 _FOLLOW_INTERVAL = 1.0
-# Seconds for a write with all of its attempts, and for one attempt. That is longer than the client's
-# usual time-out, whose error says more.
+# Seconds for a write with all of its attempts, and for one attempt. That is longer than the
+# client's usual time-out, whose error says more.
 WRITE_TIMEOUT = 30.0
 _ATTEMPT_TIMEOUT = 12.0
 # Seconds before the second attempt, at most; it doubles up to the maximum. Pauses are random, or
@@ -79,6 +79,14 @@ class TopicStore:
     def unreadable(self) -> int:
         """Records that were skipped, because they are not in Confluent's format."""
         return self._reader.unreadable
+
+    async def warm_up(self) -> None:
+        """Make a new cluster create its topic for transactions now, instead of in the first write.
+
+        Asking about the transactional id does that, and fences nobody.
+        """
+        with suppress(PegelError):
+            await self._client.admin.describe_transactions([self._topic])
 
     async def follow(self) -> None:
         """Catch up regularly until cancelled, so that memory is recent when the cluster fails."""
