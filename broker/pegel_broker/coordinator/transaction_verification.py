@@ -84,9 +84,8 @@ class TransactionVerification:
             )
         except LogError as error:
             return error.code
-        if verification is None or verification.is_for(
-            epoch
-        ):  # a verified batch may be about to be appended
+        # A verified batch may be about to be appended.
+        if verification is None or verification.is_for(epoch):
             return ErrorCode.NONE
         if not self._questions:
             asyncio.get_running_loop().call_soon(self._send)

@@ -1,7 +1,7 @@
 """Every replica on this broker: produce, fetch, metadata updates and the leader lease.
 
 ``ReplicaManager`` creates the components and passes each one its collaborators through the
-constructor. Shared state comes first: the hosted replicas (``LocalReplicas``), the lease, the
+constructor. What they share comes first: the hosted replicas (``LocalReplicas``), the lease, the
 metadata cache and the purgatory.
 """
 

@@ -54,9 +54,8 @@ class Progress:
         self._repeats = 0  # loops in a row that got this one first
         self.busy = False
         self.in_transaction = False
-        self._marks: dict[
-            TopicPartition, RewindPoint
-        ] = {}  # where reading since the last commit began
+        # Where reading since the last commit began.
+        self._marks: dict[TopicPartition, RewindPoint] = {}
 
     def enter(self, reader: object) -> None:
         """Note that ``reader`` asks for records.

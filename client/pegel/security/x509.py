@@ -15,7 +15,7 @@ from datetime import UTC, datetime
 _COMMON_NAME = bytes((0x55, 4, 3))
 _OTHER_NAMES = bytes((0x55, 29, 17))  # subjectAltName
 # The tags we look for; those with the bit 0x20 contain further values.
-_SEQUENCE, _OBJECT_ID, _OCTETS, _UTC_TIME, _VERSION, _EXTENSIONS = 0x30, 6, 4, 0x17, 0xA0, 0xA3
+_OBJECT_ID, _OCTETS, _UTC_TIME, _VERSION, _EXTENSIONS = 6, 4, 0x17, 0xA0, 0xA3
 _DNS, _ADDRESS = 0x82, 0x87
 
 

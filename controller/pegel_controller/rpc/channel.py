@@ -104,9 +104,7 @@ class ControllerChannel:
         self._connected = asyncio.Event()
         self._lost = asyncio.Event()
         self._hint = -1
-        self._hinted_addresses: dict[
-            int, tuple[str, int]
-        ] = {}  # addresses reported along with the hint
+        self._hinted_addresses: dict[int, tuple[str, int]] = {}  # reported along with the hint
         self._served = False  # this connection has returned a response
         self._remembers = False  # its controller recognises repeated requests by id
         self._silent: set[int] = set()  # controllers that could not be reached at the last attempt

@@ -34,11 +34,11 @@ class NodesResponse(Wire):
     nodes: tuple[NodeStatus, ...] = ()
 
 
-def ahead_at_least_ms(sent_ms: int, elapsed_ms: int, told_ms: int) -> int:
+def ahead_at_least_ms(sent_ms: int, elapsed_ms: int, reported_ms: int) -> int:
     """How far the local clock is at least ahead of a remote one; negative if behind.
 
     The remote clock was read at some unknown moment between sending the request and receiving its
     response, so 0 means that no difference can be proved.
     """
-    least, most = sent_ms - told_ms, sent_ms + elapsed_ms - told_ms
+    least, most = sent_ms - reported_ms, sent_ms + elapsed_ms - reported_ms
     return least if least > 0 else min(most, 0)

@@ -28,4 +28,4 @@ def test_a_short_interruption_is_not_a_cut_link() -> None:
     ],
 )
 def test_clock_differences_within_the_round_trip_time_are_ignored(told: int, ahead: int) -> None:
-    assert ahead_at_least_ms(sent_ms=1_000, elapsed_ms=40, told_ms=told) == ahead
+    assert ahead_at_least_ms(sent_ms=1_000, elapsed_ms=40, reported_ms=told) == ahead

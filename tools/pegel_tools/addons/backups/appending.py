@@ -282,9 +282,8 @@ class NewOffsets:
         try:
             while at < self._count and (portion := await _next(portions)) is not None:
                 columns = await asyncio.to_thread(_decode, portion, stored.start)
-                missing = columns.part(
-                    max(0, at - count)
-                )  # an interrupted restore wrote the others
+                # An interrupted restore wrote the others.
+                missing = columns.part(max(0, at - count))
                 count += len(columns)
                 if len(missing):
                     await producer.send_many(

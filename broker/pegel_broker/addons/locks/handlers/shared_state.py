@@ -50,11 +50,8 @@ _NOTICED_WITHIN = 0.05
 
 @handles(ApiKey.STATE_TRANSACTION)
 async def transact(request: Request) -> StateTransactionResponse:
-    message, access, rights = (
-        request.message,
-        request.broker.service(StateAccess),
-        StateRights(request),
-    )
+    message, rights = request.message, StateRights(request)
+    access = request.broker.service(StateAccess)
     assert isinstance(message, StateTransactionRequest)
     try:
         asked = _checked(request, rights)

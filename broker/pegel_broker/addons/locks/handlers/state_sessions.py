@@ -39,11 +39,8 @@ from pegel_controller.addons.locks.shared_state import state_of
 
 @handles(ApiKey.STATE_SESSION)
 async def session(request: Request) -> StateSessionResponse:
-    message, rights, state = (
-        request.message,
-        StateRights(request),
-        request.broker.service(StateAccess),
-    )
+    message, rights = request.message, StateRights(request)
+    state = request.broker.service(StateAccess)
     assert isinstance(message, StateSessionRequest)
     try:
         check_offered(request.broker.image)
