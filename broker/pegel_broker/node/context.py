@@ -65,8 +65,10 @@ class NodeContext:
     async def unless_failed(self, waiting: Coroutine[None, None, None]) -> None:
         """Wait for ``waiting``, or raise the error with which the node fails meanwhile."""
         task = asyncio.create_task(waiting)
-        await asyncio.wait({task, self.failed}, return_when=asyncio.FIRST_COMPLETED)  # type: ignore[type-var]
-        if not task.done():
+        try:
+            await asyncio.wait({task, self.failed}, return_when=asyncio.FIRST_COMPLETED)  # type: ignore[type-var]
+            if not task.done():
+                raise self.failed.result()
+            await task
+        finally:
             task.cancel()
-            raise self.failed.result()
-        await task

@@ -3,16 +3,23 @@
 from __future__ import annotations
 
 import asyncio
+import random
 from types import SimpleNamespace
 from typing import Any, cast
 
 import pytest
 
+from dev.support.disk_queue import LoopDiskQueues
 from dev.support.memory_disk import MemoryDisk
-from dev.support.node import NodeUnderTest, run
+from dev.support.node import NodeUnderTest, free_port, run
+from pegel.runtime import World
+from pegel.runtime.clock import RealClock
+from pegel.runtime.network import RealNetwork
+from pegel_broker.config.node_config import ROLE_BROKER, NodeConfig
 from pegel_broker.membership.known_controllers import read_controllers
 from pegel_broker.node import data_directory
 from pegel_broker.node.log_maintenance import LogMaintenance
+from pegel_broker.node.node import Node
 from pegel_broker.node.storage_part import BOOT_ID_FILE, BOOT_ID_PATH, read_boot_id
 from pegel_broker.replication.partition.pending_replicas import FEW
 
@@ -89,6 +96,27 @@ def test_failing_to_save_the_list_of_controllers_stops_nothing(
         assert read_controllers(node.world.disk, "/node") == joined
 
     run(main)
+
+
+def test_a_start_that_is_cancelled_while_no_controller_responds_leaves_no_task() -> None:
+    async def main() -> None:
+        world = World(RealClock(), RealNetwork(), MemoryDisk(), LoopDiskQueues(), random.Random(1))
+        config = NodeConfig(
+            node_id=2,
+            data_dir="/node",
+            controllers={1: ("127.0.0.1", free_port())},
+            roles=frozenset({ROLE_BROKER}),
+            listen=("127.0.0.1", 0),
+        )
+        node = Node(world, config)
+        starting = asyncio.create_task(node.start())
+        await asyncio.sleep(0)  # nothing waits before the search for a controller
+        assert node.channel is not None
+        starting.cancel()
+        await asyncio.wait({starting})
+        assert asyncio.all_tasks() == {asyncio.current_task()}
+
+    asyncio.run(main())
 
 
 def test_no_records_are_deleted_before_the_topics_settings_are_known() -> None:
