@@ -15,7 +15,6 @@ from dev.support.processes import WAIT
 from pegel.runtime.parsing.addresses import parse_address
 from pegel.testing import LocalCluster
 from tests.broker.addons.locks.test_fenced_topics import enter, leave
-from tests.system.interop.test_java_tools import pytestmark as java_marks
 from tests.system.interop.test_java_tools import tool
 
 pytestmark = [pytest.mark.interop, pytest.mark.process]
@@ -128,9 +127,7 @@ def test_a_refusal_aborts_a_transaction(
     assert b"late" not in written(cluster, topic)
 
 
-@java_marks[1]
-@java_marks[3]
-@java_marks[4]
+@pytest.mark.java
 def test_javas_client(cluster: LocalCluster, topic: str, tokens: tuple[int, int]) -> None:
     def write(token: int) -> None:
         tool(
