@@ -282,6 +282,7 @@ def test_the_replicas_of_a_partition_are_on_different_hosts(tmp_path: Path) -> N
         user = pegel.Scram512("admin", (output / "admin.password").read_text().strip())
         authority = str(output / "authority.pem")
         with pegel.Client(f"{hosts[0]}:9192", credentials=user, tls=authority) as client:
+            until(lambda: len(client.admin.describe_cluster().brokers) == 6, "all are registered")
             client.create_topic("orders", partitions=12)
             host_of = {b.node_id: b.host for b in client.admin.describe_cluster().brokers}
             partitions = client.admin.describe_topic("orders").partitions

@@ -58,6 +58,7 @@ def test_responses_have_a_size_limit_and_redirects_are_not_followed(
         with pytest.raises(WebError, match="answered 302 and redirects to http://127"):
             fetch(identity.keys_url)
         assert identity.asked == ["/keys"]
+        identity.redirects_to = ""
         monkeypatch.setattr(web, "MAX_ANSWER_BYTES", 10)
         with pytest.raises(WebError, match="more than 10 bytes"):
             fetch(identity.keys_url)

@@ -621,7 +621,7 @@ if pid == 0:
     while True:
         time.sleep(0.01)  # a signal that comes just before a sleep is handled after it
 os.read(ready[0], 1)
-cluster._children[1] = supervisor.Child(1, pid, -1)
+cluster._children[1] = supervisor.ChildProcess(1, pid, -1)
 print(pid, flush=True)
 cluster._wait(None)
 cluster._stop()

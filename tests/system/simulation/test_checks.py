@@ -82,8 +82,8 @@ def test_a_committed_batch_may_lose_records_to_compaction_but_not_change() -> No
 def test_a_broker_that_skips_a_metadata_entry_is_detected(monkeypatch: pytest.MonkeyPatch) -> None:
     """Its image is compared with that of the controllers at the same index."""
 
-    def passed_over(data: bytes) -> Sequence[object]:
-        records = decode_records(data)
+    def passed_over(data: bytes, extension_types) -> Sequence[object]:
+        records = decode_records(data, extension_types)
         return () if any(isinstance(r, PartitionChangeRecord) for r in records) else records
 
     # Prevent brokers from reusing the image of the controller on their own node.

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from pathlib import Path
 from random import Random
 
@@ -131,7 +132,9 @@ def test_an_active_controller_without_the_add_on_does_not_enable_it(tmp_path: Pa
         node = without_add_on(cluster, other)
         await node.start()
         await until(lambda: bool(node.image.cluster_id), "it follows")
-        await first.raft.transfer_leadership(other)
+        while (active := await cluster.active()) is not node:
+            with suppress(RaftError):  # a transfer gives up after one election timeout
+                await active.raft.transfer_leadership(other)
         known = node.controller.brokers
         await until(lambda: node.active and None not in known.controllers.values(), "it leads")
         await cluster.broker(7, features=FEATURES)

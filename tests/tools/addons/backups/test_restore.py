@@ -92,6 +92,8 @@ def test_everything_is_restored(seed: int, tmp_path: Path) -> None:
                 await write(client, 10 * seed + part)
                 done = await back_up(client, tmp_path, file_bytes=2000)
             assert not done.again
+            for partition in (0, 1):  # a restore moves offsets that are beyond the end
+                await client.send_many("orders", [b"x"] * 5, partition=partition)
             await client.admin.alter_group_offsets("g", {("orders", 0): 5, ("orders", 1): 3})
             # More replicas than this cluster has brokers, which would prevent further writes.
             await client.admin.alter_config(TOPIC, "orders", {"min.insync.replicas": 2})
