@@ -99,6 +99,9 @@ test-real: $(VENV)/.compiled ## test with a real Apache Kafka, Prometheus and Ch
 	$(BIN)/python -m dev.install_programs java prometheus browser
 	$(BIN)/python -m pytest -n 2 --dist worksteal -q -m '(java or prometheus or browser) and not monitoring'
 
+test-released: $(STAMP) ## run the last release's tests of the public interface, unchanged, against this source
+	$(BIN)/python -m dev.public_interface.released_tests $(ARGS)
+
 check-monitoring: $(STAMP) ## cause each alert on a running cluster, and follow the runbook; fetches Prometheus and what else it needs
 	$(BIN)/python -m dev.install_programs prometheus
 	$(BIN)/python -m pytest -q -m 'prometheus or monitoring' tests/grafana

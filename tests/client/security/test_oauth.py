@@ -6,7 +6,6 @@ import pytest
 
 from dev.support.identity import identity_server
 from pegel import AuthenticationError, ClientCredentials, ConnectionFailedError, OAuthBearer
-from pegel.runtime import web
 from pegel.runtime.clock import RealClock
 from pegel.runtime.web import WebError, fetch, wrong_url
 
@@ -50,18 +49,15 @@ def test_errors_are_explained_without_the_secret() -> None:
             ClientCredentials(*arguments)
 
 
-def test_responses_have_a_size_limit_and_redirects_are_not_followed(
-    monkeypatch: pytest.MonkeyPatch,
-) -> None:
+def test_responses_have_a_size_limit_and_redirects_are_not_followed() -> None:
     with identity_server() as identity:
         identity.redirects_to = identity.token_url
         with pytest.raises(WebError, match="answered 302 and redirects to http://127"):
             fetch(identity.keys_url)
         assert identity.asked == ["/keys"]
         identity.redirects_to = ""
-        monkeypatch.setattr(web, "MAX_ANSWER_BYTES", 10)
         with pytest.raises(WebError, match="more than 10 bytes"):
-            fetch(identity.keys_url)
+            fetch(identity.keys_url, bytes_max=10)
 
 
 @pytest.mark.parametrize(
