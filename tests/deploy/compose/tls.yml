@@ -5,8 +5,8 @@ services:
     hostname: broker
     ports: ['9093:9093']
     volumes:
-      - ../../support/certificates/node.p12:/etc/kafka/secrets/kafka.keystore.jks
-      - ../../support/certificates/trust.p12:/etc/kafka/secrets/kafka.truststore.jks
+      - ../../../dev/support/certificates/node.p12:/etc/kafka/secrets/kafka.keystore.jks
+      - ../../../dev/support/certificates/trust.p12:/etc/kafka/secrets/kafka.truststore.jks
       - ./secrets/password:/etc/kafka/secrets/password
     environment:
       KAFKA_NODE_ID: 1
