@@ -16,6 +16,7 @@ from dev.support.schema_registry import SchemaRegistry, schema_registry
 from pegel import AsyncClient
 from pegel.addons.schemas.registry import Registry, Source
 from pegel.producer.lines import JsonLines, PlainLines, WrongLineError
+from pegel_tools.addons.schemas.copies import CopiedLines
 from pegel_tools.addons.schemas.encoders import encoder
 from pegel_tools.addons.schemas.lines import EncodedLines
 from pegel_tools.addons.schemas.produce import produce
@@ -67,13 +68,28 @@ def test_a_copy_has_the_same_bytes_and_decoded_values_can_be_written_again(
             cluster, "consume", "orders", "--from-beginning", "-n2", "--json", *at
         )
         assert json.loads(out.splitlines()[0])["value"]["price"] == "12.50"
-        for more in (["copy"], ["orders", "--value-schema", "latest", *at]):
-            done = await pegel(cluster, "produce", "--json-lines", *more, stdin=out.encode())
-            assert done == (0, "", "")
+        command = ("produce", "--json-lines")
+        code, printed, err = await pegel(cluster, *command, "copy", stdin=out.encode())
+        assert (code, printed, err.count("\n")) == (0, "", 1)
+        assert 'to write an edited "value", add --value-schema' in err
+        again = ("orders", "--value-schema", "latest", *at)
+        assert await pegel(cluster, *command, *again, stdin=out.encode()) == (0, "", "")
         assert await _records(cluster, "copy", 2) == [(None, prefixed, []), (None, bare, headers)]
         assert (await _records(cluster, "orders", 4))[2:] == [(None, prefixed, [])] * 2
 
     run(body)
+
+
+def test_an_ignored_field_is_named_once() -> None:
+    notes: list[str] = []
+    split = CopiedLines(JsonLines(()), ["key", "value"], notes.append)
+    split([b'{"value_base64": "/w==", "headers": [{"name": "a", "value": "1"}]}', b""], 0)
+    split([b'{"value": {"value_base64": "/w=="}}', b'{"value": 1, "value_base64": null}'], 2)
+    assert notes == []
+    for before in 4, 5:
+        assert split([b'{"key": 1, "key_base64": "/w=="}'], before).keys == [b"\xff"]
+    assert len(notes) == 1
+    assert notes[0].endswith("add --key-schema")
 
 
 def test_schemas_from_files(registry: SchemaRegistry, tmp_path: Path) -> None:

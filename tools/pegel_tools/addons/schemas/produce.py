@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from pegel.runtime.untrusted_text import decode_text
+from pegel_tools.addons.schemas.copies import CopiedLines
 from pegel_tools.addons.schemas.option import chosen_registry, schema_registry_option
 from pegel_tools.cli.options import fail
 from pegel_tools.cli.produce import produce as plain
@@ -57,11 +58,18 @@ def produce(
     for field, (schema, message) in chosen.items():
         if message is not None and schema is None:
             raise click.UsageError(f"--{field}-message needs --{field}-schema")
+
+    def with_notes(split: Split) -> Split:
+        if not options["json_lines"]:
+            return split
+        copied = [field for field, (schema, _) in chosen.items() if schema is None]
+        return CopiedLines(split, copied, lambda note: click.echo(note, err=True))
+
     if key_schema is None and value_schema is None:
         source = click.get_current_context().get_parameter_source("schema_registry")
         if source is click.core.ParameterSource.COMMANDLINE:
             raise click.UsageError("--schema-registry needs --value-schema or --key-schema")
-        plain.callback(**options)
+        plain.callback(**options, adapt=with_notes)
         return
     if not schema_registry:
         raise click.UsageError("a schema needs a registry: add --schema-registry URL")
@@ -83,7 +91,7 @@ def produce(
             field: _encoder(registry, f"{options['topic']}-{field}", new, message)
             for field, (new, message) in wanted.items()
         }
-        return EncodedLines(split, encoders)
+        return with_notes(EncodedLines(split, encoders))
 
     plain.callback(**options, adapt=with_schemas)
 
