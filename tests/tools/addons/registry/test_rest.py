@@ -209,6 +209,21 @@ def test_an_import_keeps_ids_and_never_changes_their_meaning(api: RegistryClient
     assert api.ok("GET /subjects/s/versions") == [4, 7]
 
 
+@pytest.mark.parametrize(("inner", "status"), [(ONE, 200), (TWO, 422)])
+def test_a_deleted_id_returns_only_with_what_it_referred_to(
+    api: RegistryClient, inner: str, status: int
+) -> None:
+    outer = {"schema": OUTER, "references": to("inner")}
+    api.register("inner", ONE)
+    outer_id = api.ok("POST /subjects/outer/versions", outer)["id"]
+    for subject in "outer", "inner":
+        api.ok(f"DELETE /subjects/{subject}")
+        api.ok(f"DELETE /subjects/{subject}?permanent=true")
+    api.register("inner", inner)
+    api.ok("PUT /mode/outer", {"mode": "IMPORT"})
+    assert api.ask("POST /subjects/outer/versions", {**outer, "id": outer_id})[0] == status
+
+
 def test_read_only_modes(api: RegistryClient) -> None:
     api.register("s", ONE)
     api.ok("PUT /mode", {"mode": "READONLY"})

@@ -219,13 +219,15 @@ def test_without_its_cluster_a_copy_serves_what_it_knows_and_denies_nothing(
             with pytest.raises(RegistryError) as refused:
                 await copy.read(lambda state: state.version("s", 2))
             assert refused.value.code == Code.STORE_FAILED
+            with pytest.raises(RegistryError, match="cannot reach its cluster to check"):
+                await copy.check(Proposal("unseen", Schema("AVRO", record("Second"))), None)
 
     asyncio.run(main())
 
 
 @pytest.mark.parametrize(
     ("partitions", "policy", "reason"),
-    [(2, "compact", "2 partitions"), (1, "compact,delete", "cleanup.policy=compact`")],
+    [(2, "compact", "2 partitions"), (1, "compact,delete", "--topic.*cleanup.policy=compact`")],
 )
 def test_an_unsafe_topic_is_refused(partitions: int, policy: str, reason: str) -> None:
     async def main() -> None:

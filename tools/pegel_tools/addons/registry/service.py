@@ -115,7 +115,12 @@ class Registry:
                 state, proposal.schema, normalize=normalize, earlier=earlier, level=level
             )
 
-        return (await self._examiner.examine(await self.read(ask))).problems
+        inquiry = await self.read(ask)
+        if not self._store.is_current:  # the subject may have versions that this copy has not seen
+            raise RegistryError(
+                Code.STORE_FAILED, "The registry cannot reach its cluster to check this: try again."
+            )
+        return (await self._examiner.examine(inquiry)).problems
 
     async def text_of(self, schema: Schema, form: str) -> str:
         """``form`` is the parameter ``format`` of a request; only Protobuf has others."""

@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from typing import Any, Generic, TypeVar
 
 from pegel_tools.addons.registry.core.errors import Code, RegistryError
-from pegel_tools.addons.registry.core.inquiry import Finding, Inquiry, inquire
+from pegel_tools.addons.registry.core.inquiry import Finding, Inquiry, inquire, referenced_by
 from pegel_tools.addons.registry.core.model import (
     IMPORT,
     NUMBER_MAX,
@@ -178,7 +178,8 @@ def _imported_id(state: State, proposal: Proposal, finding: Finding) -> int:
     if owners := state.with_id(proposal.id):
         is_free = owners[0].schema in schemas or any(v.id == proposal.id for v in finding.same)
     else:
-        is_free = state.retired.get(proposal.id) in {None, *(each.guid for each in schemas)}
+        meanings = {_meaning(state, each, each.guid) for each in schemas}
+        is_free = state.retired.get(proposal.id) in {None, *meanings}
     if not is_free:
         raise RegistryError(
             Code.NOT_PERMITTED,
@@ -186,6 +187,15 @@ def _imported_id(state: State, proposal: Proposal, finding: Finding) -> int:
             "records may have been written with it.",
         )
     return proposal.id
+
+
+def _meaning(state: State, schema: Schema, guid: str) -> str:
+    """The schema's GUID, and those of all that it refers to.
+
+    Its own is not enough: after hard deletions, the same references can name other schemas.
+    """
+    referenced = referenced_by(state, [schema])
+    return " ".join([guid, *(referenced[place].schema.guid for place in sorted(referenced))])
 
 
 # -- deleting
@@ -251,7 +261,11 @@ def _deletions(state: State, versions: Sequence[Version], *, permanent: bool) ->
                 )
     if not permanent:
         return [version._replace(deleted=True) for version in versions]
-    retired = {v.id: IdRetired(v.id, v.guid) for v in versions if not staying(state.with_id(v.id))}
+    retired = {
+        version.id: IdRetired(version.id, _meaning(state, version.schema, version.guid))
+        for version in versions
+        if not staying(state.with_id(version.id))
+    }
     return [*retired.values(), *(VersionRemoved(v.subject, v.number) for v in versions)]
 
 

@@ -69,7 +69,10 @@ class VersionRemoved:
 
 @dataclass(frozen=True, slots=True)
 class IdRetired:
-    """Keeps an id taken after compaction has removed the last version that had it."""
+    """Keeps an id taken after compaction has removed the last version that had it.
+
+    ``guid`` is followed by the GUIDs of what its schema referred to, with spaces between them.
+    """
 
     id: int
     guid: str

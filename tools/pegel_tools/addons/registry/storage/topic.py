@@ -41,7 +41,8 @@ async def prepare_topic(client: AsyncClient, name: str) -> float:
     if config["cleanup.policy"] != "compact":
         raise UnsafeTopicError(
             f"the topic {name} has cleanup.policy={config['cleanup.policy']}, so retention would "
-            f"delete schemas: `pegel topics alter {name} --set cleanup.policy=compact`"
+            "delete schemas: name another topic with --topic, or if this one is meant for them, "
+            f"run `pegel topics alter {name} --set cleanup.policy=compact`"
         )
     return int(config["delete.retention.ms"] or 0) / 1000
 
