@@ -229,6 +229,34 @@ async def test_a_copy_with_other_records_is_left_alone_until_it_is_deleted(sites
 
 
 @with_sites
+async def test_a_deleted_copy_of_an_idle_topic_is_noticed(sites: Sites) -> None:
+    await sites.a.create_topic("t", partitions=1)
+    await write(sites.a, "t", [1])
+    async with sites.mirror() as mirror:
+        await sites.copied()
+        await sites.b.delete_topic("a.t")
+        await sites.until(lambda: "the copy was deleted" in mirror.positions[COPY].incident)
+        await sites.copied()
+    async with sites.connect("b") as fresh:
+        assert await values(fresh, "a.t") == [1]
+
+
+@with_sites
+async def test_positions_of_a_deleted_copy_count_for_nothing(sites: Sites) -> None:
+    await sites.a.create_topic("t", partitions=1)
+    await write(sites.a, "t", [1])
+    await sites.a.admin.alter_group_offsets("g", {TP: 1})
+    await sites.copy()
+    await sites.b.delete_topic("a.t")
+    await sites.b.create_topic("a.t", partitions=1)
+    assert "t-0: the copy was deleted" in await found_by_status(sites)
+    with pytest.raises(MirrorError, match="not copied to the end"):
+        await sites.switch(ROUTE, wait=0)
+    with pytest.raises(MirrorError, match="not copied yet"):
+        await sites.switch(replace(ROUTE, groups=("g",)), wait=0)
+
+
+@with_sites
 async def test_lost_positions_do_not_lead_to_a_second_copy(sites: Sites) -> None:
     await sites.a.create_topic("t", partitions=1)
     await write(sites.a, "t", [1])

@@ -102,6 +102,22 @@ async def test_groups_follow_but_never_go_back(sites: Sites) -> None:
 
 
 @with_sites
+async def test_a_switch_leaves_out_neither_a_group_nor_records(sites: Sites) -> None:
+    await sites.a.create_topic("t", partitions=1)
+    await write(sites.a, "t", range(3))
+    await sites.copy()
+    await sites.a.admin.alter_group_offsets("g", {TP: 1})
+    with pytest.raises(MirrorError, match="no group typo in a"):
+        await sites.switch(replace(ROUTE, groups=("g", "typo")))
+    await sites.b.admin.delete_records({pegel.TopicPartition("a.t", 0): -1})
+    with pytest.raises(MirrorError, match="g would miss records of t-0"):
+        await sites.switch(ROUTE)
+    assert not await sites.b.admin.group_offsets("g")
+    await sites.a.admin.alter_group_offsets("g", {TP: 3})
+    assert "moved g: 1 partition" in await sites.switch(ROUTE)
+
+
+@with_sites
 async def test_a_switch_refuses_what_would_not_be_exact(sites: Sites) -> None:
     a, b, route = sites.a, sites.b, replace(ROUTE, groups=("g",))
     await a.create_topic("t", partitions=1)

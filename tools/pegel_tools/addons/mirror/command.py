@@ -215,7 +215,7 @@ def check(**options: Any) -> None:
     metavar="SECONDS",
     help="Producers count as stopped after so long without a record.",
 )
-@click.option("--force", is_flag=True, help="Also if a group would read some records again.")
+@click.option("--force", is_flag=True, help="Also if a group would repeat or miss records.")
 def switch(wait: float, quiet_for: float, force: bool, **options: Any) -> None:
     """Move groups from FROM to TO, so that each continues with its next record.
 

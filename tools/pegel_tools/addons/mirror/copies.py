@@ -44,6 +44,14 @@ class Prepared:
     settings: dict[str, Mapping[str, str]] = field(default_factory=dict)
 
 
+async def deleted_copies(
+    destination: AsyncClient, positions: Mapping[TopicPartition, Position]
+) -> set[TopicPartition]:
+    """The partitions whose positions belong to a copy that does not exist any more."""
+    ids = {topic.name: str(topic.topic_id) for topic in await destination.admin.list_topics()}
+    return {tp for tp, p in positions.items() if p.copy_id and p.copy_id != ids.get(tp.topic)}
+
+
 class Copies:
     """The topics of one route in its destination.
 

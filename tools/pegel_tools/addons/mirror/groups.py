@@ -13,6 +13,7 @@ from typing import NamedTuple
 from pegel.batches import BatchFetcher
 from pegel.client import AsyncClient
 from pegel.types import CommittedOffset, TopicPartition
+from pegel_tools.addons.mirror.copies import deleted_copies
 from pegel_tools.addons.mirror.ledger import Ledger, OffsetMap, has_records
 from pegel_tools.addons.mirror.offset_map import Side
 from pegel_tools.addons.mirror.positions import Position
@@ -86,12 +87,15 @@ class GroupTranslator:
             Side.SOURCE: OffsetMap(self._destination, route),
             Side.COPY: OffsetMap(self._source, route.reversed()),
         }
+        deleted = await deleted_copies(self._destination, self._forth.positions)
         known, self._exact = self._exact, {}
 
         async def one(wanted: tuple[TopicPartition, int]) -> Translated | None:
             tp, offset = wanted
             if not (links := self._links(tp, listed.get(tp.topic))):
                 return None
+            if links[0].side is Side.SOURCE and links[0].copy in deleted:
+                return Translated(links[0].there, 0, Accuracy.NOT_COPIED_YET)
             key = (tp, offset, links[0].position.generation)
             found = known.get(key) or await self._translate(tp, offset, links, maps)
             if found.accuracy is Accuracy.EXACT:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import NamedTuple
 
 from pegel.batches import BatchFetcher
@@ -13,6 +13,7 @@ from pegel.runtime import Clock
 from pegel.runtime.plurals import counted
 from pegel.types import TopicPartition
 from pegel_tools.addons.mirror.comparing import Comparison, Log, compare_keys, compare_records
+from pegel_tools.addons.mirror.copies import deleted_copies
 from pegel_tools.addons.mirror.lag import Lag, total
 from pegel_tools.addons.mirror.ledger import Ledger, Owner
 from pegel_tools.addons.mirror.positions import Position
@@ -81,8 +82,12 @@ class Inspection:
         meter = LagMeter(self.source, self.route)
         await meter.begin(source)
         await ledger.refresh(self.destination)
-        lags = await meter.measure(source, ledger.positions, self.clock.wall_ms())
-        return RouteStatus(ledger.owner, topic_statuses(self.route, source, ledger.positions, lags))
+        positions = dict(ledger.positions)
+        for tp in await deleted_copies(self.destination, positions):
+            if not positions[tp].is_orphan:
+                positions[tp] = replace(positions[tp], offset=0, problem="the copy was deleted")
+        lags = await meter.measure(source, positions, self.clock.wall_ms())
+        return RouteStatus(ledger.owner, topic_statuses(self.route, source, positions, lags))
 
     async def ends(self) -> tuple[Source, dict[TopicPartition, int]]:
         """The source now, and the end of each chosen partition, with its open transactions."""
@@ -99,9 +104,11 @@ class Inspection:
         least, deadline = None, 0.0
         while True:
             await ledger.refresh(self.destination)
+            deleted = await deleted_copies(self.destination, ledger.positions)
             behind: dict[TopicPartition, int] = {}
             for tp, end in ends.items():
-                position = ledger.positions.get(copy_of(route, tp))
+                copy = copy_of(route, tp)
+                position = None if copy in deleted else ledger.positions.get(copy)
                 if position is not None and position.problem:
                     raise MirrorError(f"{tp} is stopped: {position.problem}")
                 if position is None or position.source_id != source.topics[tp.topic].topic_id:

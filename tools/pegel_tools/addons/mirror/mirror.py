@@ -6,7 +6,6 @@ import asyncio
 import logging
 from collections.abc import Callable
 from contextlib import AsyncExitStack, suppress
-from functools import partial
 
 from pegel.batches import BatchFetcher, BatchProducer
 from pegel.client import AsyncClient
@@ -20,7 +19,7 @@ from pegel.errors import (
 from pegel.runtime import Clock
 from pegel.runtime.log_events import LogLimit
 from pegel.types import TopicPartition
-from pegel_tools.addons.mirror.copies import Copies
+from pegel_tools.addons.mirror.copies import Copies, deleted_copies
 from pegel_tools.addons.mirror.groups import GroupTranslator, Offsets, to_commit
 from pegel_tools.addons.mirror.lag import Lag
 from pegel_tools.addons.mirror.ledger import Ledger, Owner, create_ledger
@@ -159,7 +158,23 @@ class Mirror:
                 _log.info("%s: connected", route)
             self._is_copying = self._has_owned = True
             retry_at = clock.monotonic() + _RETRY_INTERVALS * self._interval
-            await session.run(partial(self._is_outdated, source, retry_at))
+            targets = {tp: prepared.positions[tp] for tp in prepared.targets}
+            deleted = asyncio.create_task(self._until_deleted(destination, targets))
+            try:
+                await session.run(lambda: deleted.done() or self._is_outdated(source, retry_at))
+            finally:
+                deleted.cancel()
+                await asyncio.gather(deleted, return_exceptions=True)
+
+    async def _until_deleted(
+        self, destination: AsyncClient, positions: dict[TopicPartition, Position]
+    ) -> None:
+        """Return when a copy is gone. No write would notice that while its source is idle."""
+        while True:
+            await asyncio.sleep(_RETRY_INTERVALS * self._interval)
+            with suppress(PegelError):  # the session notices outages itself
+                if await deleted_copies(destination, positions):
+                    return
 
     def _is_outdated(self, source: Source, retry_at: float) -> bool:
         """Whether to end the session that began with this ``source``."""

@@ -21,7 +21,7 @@ from pegel_tools.addons.mirror.groups import (
 )
 from pegel_tools.addons.mirror.inspection import Inspection
 from pegel_tools.addons.mirror.ledger import has_records
-from pegel_tools.addons.mirror.routes import MirrorError
+from pegel_tools.addons.mirror.routes import MirrorError, matches
 from pegel_tools.copying.settings import TIMESTAMP_TYPE
 
 _POLL = 0.2
@@ -33,7 +33,7 @@ class Switch:
     Args:
         wait: seconds to wait for each condition.
         quiet: seconds without new records after which producers count as stopped.
-        force: commit offsets that make a group read records again.
+        force: commit offsets that make a group read records again, or miss deleted ones.
         say: prints a line for the operator.
     """
 
@@ -99,10 +99,11 @@ class Switch:
         self._groups = await self._translator.read_groups(patterns)
         translated = await self._translator.translate(self._groups)
         self._translated = {group: found for group, found in translated.items() if found}
-        if route.groups and not self._translated:
-            raise MirrorError(
-                f"no group {joined(route.groups)} in {route.source} has offsets in a mirrored topic"
-            )
+        for pattern in route.groups:
+            if not any(matches(group, [pattern]) for group in self._translated):
+                raise MirrorError(
+                    f"no group {pattern} in {route.source} has offsets in a mirrored topic"
+                )
         for site, client in ((route.source, seen.source), (route.destination, seen.destination)):
             described = await client.admin.describe_groups(list(self._translated))
             if active := sorted(name for name, group in described.items() if group.members):
@@ -121,6 +122,7 @@ class Switch:
         for group, translated in self._translated.items():
             if not self._force:
                 await self._require_exact(group, translated)
+                await self._require_unread(group, translated)
         for group, translated in self._translated.items():
             offsets = self._groups[group]
             await self._seen.destination.admin.alter_group_offsets(
@@ -146,6 +148,22 @@ class Switch:
                 f"nothing was switched: {group} would read records of {tp} again, because "
                 f"{reason}; --force accepts that"
             )
+
+    async def _require_unread(
+        self, group: str, translated: Mapping[TopicPartition, Translated]
+    ) -> None:
+        """The destination may have deleted a group's next record, which the source still has."""
+        ours, theirs = BatchFetcher(self._seen.source), BatchFetcher(self._seen.destination)
+        starts, ends = await ours.starts(translated), await ours.ends(translated)
+        their_starts = await theirs.starts(there.tp for there in translated.values())
+        for tp, there in translated.items():
+            offset = self._groups[group][tp].offset
+            is_deleted = there.offset < their_starts[there.tp] and offset >= starts[tp]
+            if is_deleted and await has_records(ours, tp, offset, ends[tp]):
+                raise MirrorError(
+                    f"nothing was switched: {group} would miss records of {tp}, because "
+                    f"{self._route.destination} has deleted them; --force accepts that"
+                )
 
 
 def _some(names: Sequence[str]) -> str:
