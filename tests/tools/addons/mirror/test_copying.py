@@ -17,7 +17,7 @@ from pegel_tools.addons.mirror.comparing import Log, compare_keys, compare_recor
 from pegel_tools.addons.mirror.ledger import Owner, as_batches, owner_record
 from pegel_tools.addons.mirror.metrics import readings
 from pegel_tools.addons.mirror.mirror import Mirror, ReplacedError
-from pegel_tools.addons.mirror.reports import findings
+from pegel_tools.addons.mirror.reports import Progress, findings
 from pegel_tools.addons.mirror.routes import MirrorError, Route
 from pegel_tools.copying.pace import Pace
 from tests.tools.addons.mirror.sites import (
@@ -155,6 +155,13 @@ async def test_new_topics_partitions_and_changed_settings_follow(sites: Sites) -
 
 
 @with_sites
+async def test_a_route_without_topics_is_not_called_up_to_date(sites: Sites) -> None:
+    async with sites.mirror(replace(ROUTE, topics=("typo",))) as mirror:
+        await sites.until(lambda: mirror.lags is not None)
+        assert Progress(mirror, 0.0).line(1.0) == "a -> b: no topic matches yet"
+
+
+@with_sites
 async def test_both_ways_nothing_returns(sites: Sites) -> None:
     back = ROUTE.reversed()
     for client, numbers in ((sites.a, [1, 2]), (sites.b, [3])):
@@ -181,6 +188,7 @@ async def test_deleted_records_and_a_recreated_topic_are_reported(sites: Sites) 
     mirror = await sites.copy()
     assert "t-0: offsets 4 to 5 were deleted in the source" in await found_by_status(sites)
     assert mirror.positions[COPY].incident
+    assert "but earlier, in t-0: offsets 4 to 5 were deleted" in (await sites.switch(ROUTE))[1]
     await a.delete_topic("t")
     async with sites.mirror():
         await until_status_says(sites, "the source topic was deleted; records from offset 9")

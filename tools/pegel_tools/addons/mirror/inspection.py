@@ -85,7 +85,8 @@ class Inspection:
         positions = dict(ledger.positions)
         for tp in await deleted_copies(self.destination, positions):
             if not positions[tp].is_orphan:
-                positions[tp] = replace(positions[tp], offset=0, problem="the copy was deleted")
+                problem = positions[tp].problem or "the copy was deleted"
+                positions[tp] = replace(positions[tp], offset=0, problem=problem)
         lags = await meter.measure(source, positions, self.clock.wall_ms())
         return RouteStatus(ledger.owner, topic_statuses(self.route, source, positions, lags))
 
@@ -104,17 +105,18 @@ class Inspection:
         least, deadline = None, 0.0
         while True:
             await ledger.refresh(self.destination)
-            deleted = await deleted_copies(self.destination, ledger.positions)
             behind: dict[TopicPartition, int] = {}
             for tp, end in ends.items():
-                copy = copy_of(route, tp)
-                position = None if copy in deleted else ledger.positions.get(copy)
+                position = ledger.positions.get(copy_of(route, tp))
                 if position is not None and position.problem:
                     raise MirrorError(f"{tp} is stopped: {position.problem}")
                 if position is None or position.source_id != source.topics[tp.topic].topic_id:
                     behind[tp] = end
                 elif position.offset < end:
                     behind[tp] = end - position.cursor.offset
+            if not behind:  # only now, because this lists all topics
+                deleted = await deleted_copies(self.destination, ledger.positions)
+                behind = {tp: end for tp, end in ends.items() if copy_of(route, tp) in deleted}
             if not behind:
                 return ledger
             if least is None or sum(behind.values()) < least:

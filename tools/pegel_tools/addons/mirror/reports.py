@@ -118,6 +118,8 @@ class Progress:
         self._last = (now, mirror.totals.records, mirror.totals.size)
         lag = total(mirror.lags.values())
         was_behind, self._was_behind = self._was_behind, lag.seconds > 0
+        if not mirror.source.topics:
+            return f"{mirror.route}: no topic matches yet" if was_behind else None
         if not self._was_behind:
             topics = counted(len(mirror.source.topics), "topic")
             return f"{mirror.route}: up to date, {topics}" if was_behind else None

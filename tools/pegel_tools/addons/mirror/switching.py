@@ -22,6 +22,7 @@ from pegel_tools.addons.mirror.groups import (
 from pegel_tools.addons.mirror.inspection import Inspection
 from pegel_tools.addons.mirror.ledger import has_records
 from pegel_tools.addons.mirror.routes import MirrorError, matches
+from pegel_tools.addons.mirror.source import copy_of
 from pegel_tools.copying.settings import TIMESTAMP_TYPE
 
 _POLL = 0.2
@@ -61,8 +62,11 @@ class Switch:
             return
         await self._until(self._writers)
         source, ends = await seen.ends()
-        await seen.wait_until_copied(source, ends, self._wait)
+        ledger = await seen.wait_until_copied(source, ends, self._wait)
         self._say(f"all records of {counted(len(source.topics), 'topic')} are copied")
+        for tp in source.partitions:
+            if incident := ledger.positions[copy_of(route, tp)].incident:
+                self._say(f"but earlier, in {tp}: {incident}")
         await self._move_groups()
         if (await seen.ends())[1] != ends:
             raise MirrorError(
