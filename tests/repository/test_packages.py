@@ -105,6 +105,6 @@ def test_an_installed_package_has_everything(
     assert wheels["checkout"].name.split("-")[1] in run(pegel, "--version", at=tmp_path)
     run(python, "-c", _PAGE, at=tmp_path)
     run(pegel, "deploy", "plan", "broker-1", at=tmp_path)
-    assert len(list(tmp_path.glob("pegel-hosts/grafana/*.json"))) == 8
+    assert len(list(tmp_path.glob("pegel-hosts/grafana/*.json"))) == 9
     (tmp_path / "test_orders.py").write_text(_TEST)
     assert "1 passed" in run(python, "-m", "pytest", "-q", "test_orders.py", at=tmp_path)

@@ -897,7 +897,6 @@ QUICK = {
     "a new coordinator loads what was committed": 15,
     "a consumer retries after an error": 0,
     "a change of shared state that a client repeats is made once": 43,
-    "a new controller gives each session its full time to live": 163,
     "a session lasts for its time to live after each renewal": 3,
 }
 

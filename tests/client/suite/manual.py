@@ -14,11 +14,11 @@ _TRANSACTIONS = (_ROOT / "docs/transactions.md").read_text()
 _CONSOLE = re.compile(r"^```console\n(.*?)^```", re.DOTALL | re.MULTILINE)
 _RUNS_PEGEL = re.compile(r"(^|\| )pegel ")
 # These start, plan, drain, repair, back up or remove nodes, authenticate, name a host, or run until
-# they are stopped: they need their own cluster.
+# they are stopped: they need their own cluster. Others need a second one, or a schema registry.
 _NOT_FOR_ANY_CLUSTER = re.compile(
-    r"pegel (up|server|work|bench|chaos|soak|page|testing|deploy|backup)\b"
+    r"pegel (up|server|work|bench|chaos|soak|page|testing|deploy|backup|mirror|registry)\b"
     r"|pegel cluster (add|drain|kill-leader|remove|quorum (add|remove|recover))\b"
-    r"| --(user|tls|bootstrap)"
+    r"| --(user|tls|bootstrap|value-schema)|__mirror\."
 )
 
 # Number, title and code.

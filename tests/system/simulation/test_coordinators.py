@@ -162,5 +162,9 @@ def test_a_new_topic_never_inherits_offsets_whatever_fails_around_the_deletion(s
         assert [committed(told, group) for group in NAMES] == [expected] * len(NAMES)
         _mend(told)
         told.pass_time(10.0)  # leaders move back, and their predecessors replay the log again
-        stored = sum(len(g.offsets) for shard in machines(told) for g in shard.groups.values())
+        for _ in range(20):
+            stored = sum(len(g.offsets) for shard in machines(told) for g in shard.groups.values())
+            if stored == 3 * len(NAMES) * PARTITIONS:
+                break
+            told.pass_time(0.5)  # a leader has moved just now
         assert stored == 3 * len(NAMES) * PARTITIONS

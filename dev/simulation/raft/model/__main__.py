@@ -21,9 +21,10 @@ SMALL = {
     "a leader faster than its disk, and a crash": Bounds(
         term=1, crashes=1, candidates=(1,), slow_disks=True, ordered=True
     ),
-    "messages in any order": Bounds(term=1, proposals=2, candidates=(1,)),
+    "messages in any order": Bounds(term=1, proposals=1, candidates=(1,)),
 }
 LARGE = {
+    "two proposals, messages in any order": Bounds(term=1, proposals=2, candidates=(1,)),
     "three elections": Bounds(term=3, proposals=0, ordered=True),
     "two elections and a proposal": Bounds(ordered=True),
     "two elections and a crash": Bounds(proposals=0, crashes=1, ordered=True),

@@ -8,10 +8,11 @@ from dev.simulation.raft.model.__main__ import SMALL, explore, main
 from dev.simulation.raft.model.world import Bounds
 from dev.simulation.raft.mutants import MUTANTS, take_away
 
+# A leader announces each commit at once, in a message of its own.
 STATES = {
-    "two elections": 6_343,
-    "a leader faster than its disk, and a crash": 6_372,
-    "messages in any order": 8_717,
+    "two elections": 14_457,
+    "a leader faster than its disk, and a crash": 23_803,
+    "messages in any order": 6_609,
 }
 
 
