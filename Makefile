@@ -41,7 +41,7 @@ up: $(INSTALLED) ## run a three-broker cluster on port 9092 until Ctrl-C
 monitor: $(STAMP) ## run a cluster with Prometheus (and Alertmanager and Grafana, if installed); FETCH=1 unpacks Debian's packages; ARGS=--help
 	@exec $(BIN)/python -m grafana.monitor $(if $(FETCH),--fetch) $(ARGS)
 
-test: $(VENV)/.compiled ## run the tests, in about five minutes
+test: $(VENV)/.compiled ## run the tests
 	$(BIN)/python -m pytest -n $(WORKERS) --dist worksteal -q
 
 lint: $(STAMP) ## check formatting, rules and types
