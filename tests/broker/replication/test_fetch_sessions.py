@@ -191,3 +191,11 @@ def test_increments_add_up_to_a_full_response(seed: int) -> None:
                 assert seen.high_watermark == is_.high_watermark
                 assert seen.log_start_offset == is_.log_start_offset
         known = {p: result for p, result in known.items() if p in wanted}
+
+
+def test_a_follower_that_asks_again_without_progress_is_told_the_offsets_again() -> None:
+    """It has discarded a response, which may have been the only one with a new log start."""
+    cache = FetchSessionCache(random.Random(0))
+    session_id = _open(cache, 0, 1, follower=True)
+    again = cache.resolve(session_id, 1, [_item(0), _item(1, offset=5)], [], follower=True, now=0.0)
+    assert _answer(again) == [0]

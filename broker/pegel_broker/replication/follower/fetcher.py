@@ -62,6 +62,9 @@ PARTITION_BACK_OFF = 0.020
 PARTITION_BACK_OFF_MAX = 0.500
 # The same if the local disk is full.
 NO_ROOM_BACK_OFF = 1.0
+# The least time between two fetches that bring a full follower nothing. Leaders of 0.2.0 do not
+# delay such fetches.
+NO_ROOM_FETCH_INTERVAL = 0.5
 # Partitions that are added together (a new topic, a failover) are sent in one request.
 INTERRUPT_DELAY = 0.002
 # Throttled fetchers take turns. A leader that has no records or hangs must not occupy a turn for
@@ -140,6 +143,7 @@ class ReplicaFetcher:
         self._connection: Connection | None = None
         self._secret = b""  # that the connection was authenticated with
         self._taken = 0
+        self._has_stored = False  # whether this round has brought records or a log start offset
         self._round_began = 0.0
         self._asks_since: float | None = None  # since when fetches have had no response
         self._answered_at = 0.0
@@ -236,10 +240,13 @@ class ReplicaFetcher:
             connection, secret = self._connection, self._metadata.image.inter_broker_secret
             try:
                 if connection is not None and not connection.closed and secret == self._secret:
+                    self._has_stored = False
                     if self._throttled is None:
                         await self._round(connection)
                     else:
                         await self._throttled_round(connection, self._throttled)
+                    if self._reported_no_room and self._may_wait and not self._has_stored:
+                        await self._pause_without_room()
                     back_off = BACK_OFF_MIN
                     continue
                 if await self._connect():
@@ -251,6 +258,13 @@ class ReplicaFetcher:
             self._disconnect()
             await asyncio.sleep(back_off)
             back_off = min(2 * back_off, BACK_OFF_MAX)
+
+    async def _pause_without_room(self) -> None:
+        """Wait out the rest of the time for which the leader could have delayed its response."""
+        interval = min(NO_ROOM_FETCH_INTERVAL, self._options.fetch_wait_max_ms / 1000)
+        remaining = self._round_began + interval - self._clock.monotonic()
+        if remaining > 0:
+            await asyncio.sleep(remaining)
 
     async def _throttled_round(self, connection: Connection, throttled: ThrottledFetchers) -> None:
         async with throttled.turn:
@@ -394,8 +408,11 @@ class ReplicaFetcher:
         assert isinstance(response, FetchResponse)
         if response.error_code:
             _log.debug("fetch session of broker %d: error %d", self.leader_id, response.error_code)
+            was_incremental = self._followed.session_id != 0
             self._hurried = None
             self._followed.reset()
+            if not was_incremental:  # a new session did not help, so the next one may not either
+                await asyncio.sleep(BACK_OFF_MAX)
             return
         self._followed.on_answered(response.session_id)
         if self._throttled is not None:
@@ -524,12 +541,31 @@ class ReplicaFetcher:
             else:
                 return self._append(key, following, data)
         except NoRoomError:  # the directory has already logged it
-            self._delay(key, following, NO_ROOM_BACK_OFF)
-            self.on_no_room()
+            self._on_records_refused(key, following, data)
         except LogError as error:
             _log.warning("following %s-%d: %s", *replica.key, error)
-            self._delay(key, following, PARTITION_BACK_OFF)
+            self._back_off(key, following)
         return False
+
+    def _on_records_refused(
+        self, key: Key, following: FetchedPartition, data: PartitionData
+    ) -> None:
+        """The disk is full: discard the records, and fetch only offsets until there is room."""
+        self._take_offsets(key, following, data)
+        self._delay(key, following, NO_ROOM_BACK_OFF)
+        self.on_no_room()
+        if not following.lacks_room:
+            following.lacks_room = True
+            self._loop.call_later(NO_ROOM_BACK_OFF, self._check_room, key, following)
+
+    def _check_room(self, key: Key, following: FetchedPartition) -> None:
+        if self._followed.partitions.get(key) is not following or self._task.done():
+            return
+        if following.replica.log.checkpoints.directory.room.refuses_all:
+            self._loop.call_later(NO_ROOM_BACK_OFF, self._check_room, key, following)
+        else:
+            following.lacks_room = False
+            self._fetch_again(key, following)
 
     def _append(self, key: Key, following: FetchedPartition, data: PartitionData) -> bool:
         replica = following.replica
@@ -543,6 +579,7 @@ class ReplicaFetcher:
                 data.records = records[appended.bytes :]
                 left = 0 < appended.bytes < len(records)
                 self._taken += appended.bytes
+                self._has_stored = True
                 self._stats.received_bytes += appended.bytes
                 self._appended[key] = following
                 self._followed.dirty[key] = None
@@ -562,6 +599,7 @@ class ReplicaFetcher:
             self._throttled.on_caught_up(replica)
         if data.log_start_offset > log.log_start_offset:
             start = min(data.log_start_offset, replica.core.high_watermark)
+            self._has_stored |= start > log.log_start_offset
             replica.log.delete_records_before(start)
             self._touch(key)  # a DeleteRecords request may be waiting for this (KIP-107)
 
@@ -582,6 +620,10 @@ class ReplicaFetcher:
             self._truncate(key, following, data.log_start_offset, restart=True)
             return
         _log.debug("following %s-%d: error %d", *replica.key, data.error_code)
+        self._back_off(key, following)
+
+    def _back_off(self, key: Key, following: FetchedPartition) -> None:
+        """Delay the partition, twice as long after each further error."""
         self._delay(key, following, following.back_off or PARTITION_BACK_OFF)
         doubled = 2 * (following.back_off or PARTITION_BACK_OFF)
         following.back_off = min(doubled, PARTITION_BACK_OFF_MAX)
@@ -593,15 +635,8 @@ class ReplicaFetcher:
         self._touch(key)
 
         def again() -> None:
-            followed = self._followed.partitions.get(key) is following
-            if followed and following.replica.log.checkpoints.directory.room.refuses_all:
-                # The records would have to be thrown away, again and again.
-                self._loop.call_later(NO_ROOM_BACK_OFF, again)
-                return
             following.delayed = False
-            if followed:
-                self._touch(key)
-                self._interrupt_if_unsent()
+            self._fetch_again(key, following)
 
         self._loop.call_later(pause, again)
 
@@ -651,6 +686,10 @@ class ReplicaFetcher:
 
     def _on_truncated(self, key: Key, following: FetchedPartition) -> None:
         following.truncating = False
+        self._fetch_again(key, following)
+
+    def _fetch_again(self, key: Key, following: FetchedPartition) -> None:
+        """Name the partition in the next request, and send that request now."""
         if self._followed.partitions.get(key) is following:
             self._touch(key)
             self._interrupt_if_unsent()

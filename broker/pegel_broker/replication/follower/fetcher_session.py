@@ -14,6 +14,7 @@ from uuid import UUID
 
 from pegel.cluster.request_splitting import FORGOTTEN_AT_ONCE
 from pegel.protocol.messages.fetch import FetchPartition, FetchTopic, ForgottenTopic
+from pegel_broker.replication.partition.follower_links import NO_ROOM_BYTES
 
 if TYPE_CHECKING:
     from pegel_broker.replication.partition.replica import LocalReplica
@@ -30,15 +31,19 @@ _MAY_FETCH = attrgetter("may_fetch")
 class FetchedPartition:
     """One partition, and what was last requested for it.
 
-    ``asked``: fetch offset, leader epoch, epoch of the last batch, log start offset.
+    Attributes:
+        asked: fetch offset, leader epoch, epoch of the last batch, log start offset, maximum bytes.
+        lacks_room: its disk is full. The partition is still fetched, without records, because a new
+            log start offset may be what frees the disk.
     """
 
     replica: LocalReplica
     epoch: int
-    asked: tuple[int, int, int, int] | None = None
+    asked: tuple[int, int, int, int, int] | None = None
     leader_high_watermark: int = 0
     truncating: bool = False
     delayed: bool = False
+    lacks_room: bool = False
     back_off: float = 0.0  # seconds, after the next error
 
     @property
@@ -162,7 +167,8 @@ class FetcherSession:
             log, epoch = following.replica.log.state, following.epoch
             offset, log_start = log.log_end_offset, log.log_start_offset
             last_epoch = log.epochs.epoch_for(offset - 1) if offset > log_start else -1
-            asked = (offset, epoch, last_epoch, log_start)
+            max_bytes = NO_ROOM_BYTES if following.lacks_room else self._max_bytes
+            asked = (offset, epoch, last_epoch, log_start, max_bytes)
             if asked == following.asked:
                 continue
             following.asked = asked
@@ -176,7 +182,7 @@ class FetcherSession:
                     fetch_offset=offset,
                     last_fetched_epoch=last_epoch,
                     log_start_offset=log_start,
-                    partition_max_bytes=self._max_bytes,
+                    partition_max_bytes=max_bytes,
                 )
             )
         return list(named.values()), self._take_forgotten() if self._forgotten else []

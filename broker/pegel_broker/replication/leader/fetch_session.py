@@ -95,6 +95,12 @@ class FetchSession:
                 known = SessionPartition(self.next_number, item)
                 partitions[key] = self.by_number[known.number] = known
                 self.next_number += 1
+            elif self.privileged and (
+                item.fetch_offset <= known.item.fetch_offset
+                or item.current_leader_epoch != known.item.current_leader_epoch
+            ):
+                # The follower may have discarded the last response: repeat the offsets in it.
+                known.high_watermark = -2
             known.item = item
             named.append(known.number)
         return SessionRequest(items, self, True, named, gone)

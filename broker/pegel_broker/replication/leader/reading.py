@@ -14,6 +14,7 @@ from pegel_broker.log.results import ReadResult
 from pegel_broker.log.state import LogState
 from pegel_broker.replication.leader.delete_records import RecordDeletion
 from pegel_broker.replication.partition.alter_partition import AlterPartitionManager
+from pegel_broker.replication.partition.follower_links import NO_ROOM_BYTES
 from pegel_broker.replication.partition.metadata_cache import MetadataCache
 from pegel_broker.replication.partition.partition import Leader
 from pegel_broker.replication.partition.replica import LocalReplica
@@ -210,7 +211,10 @@ class FollowerReader(FetchReader):
             return result
         in_sync = follower in core.state.isr
         if item.fetch_offset != log.log_end_offset:
-            if in_sync or not replica.throttled_as_leader:
+            if item.max_bytes == NO_ROOM_BYTES == self.plan.max_bytes:
+                # The follower could not store records, but has to learn if its offset was deleted.
+                self._add_records(number, item, replica.log, result, limit=item.fetch_offset)
+            elif in_sync or not replica.throttled_as_leader:
                 # Acknowledgements wait for in-sync followers, so those always get the newest
                 # batches from memory and do not pay for slow consumers.
                 self._add_records(
