@@ -420,10 +420,19 @@ Unusual invalid batches:
     "records/Produce/what only brokers write": ["Produce: *", "Fetch: *records"]
     "records/Produce/a codec that is none": ["Produce: *error_code"]
     "records/Produce/compressed and not so": ["Produce: *error_code"]
+    "records/Produce/invalid batches after many good ones, with *": ["Produce: *error_code"]
     "records/Produce/time stamps far off": ["Fetch: *records"]
     "records/Idempotent producers/without a sequence": ["Produce: *"]
     "*": ["Produce: *.log_start_offset"]
     "sequences/*": ["Produce v*.log_start_offset"]
+
+Records that consumers cannot read:
+  group: rare
+  text: >-
+    Pegel rejects them with INVALID_RECORD. Kafka stores a few kinds, at which some consumers then stop: a
+    compressed record with a wrong length, a length below -1, and an offset outside its batch.
+  where:
+    "records/Produce/after many good ones, records that consumers cannot read": ["Produce: *"]
 
 A batch that was already acknowledged:
   group: rare

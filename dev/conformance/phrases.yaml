@@ -21,6 +21,36 @@ write:
   steps:
     - Produce: {acks: <acks>, topic_data: {<it>: {partition_data: {<partition>: {records: <records>}}}}}
 
+ten good batches:  # of records that differ in length
+  steps:
+    - write: &good {records: {records: [], varied: 20, codec: <it>}}
+    - write: *good
+    - write: *good
+    - write: *good
+    - write: *good
+    - write: *good
+    - write: *good
+    - write: *good
+    - write: *good
+    - write: *good
+
+invalid batches after many good ones:  # in a first record "x", byte 5 is the value's length and byte 7 counts the headers
+  steps:
+    - new topic: {it: $a, configs: {message.timestamp.before.max.ms: 600000}}
+    - ten good batches: <it>
+      given: true
+    - ten good batches: <it>
+      given: true
+    - write: {records: {records: [x], varied: 19, codec: <it>, lacking: 12}}
+    - write: {records: {records: [x], varied: 19, codec: <it>, changed: {5: 126}}}
+    - write: {records: {records: [x], varied: 19, codec: <it>, changed: {7: 1}}}
+    - write: {records: {records: [x], varied: 19, codec: <it>, header: {record_count: 21, last_offset_delta: 20}}}
+    - write: {records: {records: [x], varied: 19, codec: <it>, header: {record_count: 19, last_offset_delta: 18}}}
+    - write: {records: {records: [x], varied: 19, codec: <it>, header: {crc: 1}}}
+    - write: {records: {records: [x, {value: y, timestamp: now+7200000}], varied: 18, codec: <it>, header: {max_timestamp: now}}}
+    - write: {records: {records: [x, {value: y, timestamp: now-7200000}], varied: 18, codec: <it>}}
+    - ListOffsets: {topics: {$a: {partitions: {0: -1}}}}
+
 read:
   unless said: {it: $a, partition: 0, from: 0}
   steps:

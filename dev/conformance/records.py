@@ -5,6 +5,10 @@ A batch is a list of its records, or a mapping: ``records`` and any of ``codec``
 fields directly (the checksum is computed afterwards, unless ``crc`` is given), ``cut`` removes
 bytes from the end, ``batches`` concatenates several. A record is its value, or a mapping of
 ``key``, ``value``, ``timestamp`` and ``headers``.
+
+For faulty clients, whose lengths and checksums are right: ``varied`` appends so many records of
+different lengths, ``changed`` sets bytes of the records by position before they are compressed, and
+``lacking`` removes bytes from the end afterwards.
 """
 
 from __future__ import annotations
@@ -16,8 +20,15 @@ from typing import Any
 import crc32c
 
 from dev.conformance.names import Names, large
-from pegel.protocol.record_batch.batch import BatchHeader, iter_batches, read_header
-from pegel.protocol.record_batch.compression import Codec, CorruptBatchError
+from pegel.protocol.record_batch.batch import (
+    HEADER_SIZE,
+    LENGTH_OVERHEAD,
+    BatchHeader,
+    iter_batches,
+    read_header,
+    write_header,
+)
+from pegel.protocol.record_batch.compression import Codec, CorruptBatchError, compress
 from pegel.protocol.record_batch.decode import decode_batch
 from pegel.protocol.record_batch.encode import encode_batch
 from pegel.protocol.schema import Records
@@ -37,8 +48,9 @@ def build_records(data: Any, names: Names) -> bytes:
     said = {key: names.number(value) for key, value in data.items()}
     records = [r if isinstance(r, Mapping) else {"value": r} for r in said.pop("records")]
     header, cut = said.pop("header", {}), said.pop("cut", 0)
-    if "codec" in said:
-        said["codec"] = Codec[said["codec"].upper()]
+    changed, lacking = said.pop("changed", {}), said.pop("lacking", 0)
+    records += [{"key": "k", "value": f"x*{1 + n % 7}"} for n in range(said.pop("varied", 0))]
+    codec = Codec[said.pop("codec", "none").upper()]
     batch = encode_batch(
         [_bytes(record.get("value")) for record in records],
         keys=[_bytes(record.get("key")) for record in records],
@@ -49,6 +61,14 @@ def build_records(data: Any, names: Names) -> bytes:
         timestamps=[names.clock.real(record.get("timestamp", "now")) for record in records],
         **said,
     )
+    section = batch[HEADER_SIZE:]
+    for position, byte in changed.items():
+        section[position] = byte
+    payload = compress(codec, section)
+    batch[HEADER_SIZE:] = payload[: len(payload) - lacking]
+    plain = read_header(batch)
+    length, attributes = len(batch) - LENGTH_OVERHEAD, plain.attributes | codec
+    write_header(batch, 0, plain._replace(batch_length=length, attributes=attributes))
     if header:
         fields = {key: names.clock.real(value) for key, value in header.items()}
         _HEADER.pack_into(batch, 0, *read_header(batch)._replace(**fields))

@@ -39,7 +39,6 @@ from pegel_broker.log.segments.segment import Segment
 from pegel_broker.log.state import LogState, Truncation
 from pegel_broker.log.validation import (
     CheckedBatch,
-    RecordSampling,
     check_client_batch,
     check_restored_batches,
     check_size,
@@ -92,7 +91,6 @@ class PartitionLog:
         "on_offline",
         "on_stable",
         "partition",
-        "sampling",
         "state",
         "topic",
     )
@@ -120,7 +118,6 @@ class PartitionLog:
         self.on_stable: Callable[[PartitionLog], None] | None = None
         self.on_offline: Callable[[PartitionLog, str], None] | None = None
         self.on_deleted: Callable[[PartitionLog, asyncio.Future[None]], None] | None = None
-        self.sampling = RecordSampling()
         self.state = state = LogState(topic, partition, folder, config, loaded, ready=ready)
         if state.cleaned_offset > state.log_end_offset:
             # The checkpoint belongs to a longer log: it is unknown which part of this one is clean.
@@ -288,7 +285,7 @@ class PartitionLog:
             self._check_writable(len(records.records), own=own)
         else:
             self._check_writable(len(records), own=own)
-            records = check_client_batch(records, config, now_ms, self.sampling, check)
+            records = check_client_batch(records, config, now_ms, check)
         header, batch, found = records
         if header.producer_id >= 0:
             earlier = state.producers.check(header)

@@ -2,24 +2,14 @@
 
 The client writes the header, and the broker relies on it for storing, finding and deleting records.
 So everything that it says about the records is checked against them or computed from them, as in
-Kafka's LogValidator. But the cost must be per batch, not per record. Therefore:
-
-- What the header alone shows is always checked, together with the checksum: sizes, count, codec,
-  sequence numbers.
-- If all records have the same layout, or there are only a few, their lengths, timestamps and
-  offsets are always checked: ``skim`` takes a few microseconds for that.
-- All records are checked if the header cannot be right (for example if the largest timestamp is
-  below the first), if the topic is compacted or limits the size of decompressed records, or if the
-  batch has to be recompressed.
-- What remains is large and expensive: compressed batches, or many records of different sizes.
-  Clients that get such headers wrong do so consistently. So each log checks the first few, then
-  only a sample (a smaller one if batches have many records), and after an incorrect one every batch
-  for a while (``RecordSampling``).
+Kafka's LogValidator. Every record of every batch is read for that (``record_batch/walk.py``), so
+that no client can store a batch which stops the consumers.
 """
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterator
+from itertools import chain, islice
 from typing import Any, NamedTuple
 
 from pegel.protocol.errors import ErrorCode
@@ -30,33 +20,35 @@ from pegel.protocol.record_batch.batch import (
     check_batch,
     iter_batches,
     read_header,
+    unreadable,
     write_header,
 )
 from pegel.protocol.record_batch.compression import Codec, CorruptBatchError, compress
-from pegel.protocol.record_batch.decode import decode_batch, records_section
-from pegel.protocol.record_batch.encode import encode_batch
-from pegel.protocol.record_batch.examine import FEW_RECORDS, examine, skim
+from pegel.protocol.record_batch.decode import DEFAULT_MAX_BYTES, records_section
+from pegel.protocol.record_batch.examine import check_records, examine, list_records
+from pegel.protocol.record_batch.fields import IS_COMPILED
+from pegel.protocol.record_batch.retain import rewrite_deltas
 from pegel.protocol.record_batch.varint import decode as read_varint
+from pegel.protocol.record_batch.walk import WalkedRecord
 from pegel_broker.log.append_check import AppendCheck
 from pegel_broker.log.config import LogConfig
 from pegel_broker.log.errors import LogError, MissingKeyError, RejectedRecordsError
 from pegel_broker.log.results import Buffer
-from pegel_controller.config.topic_keys import ANY_RECORD_BYTES
 
 NO_TIMESTAMP = -1
-# Decompressing or compressing more than this takes longer than the event loop may be blocked.
-COSTLY_BYTES = 16 << 10
+# A batch that is smaller than this and not compressed is always checked on the event loop.
+SMALL_BYTES = 16 << 10
+# What the event loop checks in about a millisecond: bytes of records, as they are sent without and
+# with compression, the latter once they are decompressed, and the number of records.
+_QUICK_PLAIN_BYTES = 2 << 20 if IS_COMPILED else 256 << 10
+_QUICK_COMPRESSED_BYTES, _QUICK_DECOMPRESSED_BYTES = 32 << 10, 256 << 10
+_QUICK_RECORDS = 32_768 if IS_COMPILED else 2_048
+# A response names no more invalid records of a batch; a compressed one can have millions.
+REJECTED_RECORDS_MAX = 10_000
 # Attributes that a producer sets: the codec, and whether the batch is transactional. The broker
 # sets the others.
-_CODEC_MASK, _CLIENT_ATTRIBUTES, _LOG_APPEND_TIME = 0x07, 0x17, 0x08
-_MARKS = ~_CLIENT_ATTRIBUTES
-_ATTRIBUTES_AT = 22  # the lower byte of the attributes
-# Magic bytes of compressed data; snappy has none.
-_MAGIC: Mapping[int, bytes] = {
-    Codec.GZIP: b"\x1f\x8b",
-    Codec.LZ4: b"\x04\x22\x4d\x18",
-    Codec.ZSTD: b"\x28\xb5\x2f\xfd",
-}
+CODEC_MASK, _CLIENT_ATTRIBUTES, _LOG_APPEND_TIME = 0x07, 0x17, 0x08
+ATTRIBUTES_AT = 22  # the lower byte of the attributes
 # Values of compression.type: one keeps the producer's codec, the others do not.
 _KEEP = "producer"
 _CODECS = {
@@ -81,75 +73,49 @@ class CheckedBatch(NamedTuple):
     found: object = None
 
 
-class RecordSampling:
-    """Decides for one log which of the batches that are expensive to check are checked."""
-
-    FIRST = 8
-    # After that, one batch in as many as it has records, within these bounds: checking a record
-    # costs about ten times as much as everything else that is done for it.
-    OFTEN, SELDOM = 32, 512
-    AFTER_A_WRONG_ONE = 1000
-
-    __slots__ = ("_at_once", "_passed")
-
-    def __init__(self) -> None:
-        self._at_once = self.FIRST  # check this many more without skipping any
-        self._passed = 0
-
-    def is_due(self, record_count: int) -> bool:
-        """Whether to check the next batch. Call it once for each."""
-        if self._at_once:
-            self._at_once -= 1
-            return True
-        self._passed += 1
-        if self._passed < self.OFTEN or self._passed < min(record_count, self.SELDOM):
-            return False
-        self._passed = 0
-        return True
-
-    def on_wrong(self) -> None:
-        """A header was incorrect: the same client will write more of them."""
-        self._at_once = self.AFTER_A_WRONG_ONE
+class _TooLongError(Exception):
+    """Decompressing the batch would take longer than the caller has time."""
 
 
-def is_costly(
-    records: Buffer,
-    config: LogConfig,
-    sampling: RecordSampling,
-    check: AppendCheck[Any] | None = None,
-) -> bool:
-    """Whether to run ``check_client_batch`` off the event loop, and without ``sampling``.
+def check_if_quick(
+    records: memoryview, config: LogConfig, now_ms: int, check: AppendCheck[Any] | None = None
+) -> CheckedBatch | memoryview | None:
+    """Run ``check_client_batch`` if the event loop has time for it; None if it has not.
 
-    Call this once for each batch.
+    Returns ``records`` if they are invalid. The append then refuses them, but only after the
+    errors that come first, such as that this broker does not lead.
     """
-    if len(records) < COSTLY_BYTES:
-        return False
-    codec = records[_ATTRIBUTES_AT] & _CODEC_MASK
-    if check is not None or codec != _CODECS.get(config.compression_type, codec):
-        return True
-    if not codec:
-        return False
+    size = len(records)
+    if size < HEADER_SIZE:
+        return records
     header = read_header(records)
-    return (
-        config.compact_policy
-        or config.max_decompressed_message_bytes < ANY_RECORD_BYTES
-        or header.attributes & _MARKS != 0
-        or header.max_timestamp < header.base_timestamp
-        or sampling.is_due(header.record_count)
-    )
+    codec = header.attributes & CODEC_MASK
+    if check is not None or codec != _CODECS.get(config.compression_type, codec):
+        most_sent = most_decompressed = SMALL_BYTES  # decoding and compressing are much slower
+    else:
+        most_sent = _QUICK_COMPRESSED_BYTES if codec else _QUICK_PLAIN_BYTES
+        most_decompressed = _QUICK_DECOMPRESSED_BYTES
+    if size > most_sent or header.record_count > _QUICK_RECORDS:
+        return None
+    try:
+        return check_client_batch(records, config, now_ms, check, most_decompressed)
+    except _TooLongError:
+        return None
+    except LogError:
+        return records
 
 
 def check_client_batch(
     records: Buffer,
     config: LogConfig,
     now_ms: int,
-    sampling: RecordSampling | None = None,
     check: AppendCheck[Any] | None = None,
+    most_decompressed: int = DEFAULT_MAX_BYTES,
 ) -> CheckedBatch:
     """Validate the one batch in ``records``, and recompress it if the topic requires that.
 
-    Without ``sampling`` all records are checked, whatever that costs. ``check`` reads the batch,
-    but does not decide yet.
+    ``check`` reads the batch, but does not decide yet. Only ``check_if_quick`` passes
+    ``most_decompressed``.
 
     Raises:
         LogError: CORRUPT_MESSAGE, INVALID_RECORD, MESSAGE_TOO_LARGE, RECORD_LIST_TOO_LARGE.
@@ -168,13 +134,20 @@ def check_client_batch(
             raise LogError(
                 ErrorCode.INVALID_RECORD, "a produce request may have one batch per partition"
             )
-        checked = _check_records(records, header, config, now_ms, sampling)
+    except CorruptBatchError as error:
+        raise LogError(error.code, error.message) from error
+    try:
+        section = records_section(records, 0, header, most_decompressed, strict=True)
+        checked = _check_records(records, header, section, config, now_ms)
         if check is not None:
             checked = checked._replace(found=check.read(checked.records))
         return checked
     except CorruptBatchError as error:
-        if sampling is not None:
-            sampling.on_wrong()
+        if error.code != ErrorCode.MESSAGE_TOO_LARGE:
+            # Not CORRUPT_MESSAGE, which clients retry: the checksum shows that they sent it so.
+            raise LogError(ErrorCode.INVALID_RECORD, error.message) from error
+        if most_decompressed < DEFAULT_MAX_BYTES:
+            raise _TooLongError from None
         raise LogError(error.code, error.message) from error
 
 
@@ -199,7 +172,8 @@ def check_size(size: int, config: LogConfig) -> None:
 def check_restored_batches(records: Buffer, next_offset: int) -> list[tuple[int, BatchHeader]]:
     """Position and header of each batch from a backup; the first one starts at ``next_offset``.
 
-    They may lack records, as after compaction, but there are no offsets between them.
+    They may lack records, as after compaction, but there are no offsets between them. Their
+    records are left to ``check_restored_records``, which takes too long for the event loop.
 
     Raises:
         LogError: OFFSET_OUT_OF_RANGE, CORRUPT_MESSAGE, INVALID_RECORD.
@@ -226,99 +200,61 @@ def check_restored_batches(records: Buffer, next_offset: int) -> list[tuple[int,
     return found
 
 
+def check_restored_records(records: Buffer) -> None:
+    """Check every record of the batches from a backup.
+
+    Raises:
+        LogError: CORRUPT_MESSAGE if a batch was damaged on its way, INVALID_RECORD if consumers
+            could not read it.
+    """
+    try:
+        for position, header in iter_batches(records):
+            check_batch(records, position, header)
+            try:
+                check_records(records, position, header)
+            except CorruptBatchError as error:
+                why = unreadable(header, error).message
+                raise LogError(ErrorCode.INVALID_RECORD, why) from error
+    except CorruptBatchError as error:
+        raise LogError(error.code, error.message) from error
+
+
 def _check_records(
-    records: Buffer,
-    header: BatchHeader,
-    config: LogConfig,
-    now_ms: int,
-    sampling: RecordSampling | None,
+    records: Buffer, header: BatchHeader, section: bytes, config: LogConfig, now_ms: int
 ) -> CheckedBatch:
+    """Check every record of ``section``, the decompressed records.
+
+    Rewrite the batch if its header is incorrect, or if the topic has another codec.
+    """
+    earliest, latest, consecutive, has_keys = examine(section, header)
     attributes = header.attributes
-    codec = attributes & _CODEC_MASK
-    keeps = config.compression_type == _KEEP
-    thorough = (
-        sampling is None
-        or attributes & _MARKS != 0
-        or header.max_timestamp < header.base_timestamp
-        or config.compact_policy
-        or (codec != 0 and config.max_decompressed_message_bytes < ANY_RECORD_BYTES)
-        or (not keeps and _CODECS[config.compression_type] != codec)
-    )
-    earliest, latest = header.base_timestamp, header.max_timestamp
-    if not thorough:
-        assert sampling is not None
-        if not codec:
-            times = skim(records, header)
-            if times:
-                earliest, latest = times
-                # With few records, everything was checked.
-                thorough = latest != header.max_timestamp or (
-                    header.record_count > FEW_RECORDS and sampling.is_due(header.record_count)
-                )
-            else:
-                thorough = times is False or sampling.is_due(header.record_count)
-        else:
-            _check_magic(records, codec)
-            # ``is_costly`` has decided about larger ones.
-            thorough = len(records) < COSTLY_BYTES and sampling.is_due(header.record_count)
-    if thorough:
-        target = codec if keeps else _CODECS[config.compression_type]
-        return _put_right(records, header, Codec(target), config, now_ms, sampling)
+    codec = attributes & CODEC_MASK
+    if codec and len(section) > config.max_decompressed_message_bytes:
+        _check_record_sizes(section, config.max_decompressed_message_bytes)
+    if attributes & _LOG_APPEND_TIME and config.log_append_time:
+        why = "Producer should not set timestamp type to LogAppendTime."
+        count = min(header.record_count, REJECTED_RECORDS_MAX)
+        raise RejectedRecordsError([(n, why) for n in range(count)], ErrorCode.INVALID_TIMESTAMP)
+    if config.compact_policy and not has_keys:
+        _refuse_without_key(section, header)
     if not config.log_append_time and (
         now_ms - earliest > config.timestamp_before_max_ms
         or latest - now_ms > config.timestamp_after_max_ms
     ):
-        _refuse_times(records, config, now_ms)
-    return CheckedBatch(header, records)
-
-
-def _check_magic(records: Buffer, codec: int) -> None:
-    magic = _MAGIC.get(codec, b"")
-    if memoryview(records)[HEADER_SIZE : HEADER_SIZE + len(magic)] != magic:
-        raise CorruptBatchError(
-            ErrorCode.CORRUPT_MESSAGE, f"the records are not valid {Codec(codec).name.lower()}"
-        )
-
-
-def _put_right(
-    records: Buffer,
-    header: BatchHeader,
-    codec: Codec,
-    config: LogConfig,
-    now_ms: int,
-    sampling: RecordSampling | None,
-) -> CheckedBatch:
-    """Check every record.
-
-    Rewrite the batch if its header is incorrect or its codec is not ``codec``.
-    """
-    section = records_section(records, 0, header)
-    facts = examine(section, header)
-    if header.codec and len(section) > config.max_decompressed_message_bytes:
-        _check_record_sizes(section, config.max_decompressed_message_bytes)
-    if header.attributes & _LOG_APPEND_TIME and config.log_append_time:
-        why = "Producer should not set timestamp type to LogAppendTime."
-        rejected = [(number, why) for number in range(header.record_count)]
-        raise RejectedRecordsError(rejected, ErrorCode.INVALID_TIMESTAMP)
-    if config.compact_policy and not facts.has_keys:
-        _refuse_without_key(records)
+        _refuse_times(section, header, config, now_ms)
+    target = codec if config.compression_type == _KEEP else _CODECS[config.compression_type]
+    attributes &= _CLIENT_ATTRIBUTES
     if (
-        now_ms - facts.min_timestamp > config.timestamp_before_max_ms
-        or facts.max_timestamp - now_ms > config.timestamp_after_max_ms
+        consecutive
+        and target == codec
+        and latest == header.max_timestamp
+        and attributes == header.attributes
     ):
-        _refuse_times(records, config, now_ms)
-    true = header._replace(
-        attributes=header.attributes & _CLIENT_ATTRIBUTES, max_timestamp=facts.max_timestamp
-    )
-    if true == header and facts.consecutive:
-        if header.codec is codec:
-            return CheckedBatch(header, records)
-    elif sampling is not None and header.max_timestamp >= header.base_timestamp:
-        # It looked right; a header that merely lacks the largest timestamp does not.
-        sampling.on_wrong()
-    if not facts.consecutive:
-        true, section = _numbered(records, true)
-    return _written(records, true, section, codec, config, same=facts.consecutive)
+        return CheckedBatch(header, records)
+    if not consecutive:
+        section = rewrite_deltas(section, header, renumber=True)
+    true = header._replace(attributes=attributes, max_timestamp=latest)
+    return _written(records, true, section, Codec(target), config, same=consecutive)
 
 
 def _check_record_sizes(section: bytes, limit: int) -> None:
@@ -353,7 +289,7 @@ def _written(
         check_size(len(batch), config)
         header = header._replace(
             batch_length=len(batch) - LENGTH_OVERHEAD,
-            attributes=header.attributes & ~_CODEC_MASK | codec,
+            attributes=header.attributes & ~CODEC_MASK | codec,
         )
     write_header(batch, 0, header)
     return CheckedBatch(read_header(batch), batch)
@@ -370,46 +306,30 @@ def _level(codec: Codec, config: LogConfig) -> int | None:
     return None
 
 
-def _numbered(records: Buffer, header: BatchHeader) -> tuple[BatchHeader, bytes]:
-    """The records with the offsets that they must have: 0, 1, 2, … from the first."""
-    columns = decode_batch(_as_sent(records), check=False)
-    times = columns.timestamps
-    again = encode_batch(
-        columns.values, keys=columns.keys, headers=columns.headers, timestamps=times
-    )
-    return header._replace(base_timestamp=times[0]), bytes(again[HEADER_SIZE:])
+def _numbered(section: bytes, header: BatchHeader) -> Iterator[tuple[int, WalkedRecord]]:
+    return enumerate(chain.from_iterable(list_records(section, header)))
 
 
-def _as_sent(records: Buffer) -> bytearray:
-    """The batch without the attributes that only the broker may set.
-
-    One of them would override the timestamps of the records.
-    """
-    batch = bytearray(records)
-    batch[_ATTRIBUTES_AT] &= _CLIENT_ATTRIBUTES
-    return batch
-
-
-def _refuse_without_key(records: Buffer) -> None:
+def _refuse_without_key(section: bytes, header: BatchHeader) -> None:
     """Compaction keeps the last record of each key, so records without one could not be kept."""
-    keys = decode_batch(records, check=False).keys
-    message = "Compacted topic cannot accept message without key."
-    raise MissingKeyError([(i, message) for i, key in enumerate(keys) if key is None])
+    rejected = (
+        (number, "Compacted topic cannot accept message without key.")
+        for number, (_, _, key, _, _, _) in _numbered(section, header)
+        if key is None
+    )
+    raise MissingKeyError(list(islice(rejected, REJECTED_RECORDS_MAX)))
 
 
-def _refuse_times(records: Buffer, config: LogConfig, now_ms: int) -> None:
+def _refuse_times(section: bytes, header: BatchHeader, config: LogConfig, now_ms: int) -> None:
     """Check each record against ``message.timestamp.before.max.ms`` and ``…after.max.ms``."""
-    if config.log_append_time:
-        return
     first, last = now_ms - config.timestamp_before_max_ms, now_ms + config.timestamp_after_max_ms
-    times = decode_batch(_as_sent(records), check=False).timestamps
-    rejected = [
+    outside = (
         (
             number,
             f"Timestamp {time} of message is out of range: it is not within {first} to {last}",
         )
-        for number, time in enumerate(times)
-        if time != NO_TIMESTAMP and not first <= time <= last
-    ]
-    if rejected:
+        for number, (_, delta, _, _, _, _) in _numbered(section, header)
+        if (time := header.base_timestamp + delta) != NO_TIMESTAMP and not first <= time <= last
+    )
+    if rejected := list(islice(outside, REJECTED_RECORDS_MAX)):
         raise RejectedRecordsError(rejected, ErrorCode.INVALID_TIMESTAMP)

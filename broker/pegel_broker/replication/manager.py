@@ -310,12 +310,12 @@ class ReplicaManager:
             topic, partition, marker, transaction_version, timeout_ms
         )
 
-    def restore(
+    async def restore(
         self, topic: str, partition: int, records: memoryview, timeout_ms: int
     ) -> PartitionProduceResult | DelayedProduce:
         """Append batches from a backup, which keep their offsets; completes once committed."""
         self.clients.on_records()
-        return self._producing.restore(topic, partition, records, timeout_ms)
+        return await self._producing.restore(topic, partition, records, timeout_ms)
 
     def append_for_all(self, replica: LocalReplica, records: memoryview) -> tuple[ErrorCode, int]:
         """Append a coordinator's batch. Returns the offset after it, or an error."""

@@ -9,6 +9,7 @@ from pegel.consumer.aborted import AbortedTransactions
 from pegel.consumer.subscription import PartitionState
 from pegel.protocol.messages.fetch import AbortedTransaction
 from pegel.protocol.record_batch import BatchHeader, CorruptBatchError, RecordColumns
+from pegel.protocol.record_batch.batch import unreadable
 from pegel.protocol.record_batch.legacy import StoredReader, iter_stored, open_stored
 from pegel.protocol.record_batch.series import find_last, read_series
 from pegel.protocol.schema import Buffer
@@ -88,7 +89,10 @@ class CompletedFetch:
         """Records of the open batch; none if they are before the position."""
         assert self._open is not None
         state, (reader, header) = self.state, self._open
-        columns = reader.read(most)
+        try:
+            columns = reader.read(most)
+        except CorruptBatchError as error:
+            raise _named(header, error) from None
         if not reader.left:
             self._open = None
         position = state.position
@@ -123,13 +127,22 @@ class CompletedFetch:
             self._at = at + header.size
             if header.next_offset <= state.position:
                 continue
-            if header.is_control:
-                self._aborted.on_control(self._buffer, at, header)
-            elif not self._aborted.cover(header):
-                self._open = open_stored(self._buffer, at, header), header
-                return self._open[0]
+            try:
+                if header.is_control:
+                    self._aborted.on_control(self._buffer, at, header)
+                elif not self._aborted.cover(header):
+                    self._open = open_stored(self._buffer, at, header), header
+                    return self._open[0]
+            except CorruptBatchError as error:
+                raise _named(header, error) from None
             state.position, state.position_epoch = header.next_offset, header.partition_leader_epoch
         return None
+
+
+def _named(header: BatchHeader, error: CorruptBatchError) -> CorruptBatchError:
+    """The error, with the offsets of its batch and the way past it."""
+    message = f"{unreadable(header, error).message}; seek to offset {header.next_offset} to go on"
+    return CorruptBatchError(error.code, message)
 
 
 def columns_from(columns: RecordColumns, position: int) -> RecordColumns:

@@ -93,8 +93,7 @@ class FetchBuffer:
                     fetcher.stop(
                         state,
                         CorruptResponseError(
-                            f"{state.topic_partition} at offset {state.position}: {error.message}; "
-                            "seek past it to go on"
+                            f"{state.topic_partition} at offset {state.position}: {error.message}"
                         ),
                     )
                     fetcher.release(current)

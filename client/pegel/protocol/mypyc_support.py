@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Awaitable, Generator
 from typing import TYPE_CHECKING, Any, Generic, TypeVar
 
-__all__ = ["Forwarded", "mypyc_attr"]
+__all__ = ["Forwarded", "let_other_threads_run", "mypyc_attr"]
 
 T = TypeVar("T")
 
@@ -15,6 +15,13 @@ else:
 
     def mypyc_attr(**settings):
         return lambda cls: cls
+
+
+def let_other_threads_run() -> None:
+    """Hand the interpreter's lock to a thread that has asked for it, as compiled code never does.
+
+    The interpreter does so whenever it enters a function, so this one needs no body.
+    """
 
 
 class Forwarded(Generic[T]):

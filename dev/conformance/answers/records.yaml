@@ -896,6 +896,460 @@ Produce:
                 log_start_offset: 0
                 aborted_transactions: null
                 records: []
+  invalid batches after many good ones, not compressed:
+  - in: [13]
+    answers:
+    - {CreateTopics v7: fine}
+    - {Produce: fine}
+    - {Produce: fine}
+    - {Produce: fine}
+    - {Produce: fine}
+    - {Produce: fine}
+    - {Produce: fine}
+    - {Produce: fine}
+    - {Produce: fine}
+    - {Produce: fine}
+    - {Produce: fine}
+    - {Produce: fine}
+    - {Produce: fine}
+    - {Produce: fine}
+    - {Produce: fine}
+    - {Produce: fine}
+    - {Produce: fine}
+    - {Produce: fine}
+    - {Produce: fine}
+    - {Produce: fine}
+    - {Produce: fine}
+    - Produce:
+        responses:
+          $a:
+            partition_responses:
+              0: {error_code: INVALID_RECORD, base_offset: -1, log_start_offset: 0}
+    - Produce:
+        responses:
+          $a:
+            partition_responses:
+              0: {error_code: INVALID_RECORD, base_offset: -1, log_start_offset: 0}
+    - Produce:
+        responses:
+          $a:
+            partition_responses:
+              0: {error_code: INVALID_RECORD, base_offset: -1, log_start_offset: 0}
+    - Produce:
+        responses:
+          $a:
+            partition_responses:
+              0: {error_code: INVALID_RECORD, base_offset: -1, log_start_offset: 0}
+    - Produce:
+        responses:
+          $a:
+            partition_responses:
+              0: {error_code: INVALID_RECORD, base_offset: -1, log_start_offset: 0}
+    - Produce:
+        responses:
+          $a:
+            partition_responses:
+              0: {error_code: CORRUPT_MESSAGE, base_offset: -1}
+    - Produce:
+        responses:
+          $a:
+            partition_responses:
+              0:
+                error_code: INVALID_TIMESTAMP
+                base_offset: -1
+                log_start_offset: 0
+                record_errors:
+                  1: {batch_index_error_message: 'Timestamp <number> of message with offset 1 is out of
+                      range. The timestamp should be within [<number>, <number>]'}
+                error_message: One or more records have been rejected due to invalid timestamp
+    - Produce:
+        responses:
+          $a:
+            partition_responses:
+              0:
+                error_code: INVALID_TIMESTAMP
+                base_offset: -1
+                log_start_offset: 0
+                record_errors:
+                  1: {batch_index_error_message: 'Timestamp <number> of message with offset 1 is out of
+                      range. The timestamp should be within [<number>, <number>]'}
+                error_message: One or more records have been rejected due to invalid timestamp
+    - ListOffsets:
+        topics:
+          $a:
+            partitions:
+              0: {offset: 400, leader_epoch: 0}
+  invalid batches after many good ones, with gzip:
+  - in: [13]
+    answers:
+    - {CreateTopics v7: fine}
+    - {Produce: fine}
+    - {Produce: fine}
+    - {Produce: fine}
+    - {Produce: fine}
+    - {Produce: fine}
+    - {Produce: fine}
+    - {Produce: fine}
+    - {Produce: fine}
+    - {Produce: fine}
+    - {Produce: fine}
+    - {Produce: fine}
+    - {Produce: fine}
+    - {Produce: fine}
+    - {Produce: fine}
+    - {Produce: fine}
+    - {Produce: fine}
+    - {Produce: fine}
+    - {Produce: fine}
+    - {Produce: fine}
+    - {Produce: fine}
+    - Produce:
+        responses:
+          $a:
+            partition_responses:
+              0: {error_code: UNKNOWN_SERVER_ERROR, base_offset: -1, log_start_offset: 0}
+    - Produce:
+        responses:
+          $a:
+            partition_responses:
+              0: {error_code: INVALID_RECORD, base_offset: -1, log_start_offset: 0}
+    - Produce:
+        responses:
+          $a:
+            partition_responses:
+              0: {error_code: INVALID_RECORD, base_offset: -1, log_start_offset: 0}
+    - Produce:
+        responses:
+          $a:
+            partition_responses:
+              0: {error_code: INVALID_RECORD, base_offset: -1, log_start_offset: 0}
+    - Produce:
+        responses:
+          $a:
+            partition_responses:
+              0: {error_code: INVALID_RECORD, base_offset: -1, log_start_offset: 0}
+    - Produce:
+        responses:
+          $a:
+            partition_responses:
+              0: {error_code: CORRUPT_MESSAGE, base_offset: -1}
+    - Produce:
+        responses:
+          $a:
+            partition_responses:
+              0:
+                error_code: INVALID_TIMESTAMP
+                base_offset: -1
+                log_start_offset: 0
+                record_errors:
+                  1: {batch_index_error_message: 'Timestamp <number> of message with offset 1 is out of
+                      range. The timestamp should be within [<number>, <number>]'}
+                error_message: One or more records have been rejected due to invalid timestamp
+    - Produce:
+        responses:
+          $a:
+            partition_responses:
+              0:
+                error_code: INVALID_TIMESTAMP
+                base_offset: -1
+                log_start_offset: 0
+                record_errors:
+                  1: {batch_index_error_message: 'Timestamp <number> of message with offset 1 is out of
+                      range. The timestamp should be within [<number>, <number>]'}
+                error_message: One or more records have been rejected due to invalid timestamp
+    - ListOffsets:
+        topics:
+          $a:
+            partitions:
+              0: {offset: 400, leader_epoch: 0}
+  invalid batches after many good ones, with snappy:
+  - in: [13]
+    answers:
+    - {CreateTopics v7: fine}
+    - {Produce: fine}
+    - {Produce: fine}
+    - {Produce: fine}
+    - {Produce: fine}
+    - {Produce: fine}
+    - {Produce: fine}
+    - {Produce: fine}
+    - {Produce: fine}
+    - {Produce: fine}
+    - {Produce: fine}
+    - {Produce: fine}
+    - {Produce: fine}
+    - {Produce: fine}
+    - {Produce: fine}
+    - {Produce: fine}
+    - {Produce: fine}
+    - {Produce: fine}
+    - {Produce: fine}
+    - {Produce: fine}
+    - {Produce: fine}
+    - Produce:
+        responses:
+          $a:
+            partition_responses:
+              0: {error_code: UNKNOWN_SERVER_ERROR, base_offset: -1, log_start_offset: 0}
+    - Produce:
+        responses:
+          $a:
+            partition_responses:
+              0: {error_code: INVALID_RECORD, base_offset: -1, log_start_offset: 0}
+    - Produce:
+        responses:
+          $a:
+            partition_responses:
+              0: {error_code: INVALID_RECORD, base_offset: -1, log_start_offset: 0}
+    - Produce:
+        responses:
+          $a:
+            partition_responses:
+              0: {error_code: INVALID_RECORD, base_offset: -1, log_start_offset: 0}
+    - Produce:
+        responses:
+          $a:
+            partition_responses:
+              0: {error_code: INVALID_RECORD, base_offset: -1, log_start_offset: 0}
+    - Produce:
+        responses:
+          $a:
+            partition_responses:
+              0: {error_code: CORRUPT_MESSAGE, base_offset: -1}
+    - Produce:
+        responses:
+          $a:
+            partition_responses:
+              0:
+                error_code: INVALID_TIMESTAMP
+                base_offset: -1
+                log_start_offset: 0
+                record_errors:
+                  1: {batch_index_error_message: 'Timestamp <number> of message with offset 1 is out of
+                      range. The timestamp should be within [<number>, <number>]'}
+                error_message: One or more records have been rejected due to invalid timestamp
+    - Produce:
+        responses:
+          $a:
+            partition_responses:
+              0:
+                error_code: INVALID_TIMESTAMP
+                base_offset: -1
+                log_start_offset: 0
+                record_errors:
+                  1: {batch_index_error_message: 'Timestamp <number> of message with offset 1 is out of
+                      range. The timestamp should be within [<number>, <number>]'}
+                error_message: One or more records have been rejected due to invalid timestamp
+    - ListOffsets:
+        topics:
+          $a:
+            partitions:
+              0: {offset: 400, leader_epoch: 0}
+  invalid batches after many good ones, with lz4:
+  - in: [13]
+    answers:
+    - {CreateTopics v7: fine}
+    - {Produce: fine}
+    - {Produce: fine}
+    - {Produce: fine}
+    - {Produce: fine}
+    - {Produce: fine}
+    - {Produce: fine}
+    - {Produce: fine}
+    - {Produce: fine}
+    - {Produce: fine}
+    - {Produce: fine}
+    - {Produce: fine}
+    - {Produce: fine}
+    - {Produce: fine}
+    - {Produce: fine}
+    - {Produce: fine}
+    - {Produce: fine}
+    - {Produce: fine}
+    - {Produce: fine}
+    - {Produce: fine}
+    - {Produce: fine}
+    - Produce:
+        responses:
+          $a:
+            partition_responses:
+              0: {error_code: UNKNOWN_SERVER_ERROR, base_offset: -1, log_start_offset: 0}
+    - Produce:
+        responses:
+          $a:
+            partition_responses:
+              0: {error_code: INVALID_RECORD, base_offset: -1, log_start_offset: 0}
+    - Produce:
+        responses:
+          $a:
+            partition_responses:
+              0: {error_code: INVALID_RECORD, base_offset: -1, log_start_offset: 0}
+    - Produce:
+        responses:
+          $a:
+            partition_responses:
+              0: {error_code: INVALID_RECORD, base_offset: -1, log_start_offset: 0}
+    - Produce:
+        responses:
+          $a:
+            partition_responses:
+              0: {error_code: INVALID_RECORD, base_offset: -1, log_start_offset: 0}
+    - Produce:
+        responses:
+          $a:
+            partition_responses:
+              0: {error_code: CORRUPT_MESSAGE, base_offset: -1}
+    - Produce:
+        responses:
+          $a:
+            partition_responses:
+              0:
+                error_code: INVALID_TIMESTAMP
+                base_offset: -1
+                log_start_offset: 0
+                record_errors:
+                  1: {batch_index_error_message: 'Timestamp <number> of message with offset 1 is out of
+                      range. The timestamp should be within [<number>, <number>]'}
+                error_message: One or more records have been rejected due to invalid timestamp
+    - Produce:
+        responses:
+          $a:
+            partition_responses:
+              0:
+                error_code: INVALID_TIMESTAMP
+                base_offset: -1
+                log_start_offset: 0
+                record_errors:
+                  1: {batch_index_error_message: 'Timestamp <number> of message with offset 1 is out of
+                      range. The timestamp should be within [<number>, <number>]'}
+                error_message: One or more records have been rejected due to invalid timestamp
+    - ListOffsets:
+        topics:
+          $a:
+            partitions:
+              0: {offset: 400, leader_epoch: 0}
+  invalid batches after many good ones, with zstd:
+  - in: [13]
+    answers:
+    - {CreateTopics v7: fine}
+    - {Produce: fine}
+    - {Produce: fine}
+    - {Produce: fine}
+    - {Produce: fine}
+    - {Produce: fine}
+    - {Produce: fine}
+    - {Produce: fine}
+    - {Produce: fine}
+    - {Produce: fine}
+    - {Produce: fine}
+    - {Produce: fine}
+    - {Produce: fine}
+    - {Produce: fine}
+    - {Produce: fine}
+    - {Produce: fine}
+    - {Produce: fine}
+    - {Produce: fine}
+    - {Produce: fine}
+    - {Produce: fine}
+    - {Produce: fine}
+    - Produce:
+        responses:
+          $a:
+            partition_responses:
+              0: {error_code: UNKNOWN_SERVER_ERROR, base_offset: -1, log_start_offset: 0}
+    - Produce:
+        responses:
+          $a:
+            partition_responses:
+              0: {error_code: INVALID_RECORD, base_offset: -1, log_start_offset: 0}
+    - Produce:
+        responses:
+          $a:
+            partition_responses:
+              0: {error_code: INVALID_RECORD, base_offset: -1, log_start_offset: 0}
+    - Produce:
+        responses:
+          $a:
+            partition_responses:
+              0: {error_code: INVALID_RECORD, base_offset: -1, log_start_offset: 0}
+    - Produce:
+        responses:
+          $a:
+            partition_responses:
+              0: {error_code: INVALID_RECORD, base_offset: -1, log_start_offset: 0}
+    - Produce:
+        responses:
+          $a:
+            partition_responses:
+              0: {error_code: CORRUPT_MESSAGE, base_offset: -1}
+    - Produce:
+        responses:
+          $a:
+            partition_responses:
+              0:
+                error_code: INVALID_TIMESTAMP
+                base_offset: -1
+                log_start_offset: 0
+                record_errors:
+                  1: {batch_index_error_message: 'Timestamp <number> of message with offset 1 is out of
+                      range. The timestamp should be within [<number>, <number>]'}
+                error_message: One or more records have been rejected due to invalid timestamp
+    - Produce:
+        responses:
+          $a:
+            partition_responses:
+              0:
+                error_code: INVALID_TIMESTAMP
+                base_offset: -1
+                log_start_offset: 0
+                record_errors:
+                  1: {batch_index_error_message: 'Timestamp <number> of message with offset 1 is out of
+                      range. The timestamp should be within [<number>, <number>]'}
+                error_message: One or more records have been rejected due to invalid timestamp
+    - ListOffsets:
+        topics:
+          $a:
+            partitions:
+              0: {offset: 400, leader_epoch: 0}
+  after many good ones, records that consumers cannot read:
+  - in: [13]
+    answers:
+    - {CreateTopics v7: fine}
+    - {Produce: fine}
+    - {Produce: fine}
+    - {Produce: fine}
+    - {Produce: fine}
+    - {Produce: fine}
+    - {Produce: fine}
+    - {Produce: fine}
+    - {Produce: fine}
+    - {Produce: fine}
+    - {Produce: fine}
+    - Produce:
+        responses:
+          $a:
+            partition_responses:
+              0: {error_code: INVALID_RECORD, base_offset: -1, log_start_offset: 0}
+    - Produce:
+        responses:
+          $a:
+            partition_responses:
+              0: {base_offset: 200, log_start_offset: 0}
+    - Produce:
+        responses:
+          $a:
+            partition_responses:
+              0: {base_offset: 201, log_start_offset: 0}
+    - Produce:
+        responses:
+          $a:
+            partition_responses:
+              0: {base_offset: 202, log_start_offset: 0}
+    - Produce:
+        responses:
+          $a:
+            partition_responses:
+              0: {error_code: UNKNOWN_SERVER_ERROR, base_offset: -1, log_start_offset: 0}
   far too large:
   - in: [3, 7, 8, 10, 12, 13]
     answers:

@@ -114,6 +114,37 @@ Produce:
     - write: {records: {records: [x, y], header: {attributes: 3}}}
     - write: {records: {records: [x, y], header: {attributes: 4}}}
     - read: {}
+  invalid batches after many good ones, not compressed:
+    versions: [13]
+    steps:
+      - invalid batches after many good ones: none
+  invalid batches after many good ones, with gzip:
+    versions: [13]
+    steps:
+      - invalid batches after many good ones: gzip
+  invalid batches after many good ones, with snappy:
+    versions: [13]
+    steps:
+      - invalid batches after many good ones: snappy
+  invalid batches after many good ones, with lz4:
+    versions: [13]
+    steps:
+      - invalid batches after many good ones: lz4
+  invalid batches after many good ones, with zstd:
+    versions: [13]
+    steps:
+      - invalid batches after many good ones: zstd
+  after many good ones, records that consumers cannot read:
+    versions: [13]
+    steps:
+      - new topic: $a
+      - ten good batches: gzip
+        given: true
+      - write: {records: {records: [x], changed: {0: 16}}}  # a wrong length
+      - write: {records: {records: [x], changed: {0: 16}, codec: gzip}}
+      - write: {records: {records: [x], changed: {4: 3}}}  # a key of length -2
+      - write: {records: {records: [x], changed: {3: 2}}}  # an offset outside the batch
+      - write: {records: {records: [x], codec: lz4, lacking: 4}}  # no end mark
   far too large:
     - new topic: $a
     - write: {records: ["x*1048600"]}

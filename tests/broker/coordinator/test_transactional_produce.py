@@ -27,7 +27,7 @@ from pegel_broker.coordinator.transaction_verification import (
     TransactionVerification,
 )
 from pegel_broker.coordinator.transactional_produce import TransactionalProduce, refusal
-from pegel_broker.log.validation import COSTLY_BYTES
+from pegel_broker.log.validation import SMALL_BYTES
 from pegel_broker.replication.partition.delayed_operations import DelayedProduce
 from pegel_broker.replication.results import PartitionProduceResult
 
@@ -213,7 +213,7 @@ def test_a_verification_lasts_until_large_batches_are_checked() -> None:
         async with leading() as (broker, replicas):
             replicas.configure(compression_type="gzip")
             replicas.tell()
-            asked = [broker.produce(n, size=COSTLY_BYTES) for n in range(2)]
+            asked = [broker.produce(n, size=SMALL_BYTES) for n in range(2)]
             await turns()
             broker.coordinator.asked[0][1].set_result(ErrorCode.NONE)
             assert [(await each).error for each in asked] == [ErrorCode.NONE] * 2

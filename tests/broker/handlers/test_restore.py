@@ -5,13 +5,14 @@ from __future__ import annotations
 import pytest
 
 from dev.support.node import NodeUnderTest, RawClient, fetch, fetch_request, run
+from dev.support.unreadable_batches import unreadable_batch
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.restore_records import (
     MAX_BATCHES,
     RestoreRecordsRequest,
     RestoreRecordsResponse,
 )
-from pegel.protocol.record_batch import encode_batch
+from pegel.protocol.record_batch import Codec, encode_batch
 from pegel.protocol.record_batch.batch import read_header
 from pegel.protocol.record_batch.retain import empty_batch
 
@@ -84,5 +85,15 @@ def test_other_batches_are_rejected(batches: list[bytes], error: ErrorCode) -> N
             ErrorCode.INVALID_REQUEST
         )
         assert await restore(client, batch(0, b"x")) == (ErrorCode.NONE, 1)
+
+    run(main)
+
+
+@pytest.mark.parametrize("codec", Codec)
+def test_batches_that_cannot_be_read_are_refused(codec: Codec) -> None:
+    async def main(node: NodeUnderTest) -> None:
+        await node.create("t")
+        client, wrong = await node.connect(), unreadable_batch(codec, T0, base_offset=1)
+        assert await restore(client, batch(0, b"x"), wrong) == (ErrorCode.INVALID_RECORD, 0)
 
     run(main)

@@ -20,7 +20,7 @@ from pegel.protocol.record_batch.batch import HEADER_SIZE, BatchHeader, write_he
 from pegel.protocol.record_batch.compression import compress
 from pegel_broker.log import LogError
 from pegel_broker.log.errors import RejectedRecordsError
-from pegel_broker.log.validation import RecordSampling, check_client_batch, is_costly
+from pegel_broker.log.validation import check_client_batch
 
 CODECS = list(Codec)
 MINUTE = 60_000
@@ -53,14 +53,12 @@ def test_max_timestamp_is_computed_from_the_records(codec: Codec, said: int) -> 
 
 
 def test_the_limit_for_decompressed_records_applies_to_every_batch() -> None:
-    """Also once the log checks only a sample of the headers."""
-    limited, sampling = config(max_decompressed_message_bytes=1_000), RecordSampling()
+    limited = config(max_decompressed_message_bytes=1_000)
     small = encode_batch([b"a", bytes(1_000)], timestamps=[NOW] * 2, codec=Codec.GZIP)
     large = encode_batch([Random(1).randbytes(20_000)], timestamps=[NOW], codec=Codec.GZIP)
-    for _ in range(100):
-        assert is_costly(large, limited, sampling)
+    for batch in (small, large):
         with pytest.raises(LogError, match=r"max\.decompressed\.message\.bytes"):
-            check_client_batch(small, limited, NOW, sampling)
+            check_client_batch(batch, limited, NOW)
 
 
 def test_records_without_a_timestamp() -> None:
@@ -94,17 +92,12 @@ def test_a_wrong_record_count_is_rejected(codec: Codec, said: int) -> None:
 
 
 @pytest.mark.parametrize("said", CODECS[1:])
-@pytest.mark.parametrize("sampling", [None, RecordSampling()])
-def test_a_wrong_compression_codec_is_rejected(
-    said: Codec, sampling: RecordSampling | None
-) -> None:
+def test_a_wrong_compression_codec_is_rejected(said: Codec) -> None:
     for codec in CODECS:
         if codec is not said:
             with pytest.raises(LogError) as caught:
-                check_client_batch(
-                    _batch([NOW] * 3, codec, attributes=said), config(), NOW, sampling
-                )
-            assert caught.value.code in {ErrorCode.CORRUPT_MESSAGE, ErrorCode.INVALID_RECORD}
+                check_client_batch(_batch([NOW] * 3, codec, attributes=said), config(), NOW)
+            assert caught.value.code == ErrorCode.INVALID_RECORD
 
 
 @pytest.mark.parametrize("codec", CODECS)
@@ -130,29 +123,6 @@ def test_attributes_reserved_for_brokers_are_not_taken_from_producers() -> None:
             _batch([NOW] * 2, attributes=0x08), config(message_timestamp_type="LogAppendTime"), NOW
         )
     assert caught.value.code == ErrorCode.INVALID_TIMESTAMP
-
-
-@pytest.mark.parametrize("codec", CODECS)
-def test_expensive_batches_are_sampled_and_always_checked_after_an_invalid_one(
-    codec: Codec, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setattr(RecordSampling, "AFTER_A_WRONG_ONE", 20)
-    sampling = RecordSampling()
-    times = [NOW + n * 7919 % 1000 for n in range(1000)]
-    true, wrong = _batch(times, codec), _batch(times, codec, max_timestamp=NOW + 9000)
-
-    def stored(batch: bytearray) -> int:
-        return check_client_batch(batch, config(), NOW, sampling).header.max_timestamp
-
-    assert len(true) > 1024
-    assert stored(wrong) == NOW + 999  # the first is
-    for _ in range(RecordSampling.AFTER_A_WRONG_ONE):
-        assert stored(true) == NOW + 999
-    believed = 0
-    while stored(wrong) != NOW + 999:
-        believed += 1
-    assert 0 < believed < RecordSampling.SELDOM
-    assert stored(wrong) == NOW + 999
 
 
 @pytest.mark.parametrize("wanted", ["uncompressed", "gzip", "snappy", "lz4", "zstd"])

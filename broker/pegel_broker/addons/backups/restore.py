@@ -29,7 +29,7 @@ async def restore_records(request: Request) -> RestoreRecordsResponse:
     why = _refusal(message.topic, records)
     if why or records is None:
         return RestoreRecordsResponse(error_code=ErrorCode.INVALID_REQUEST, error_message=why)
-    result = replicas.restore(message.topic, message.partition, records, message.timeout_ms)
+    result = await replicas.restore(message.topic, message.partition, records, message.timeout_ms)
     if isinstance(result, DelayedProduce):
         result = await _committed(result)
     replica = replicas.replica(message.topic, message.partition)

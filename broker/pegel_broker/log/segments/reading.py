@@ -8,7 +8,7 @@ from typing import NamedTuple
 
 from pegel.protocol.record_batch.batch import HEADER_SIZE, BatchHeader, read_header
 from pegel.protocol.record_batch.compression import CorruptBatchError
-from pegel.protocol.record_batch.decode import decode_batch
+from pegel.protocol.record_batch.examine import iter_times
 from pegel_broker.log.results import Buffer, ReadResult, TimestampOffset
 
 Reader = Callable[[int, int], Buffer]
@@ -249,14 +249,13 @@ def _find_in_batch(
         first = max(header.base_offset, start_offset)
         return TimestampOffset(first, header.max_timestamp, header.partition_leader_epoch)
     try:
-        columns = decode_batch(buffer, position)
-    # Invalid records from a client, under a valid checksum: use the header.
-    except CorruptBatchError:
-        first = max(header.base_offset, start_offset)
-        return TimestampOffset(first, header.newest_ms, header.partition_leader_epoch)
-    for offset, record_timestamp in zip(columns.offsets, columns.timestamps, strict=True):
-        if record_timestamp >= timestamp and offset >= start_offset:
-            return TimestampOffset(offset, record_timestamp, header.partition_leader_epoch)
+        for offset, record_timestamp in iter_times(buffer, position):
+            if record_timestamp >= timestamp and offset >= start_offset:
+                return TimestampOffset(offset, record_timestamp, header.partition_leader_epoch)
+    except CorruptBatchError:  # an earlier release has accepted invalid records: use the header
+        if header.newest_ms >= timestamp:
+            first = max(header.base_offset, start_offset)
+            return TimestampOffset(first, header.newest_ms, header.partition_leader_epoch)
     return None
 
 
@@ -293,12 +292,10 @@ def newest_in(batches: Sequence[Buffer], start_offset: int) -> int:
             newest = max(newest, header.newest_ms)
         elif header.next_offset > start_offset:
             try:
-                columns = decode_batch(batch)
+                times = (time for offset, time in iter_times(batch) if offset >= start_offset)
+                newest = max(newest, max(times, default=-1))
             except CorruptBatchError:
                 newest = max(newest, header.newest_ms)
-                continue
-            pairs = zip(columns.offsets, columns.timestamps, strict=True)
-            newest = max(newest, *(time for offset, time in pairs if offset >= start_offset), -1)
     return newest
 
 

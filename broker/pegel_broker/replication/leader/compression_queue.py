@@ -1,8 +1,8 @@
 """A queue for batches that are too expensive for the event loop to check.
 
-Decompressing a large batch, or recompressing it for ``compression.type``, takes milliseconds. A
-worker thread does it, one batch at a time. Other batches for the same partition wait behind it:
-idempotent producers depend on the order of their batches.
+Decompressing a large batch, reading its records, or recompressing it for ``compression.type`` takes
+milliseconds. A worker thread does it, one batch at a time. Other batches for the same partition
+wait behind it: idempotent producers depend on the order of their batches.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ from pegel.runtime import World
 from pegel.runtime.disk import DiskQueue, DiskResult
 from pegel_broker.log.errors import LogError
 from pegel_broker.log.results import AppendResult
-from pegel_broker.log.validation import CheckedBatch, check_client_batch
+from pegel_broker.log.validation import CheckedBatch, check_client_batch, check_restored_records
 from pegel_broker.replication.leader.appending import Appender
 from pegel_broker.replication.leader.retried_batches import RetriedBatches
 from pegel_broker.replication.partition.delayed_operations import DelayedProduce
@@ -40,11 +40,11 @@ _NOT_APPENDED = 2**63 - 1
 
 
 class _Waiting(NamedTuple):
-    """A batch in the queue."""
+    """A batch in the queue. ``checked``: what to append; None if the thread has to check it."""
 
     records: memoryview
+    checked: CheckedBatch | memoryview | None
     acks: int
-    costly: bool
     operation: DelayedProduce
 
 
@@ -76,16 +76,18 @@ class CompressionQueue:
         self,
         replica: LocalReplica,
         records: memoryview,
+        checked: CheckedBatch | memoryview | None,
         acks: int,
         timeout_ms: int,
-        *,
-        costly: bool,
     ) -> DelayedProduce | PartitionProduceResult:
-        """Queue a batch. The operation completes when the batch is acknowledged."""
+        """Queue a batch. The operation completes when the batch is acknowledged.
+
+        ``checked``: the result of ``check_if_quick``.
+        """
         if self._bytes and self._bytes + len(records) > WAITING_BYTES_MAX:
             full = PartitionProduceResult(
                 ErrorCode.REQUEST_TIMED_OUT,
-                message=f"{self._bytes} bytes are waiting to be decompressed or compressed",
+                message=f"{self._bytes} bytes are waiting to be checked",
             )
             return self._retried_batches.note(replica.key, records, full)
         self._bytes += len(records)
@@ -93,27 +95,34 @@ class CompressionQueue:
         operation = DelayedProduce(deadline, _NOT_APPENDED, PartitionProduceResult())
         self._purgatory.add(operation)
         line = self.lines.setdefault(replica, deque())
-        line.append(_Waiting(records, acks, costly, operation))
+        line.append(_Waiting(records, checked, acks, operation))
         if len(line) == 1:
             self._go_on(replica)
         return operation
+
+    async def check_restored(self, records: memoryview) -> None:
+        """Check the records of batches from a backup. Raises as ``check_restored_records``."""
+        await self._thread().submit(partial(check_restored_records, records))
+
+    def _thread(self) -> DiskQueue:
+        if self._queue is None:
+            self._queue = self._world.new_disk_queue("log-codec")
+        return self._queue
 
     def _go_on(self, replica: LocalReplica) -> None:
         """Append from the front of the queue, up to the next expensive batch."""
         line = self.lines[replica]
         while line:
             waiting = line[0]
-            if waiting.costly:
-                if self._queue is None:
-                    self._queue = self._world.new_disk_queue("log-codec")
+            if waiting.checked is None:
                 log, now_ms = replica.log, self._world.clock.wall_ms()
                 check = self._appender.check_for(log.config)
-                self._queue.run(
+                self._thread().run(
                     partial(check_client_batch, waiting.records, log.config, now_ms, check=check),
                     partial(self._on_checked, replica),
                 )
                 return
-            self._append(replica, waiting.records)
+            self._append(replica, waiting.checked)
         del self.lines[replica]
 
     def _on_checked(self, replica: LocalReplica, outcome: DiskResult[CheckedBatch]) -> None:
@@ -121,7 +130,6 @@ class CompressionQueue:
         if self._closed:
             return
         if isinstance(error, LogError):
-            replica.log.sampling.on_wrong()
             waiting = self._leave(replica)
             self._answer(waiting, self._appender.refuse(replica, waiting.records, error))
         elif error is not None:

@@ -5,8 +5,15 @@ from __future__ import annotations
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.record_batch.control import EndMarker
 from pegel.runtime import Clock
+from pegel_broker.log.errors import LogError
 from pegel_broker.log.results import AppendResult
-from pegel_broker.log.validation import COSTLY_BYTES, is_costly
+from pegel_broker.log.validation import (
+    ATTRIBUTES_AT,
+    CODEC_MASK,
+    SMALL_BYTES,
+    CheckedBatch,
+    check_if_quick,
+)
 from pegel_broker.replication.leader.appending import Appender
 from pegel_broker.replication.leader.compression_queue import CompressionQueue
 from pegel_broker.replication.leader.retried_batches import RetriedBatches
@@ -59,14 +66,16 @@ class ProduceRequests:
                 ErrorCode.INVALID_RECORD, message="the request holds no record batch"
             )
         replica.stats.produced[acks] += 1
-        preparations, log = self._compression_queue, replica.log
-        costly = len(records) >= COSTLY_BYTES and is_costly(
-            records, log.config, log.sampling, self._appender.check_for(log.config)
-        )
-        if costly or replica in preparations.lines:
-            return preparations.add(replica, records, acks, timeout_ms, costly=costly)
+        checked: CheckedBatch | memoryview | None = records
+        size = len(records)
+        if size >= SMALL_BYTES or (size > ATTRIBUTES_AT and records[ATTRIBUTES_AT] & CODEC_MASK):
+            config = replica.log.config
+            check = self._appender.check_for(config)
+            checked = check_if_quick(records, config, self._clock.wall_ms(), check)
+        if checked is None or replica in self._compression_queue.lines:
+            return self._compression_queue.add(replica, records, checked, acks, timeout_ms)
         now = self._clock.monotonic()
-        appended = self._appender.append(replica, records, acks, now)
+        appended = self._appender.append(replica, checked, acks, now)
         if isinstance(appended, PartitionProduceResult):
             return appended
         return self._acknowledge(replica, appended, acks, now, timeout_ms)
@@ -89,10 +98,14 @@ class ProduceRequests:
             return appended
         return self._acknowledge(replica, appended, ACKS_ALL, now, timeout_ms)
 
-    def restore(
+    async def restore(
         self, topic: str, partition: int, records: memoryview, timeout_ms: int
     ) -> PartitionProduceResult | DelayedProduce:
         """Append batches from a backup, which keep their offsets; waits for all replicas."""
+        try:
+            await self._compression_queue.check_restored(records)
+        except LogError as error:
+            return PartitionProduceResult(error.code, message=error.message)
         replica = self._partitions.get(topic, partition)
         if replica is None:
             return self._not_here(topic, partition)

@@ -120,6 +120,14 @@ def invalid(message: str) -> CorruptBatchError:
     return CorruptBatchError(ErrorCode.INVALID_RECORD, message)
 
 
+def unreadable(header: BatchHeader, error: CorruptBatchError) -> CorruptBatchError:
+    """The error of a stored batch, with the offsets that a reader has to skip."""
+    offsets = f"{header.base_offset} to {header.last_offset}"
+    return CorruptBatchError(
+        error.code, f"the batch with the offsets {offsets} cannot be read: {error.message}"
+    )
+
+
 def read_header(buffer: Buffer, position: int = 0) -> BatchHeader:
     """The header at ``position``, without any checks.
 

@@ -21,6 +21,10 @@ _FIRST_GUESS_BYTES = 64 * 1024
 # A gzip stream can have several members (RFC 1952), and Java reads all of them. Each one requires
 # copying the rest of the stream, so their number is limited.
 _MAX_GZIP_MEMBERS = 64
+_LZ4_MAGIC = b"\x04\x22\x4d\x18"
+# Flags of an LZ4 frame.
+_LZ4_INDEPENDENT_BLOCKS, _LZ4_BLOCK_CHECKSUMS = 0x20, 0x10
+_LZ4_CONTENT_SIZE, _LZ4_CONTENT_CHECKSUM, _LZ4_DICTIONARY = 0x08, 0x04, 0x01
 
 
 class Codec(IntEnum):
@@ -91,6 +95,38 @@ def decompress(codec: Codec, data: Buffer, max_bytes: int) -> bytes | bytearray 
         return _decompress_snappy(data, max_bytes)
     into = cramjam.lz4.decompress_into if codec is Codec.LZ4 else cramjam.zstd.decompress_into
     return _decompress_growing(codec, into, data, max_bytes)
+
+
+def check_framing(codec: Codec, data: Buffer) -> None:
+    """Reject compressed data that ``decompress`` would read, but Java or librdkafka would not.
+
+    Raises:
+        CorruptBatchError: CORRUPT_MESSAGE.
+    """
+    if codec is Codec.LZ4:
+        _check_lz4_frame(data)
+    elif codec is Codec.SNAPPY and data[: len(_XERIAL_MAGIC)] == _XERIAL_MAGIC:
+        version = data[len(_XERIAL_MAGIC) : len(_XERIAL_MAGIC) + 4]
+        if int.from_bytes(version, "big", signed=True) < 1:
+            raise _corrupt(codec, "the stream has no valid version")
+
+
+def _check_lz4_frame(data: Buffer) -> None:
+    """There must be exactly one complete frame, whose blocks do not refer to earlier ones."""
+    if len(data) < 7 or data[:4] != _LZ4_MAGIC:
+        raise _corrupt(Codec.LZ4, "they do not begin with a frame")
+    flags = data[4]
+    if not flags & _LZ4_INDEPENDENT_BLOCKS or flags & _LZ4_DICTIONARY:
+        raise _corrupt(Codec.LZ4, "the blocks are linked, or need a dictionary")
+    position = 15 if flags & _LZ4_CONTENT_SIZE else 7
+    overhead = 8 if flags & _LZ4_BLOCK_CHECKSUMS else 4
+    while block := int.from_bytes(data[position : position + 4], "little"):
+        size = block & 0x7FFFFFFF  # the highest bit marks a block that is not compressed
+        if not size:  # Java takes it for the end of the frame
+            raise _corrupt(Codec.LZ4, "a block is empty")
+        position += overhead + size
+    if position + (8 if flags & _LZ4_CONTENT_CHECKSUM else 4) != len(data):
+        raise _corrupt(Codec.LZ4, "the frame does not end where the batch does")
 
 
 def _decompress_growing(

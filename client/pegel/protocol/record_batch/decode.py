@@ -11,18 +11,25 @@ from __future__ import annotations
 
 from pegel.protocol.record_batch.batch import (
     HEADER_SIZE,
+    LENGTH_OVERHEAD,
     BatchHeader,
     check_batch,
     invalid,
     read_header,
 )
 from pegel.protocol.record_batch.columns import RecordColumns
-from pegel.protocol.record_batch.compression import Buffer, CorruptBatchError, decompress
+from pegel.protocol.record_batch.compression import (
+    Buffer,
+    CorruptBatchError,
+    check_framing,
+    decompress,
+)
 from pegel.protocol.record_batch.records import read_records
 from pegel.protocol.record_batch.runs import MIN_RUN, read_run
 
 # The largest request of a producer; batches that decompress to more are rejected.
 DEFAULT_MAX_BYTES = 100 * 1024 * 1024
+_CODEC_MASK = 0x07
 
 
 def decode_batch(
@@ -108,16 +115,28 @@ class BatchReader:
 
 
 def records_section(
-    buffer: Buffer, position: int, header: BatchHeader, max_bytes: int = DEFAULT_MAX_BYTES
+    buffer: Buffer,
+    position: int,
+    header: BatchHeader,
+    max_bytes: int = DEFAULT_MAX_BYTES,
+    *,
+    strict: bool = False,
 ) -> bytes:
     """The decompressed records of the batch at ``position``.
+
+    ``strict``: also reject compressed data that only some clients can read.
 
     Raises:
         CorruptBatchError: they cannot be decompressed with the header's codec, or are too large.
     """
-    view = memoryview(buffer)[position + HEADER_SIZE : position + header.size]
+    end = position + header.batch_length + LENGTH_OVERHEAD
+    view = memoryview(buffer)[position + HEADER_SIZE : end]
+    if not header.attributes & _CODEC_MASK:
+        return bytes(view)
     try:
         codec = header.codec
     except ValueError as error:
         raise invalid(str(error)) from None
+    if strict:
+        check_framing(codec, view)
     return bytes(decompress(codec, view, max_bytes))

@@ -119,7 +119,8 @@ def _read_headers(data: bytes, position: int, end: int) -> tuple[RecordHeaders, 
         length, position = read_varint(data, position)
         if length < 0:
             raise invalid("a header without a name")
-        name = data[position : position + length].decode()
+        # Brokers accept any bytes as a name, and Java's consumer also replaces invalid ones.
+        name = _text(data[position : position + length])
         position += length
         length, position = read_varint(data, position)
         value = None
@@ -128,3 +129,10 @@ def _read_headers(data: bytes, position: int, end: int) -> tuple[RecordHeaders, 
             position += length
         headers.append((name, value))
     return tuple(headers), position
+
+
+def _text(name: bytes) -> str:
+    try:
+        return name.decode()  # compiled, it is faster without arguments
+    except UnicodeDecodeError:
+        return name.decode(errors="replace")

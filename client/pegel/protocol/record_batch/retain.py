@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import struct
 from bisect import bisect_left, bisect_right
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 
 import crc32c
 
@@ -17,28 +17,22 @@ from pegel.protocol.record_batch.batch import (
     LENGTH_OVERHEAD,
     NO_TIMESTAMP,
     BatchHeader,
-    invalid,
 )
 from pegel.protocol.record_batch.compression import (
     Buffer,
     Codec,
-    CorruptBatchError,
     compress,
-    decompress,
 )
-from pegel.protocol.record_batch.decode import DEFAULT_MAX_BYTES
+from pegel.protocol.record_batch.decode import DEFAULT_MAX_BYTES, records_section
+from pegel.protocol.record_batch.examine import list_records
 from pegel.protocol.record_batch.varint import decode as read_varint
 from pegel.protocol.record_batch.varint import encode as varint
 
 _HEADER = struct.Struct(">qiibIhiqqqhii")
 _CODEC_MASK, _LOG_APPEND_TIME, _DELETE_HORIZON = 0x07, 0x08, 0x40
+_EARLIEST = -(2**63)
 # Called with offset, key, and whether the value is null (a tombstone); returns whether to keep it.
 Keep = Callable[[int, bytes | None, bool], bool]
-
-
-# Offset delta, key, whether it is a tombstone, and where it starts and ends in the records section.
-# A plain tuple, because compaction creates one for every record in a log.
-_Record = tuple[int, bytes | None, bool, int, int]
 
 
 def keyed_records(
@@ -50,11 +44,12 @@ def keyed_records(
         CorruptBatchError: the records cannot be read.
     """
     section, base_offset = _section(buffer, position, header, max_bytes), header.base_offset
-    return {
-        key: base_offset + delta
-        for delta, key, _, _, _ in _records(section, header)
-        if key is not None
-    }
+    found: dict[bytes, int] = {}
+    for records in list_records(section, header):
+        for delta, _, key, _, _, _ in records:
+            if key is not None:
+                found[key] = base_offset + delta
+    return found
 
 
 def retain_records(
@@ -84,36 +79,76 @@ def retain_records(
     """
     section = _section(buffer, position, header, max_bytes)
     base_offset, has_tombstone = header.base_offset, False
-    kept = []
-    for delta, key, is_tombstone, start, end in _records(section, header):
-        if keep(base_offset + delta, key, is_tombstone):
-            kept.append((start, end))
-            has_tombstone |= is_tombstone
+    count, latest = 0, _EARLIEST
+    # Where the kept records start and end. Neighbours share a range, and are copied together.
+    starts: list[int] = []
+    ends: list[int] = []
+    kept_until = -1
+    for records in list_records(section, header):
+        for delta, time, key, is_tombstone, start, end in records:
+            if not keep(base_offset + delta, key, is_tombstone):
+                continue
+            count += 1
+            if is_tombstone:
+                has_tombstone = True
+            if time > latest:  # noqa: PLR1730 (``max`` would be a call)
+                latest = time
+            if start == kept_until:
+                ends[-1] = end
+            else:
+                starts.append(start)
+                ends.append(end)
+            kept_until = end
     sets_horizon = (
         delete_horizon_ms is not None
         and (has_tombstone or header.is_control)
         and (renews_horizon or not header.has_delete_horizon)
     )
-    if len(kept) == header.record_count and not sets_horizon:
+    if count == header.record_count and not sets_horizon:
         return memoryview(buffer)[position : position + header.size]
-    if not kept:
+    if not count:
         return empty_batch(header) if keep_empty else None
-    pieces = [section[start:end] for start, end in kept]
+    payload: Buffer = b"".join([section[starts[i] : ends[i]] for i in range(len(starts))])
     max_timestamp = header.max_timestamp
     if not header.attributes & _LOG_APPEND_TIME:
-        max_timestamp = header.base_timestamp + max(map(_timestamp_delta, pieces))
+        max_timestamp = header.base_timestamp + latest
     attributes, base_timestamp = header.attributes, header.base_timestamp
     if sets_horizon:
         assert delete_horizon_ms is not None
         attributes |= _DELETE_HORIZON
         shift = base_timestamp - delete_horizon_ms
         base_timestamp = delete_horizon_ms
-        pieces = [_moved(record, shift) for record in pieces]
-    payload: Buffer = b"".join(pieces)
+        payload = rewrite_deltas(bytes(payload), header._replace(record_count=count), shift)
     codec = header.codec
     if codec is not Codec.NONE:
         payload = compress(codec, payload)
-    return _batch(header, attributes, base_timestamp, max_timestamp, len(kept), payload)
+    return _batch(header, attributes, base_timestamp, max_timestamp, count, payload)
+
+
+def rewrite_deltas(
+    section: bytes, header: BatchHeader, time_shift: int = 0, *, renumber: bool = False
+) -> bytes:
+    """The records with ``time_shift`` added to their timestamp deltas.
+
+    ``renumber``: they also get the offset deltas 0, 1, 2, ….
+
+    Raises:
+        CorruptBatchError: the records cannot be read.
+    """
+    parts: list[bytes] = []
+    number = 0
+    for records in list_records(section, header):
+        pieces: list[bytes] = []
+        for delta, time, _, _, start, end in records:
+            _, attributes_at = read_varint(section, start)
+            _, delta_at = read_varint(section, attributes_at + 1)
+            _, key_at = read_varint(section, delta_at)
+            deltas = varint(time + time_shift) + varint(number if renumber else delta)
+            body = section[attributes_at : attributes_at + 1] + deltas + section[key_at:end]
+            pieces += (varint(len(body)), body)
+            number += 1
+        parts.append(b"".join(pieces))
+    return b"".join(parts)
 
 
 class BatchSlicer:
@@ -130,7 +165,7 @@ class BatchSlicer:
     ) -> None:
         self._header = header
         self._section = _section(buffer, 0, header, max_bytes)
-        self._ahead = _records(self._section, header)
+        self._ahead = list_records(self._section, header)
         # Of each record that was found: its offset, and where it ends.
         self._offsets: list[int] = []
         self._ends: list[int] = []
@@ -139,12 +174,12 @@ class BatchSlicer:
         """A batch with only the records from ``first`` to ``last``, not compressed."""
         offsets, ends, header = self._offsets, self._ends, self._header
         while not offsets or offsets[-1] < last:
-            record = next(self._ahead, None)
-            if record is None:
+            records = next(self._ahead, None)
+            if records is None:
                 break
-            delta, _, _, _, record_end = record
-            offsets.append(header.base_offset + delta)
-            ends.append(record_end)
+            for delta, _, _, _, _, record_end in records:
+                offsets.append(header.base_offset + delta)
+                ends.append(record_end)
         begin, end = bisect_left(offsets, first), bisect_right(offsets, last)
         start = ends[begin - 1] if begin else 0
         payload = self._section[start : ends[end - 1]] if end > begin else b""
@@ -202,52 +237,5 @@ def _batch(
     return batch
 
 
-def _timestamp_delta(record: bytes) -> int:
-    _, attributes_at = read_varint(record, 0)
-    return read_varint(record, attributes_at + 1)[0]
-
-
-def _moved(record: bytes, shift: int) -> bytes:
-    """The record with its timestamp delta for a base that is ``shift`` ms earlier."""
-    _, attributes_at = read_varint(record, 0)
-    delta, rest = read_varint(record, attributes_at + 1)
-    body = record[attributes_at : attributes_at + 1] + varint(delta + shift) + record[rest:]
-    return varint(len(body)) + body
-
-
 def _section(buffer: Buffer, position: int, header: BatchHeader, max_bytes: int) -> bytes:
-    view = memoryview(buffer)[position + HEADER_SIZE : position + header.size]
-    if not header.record_count:
-        return b""
-    return bytes(decompress(header.codec, view, max_bytes))
-
-
-def _records(section: bytes, header: BatchHeader) -> Iterator[_Record]:
-    try:
-        at = 0
-        for _ in range(header.record_count):
-            start = at
-            length, body = read_varint(section, at)
-            end = body + length
-            if length < 0 or end > len(section):
-                raise invalid("a record ends beyond the end of its batch")
-            _, rest = read_varint(section, body + 1)
-            offset_delta, at = read_varint(section, rest)
-            if not 0 <= offset_delta <= header.last_offset_delta:
-                raise invalid(f"offset delta {offset_delta} is not in its batch")
-            size, at = read_varint(section, at)
-            key = None
-            if size >= 0:
-                key = section[at : at + size]
-                at += size
-            size, at = read_varint(section, at)
-            if at + max(size, 0) > end:
-                raise invalid("a record's length and its fields differ")
-            yield offset_delta, key, size < 0, start, end
-            at = end
-    except (IndexError, ValueError) as error:
-        if isinstance(error, CorruptBatchError):
-            raise
-        raise invalid(f"a record cannot be decoded: {error}") from None
-    if at != len(section):
-        raise invalid(f"{len(section) - at} bytes after the last record")
+    return records_section(buffer, position, header, max_bytes) if header.record_count else b""

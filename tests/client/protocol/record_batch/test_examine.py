@@ -13,7 +13,7 @@ from pegel.protocol.record_batch import (
     read_header,
 )
 from pegel.protocol.record_batch.batch import HEADER_SIZE
-from pegel.protocol.record_batch.examine import examine, skim
+from pegel.protocol.record_batch.examine import examine, iter_times, list_records
 
 _NOW = 1_700_000_000_000
 _sizes = st.sampled_from([0, 1, 10, 62, 63, 64, 100, 5000])
@@ -48,6 +48,10 @@ def test_it_sees_what_the_decoder_reads(batch: bytearray) -> None:
     assert facts.max_timestamp == max(columns.timestamps) == columns.header.max_timestamp
     assert facts.has_keys == (None not in columns.keys)
     assert facts.consecutive
+    assert list(iter_times(batch)) == list(zip(columns.offsets, columns.timestamps, strict=True))
+    parts = list_records(bytes(batch[HEADER_SIZE:]), columns.header)
+    listed = [(key, is_null) for part in parts for _, _, key, is_null, _, _ in part]
+    assert listed == [(k, v is None) for k, v in zip(columns.keys, columns.values, strict=True)]
 
 
 @given(_batches(), st.data())
@@ -64,14 +68,14 @@ def test_a_changed_byte_is_seen_as_the_decoder_sees_it(
     try:
         facts = examine(bytes(batch[HEADER_SIZE:]), header)
     except CorruptBatchError:
-        # Names of headers are text to the decoder, and bytes here.
-        assert columns is None
+        # Listing compares no layouts. The decoder allows more, such as any negative length.
+        with pytest.raises(CorruptBatchError):
+            list(list_records(bytes(batch[HEADER_SIZE:]), header))
         return
-    if columns is not None:
-        assert facts.max_timestamp == max(columns.timestamps)
-        assert facts.min_timestamp == min(columns.timestamps)
-        in_order = columns.offsets == list(range(header.record_count))
-        assert facts.consecutive == in_order
+    assert columns is not None
+    assert facts.max_timestamp == max(columns.timestamps)
+    assert facts.min_timestamp == min(columns.timestamps)
+    assert facts.consecutive == (columns.offsets == list(range(header.record_count)))
 
 
 @pytest.mark.parametrize("count", [3, 5])
@@ -82,40 +86,16 @@ def test_a_wrong_record_count_in_the_header_is_rejected(count: int) -> None:
         examine(bytes(batch[HEADER_SIZE:]), header)
 
 
-@given(_batches(), st.data())
-def test_skimming_never_contradicts(batch: bytearray, data: st.DataObject) -> None:
-    """It may know nothing, and where it says that all is well it tells the same times."""
-    if data.draw(st.booleans()):
-        batch[data.draw(st.integers(HEADER_SIZE, len(batch) - 1))] = data.draw(st.integers(0, 255))
-    section, header = bytes(batch[HEADER_SIZE:]), read_header(batch)
-    found = skim(batch, header)
-    among_others = bytearray(b"\0\1\2") + batch * 2
-    view = memoryview(among_others)[3 : 3 + len(batch)]
-    assert skim(view, header) == found
-    assert skim(view.toreadonly(), header) == found
-    try:
-        facts = examine(section, header)
-    except CorruptBatchError:
-        return
-    if found is False:
-        assert not facts.consecutive
-    elif found is not None:
-        assert found == (facts.min_timestamp, facts.max_timestamp)
+@pytest.mark.parametrize("far", [2**31, 2**62 - 1, 2**62, 2**63 - 1, -(2**62) - 1, 1 - 2**63])
+def test_timestamps_have_64_bits(far: int) -> None:
+    batch = encode_batch([b"x"] * 2, timestamps=[0, far])
+    facts = examine(bytes(batch[HEADER_SIZE:]), read_header(batch))
+    assert [facts.min_timestamp, facts.max_timestamp] == sorted([0, far])
 
 
-def test_only_some_of_many_different_records_are_skimmed() -> None:
-    few, many = (encode_batch([bytes(n) for n in range(c)], timestamps=_NOW) for c in (8, 100))
-    assert skim(few, read_header(few)) == (_NOW, _NOW)
-    assert skim(many, read_header(many)) is None
-
-
-@pytest.mark.parametrize("first", [0, 55, 120, 8180])
-def test_a_single_record_is_recognized_by_its_size(first: int) -> None:
-    for size in range(first, first + 20):
-        batch = encode_batch([bytes(size)], timestamps=_NOW)
-        header = read_header(batch)
-        assert skim(batch, header) == (_NOW, _NOW)
-        for at in (HEADER_SIZE, len(batch) - 1):  # its length, and its number of headers
-            wrong = bytearray(batch)
-            wrong[at] ^= 2
-            assert skim(wrong, header) is False
+def test_the_name_of_a_header_need_not_be_valid_text() -> None:
+    """Apache Kafka accepts it, and Java's consumer reads it."""
+    batch = encode_batch([b"x"], headers=[[("name", None)]], timestamps=_NOW)
+    batch[batch.index(b"name")] = 0xFF
+    assert examine(bytes(batch[HEADER_SIZE:]), read_header(batch)).consecutive
+    assert decode_batch(batch, check=False).headers == [(("\ufffdame", None),)]

@@ -22,9 +22,10 @@ from pegel.protocol.messages.restore_records import (
     RestoreRecordsResponse,
 )
 from pegel.protocol.record_batch.columns import RecordColumns
+from pegel.protocol.record_batch.compression import CorruptBatchError
 from pegel.protocol.record_batch.decode import decode_batch
 from pegel.types import TopicPartition
-from pegel_tools.addons.backups.batches import in_portions
+from pegel_tools.addons.backups.batches import in_portions, made_readable
 from pegel_tools.addons.backups.format import BackupError
 from pegel_tools.addons.backups.plan import CheckedPartition
 from pegel_tools.addons.backups.stored import StoredPartition
@@ -60,7 +61,14 @@ async def keep_offsets(cluster: Cluster, timeout: float) -> bool:
 
 
 class Target(Protocol):
-    """A partition that records are restored to."""
+    """A partition that records are restored to.
+
+    Attributes:
+        unreadable: the first and last offsets of batches that were left out, because their records
+            cannot be read.
+    """
+
+    unreadable: set[tuple[int, int]]
 
     async def check(self, stored: StoredPartition, at: int, told: Told) -> CheckedPartition:
         """Read all that is to be restored, and compare it with the log, which ends at ``at``.
@@ -90,6 +98,7 @@ class SameOffsets:
     def __init__(self, client: AsyncClient, tp: TopicPartition, timeout: float) -> None:
         self._cluster, self._tp, self._timeout = client._cluster, tp, timeout
         self._end = 0
+        self.unreadable: set[tuple[int, int]] = set()
 
     def moved(self, offset: int) -> int:
         return min(offset, self._end)
@@ -128,7 +137,24 @@ class SameOffsets:
             return True  # its records were deleted, in the backup or by retention since then
         offset = max(ours.header.base_offset, first)
         theirs = await read_batch(self._cluster, self._tp, offset, self._timeout)
-        return theirs is not None and theirs.crc == ours.header.crc
+        return theirs is not None and (
+            theirs.crc == ours.header.crc or theirs.crc == made_readable(ours).header.crc
+        )
+
+    async def _replace_unreadable(self, portion: list[Batch]) -> bool:
+        """Replace the batches that cannot be read; returns whether there were any.
+
+        The broker has to read all records anyway, so they are read here only after it has refused.
+        """
+        readable = await asyncio.to_thread(lambda: list(map(made_readable, portion)))
+        replaced = [(a, b) for a, b in zip(portion, readable, strict=True) if a is not b]
+        self.unreadable |= {
+            (old.header.base_offset, old.header.last_offset)
+            for old, new in replaced
+            if not new.header.record_count
+        }
+        portion[:] = readable
+        return bool(replaced)
 
     async def _append(self, portion: list[Batch]) -> None:
         """Send it until it is acknowledged by all replicas."""
@@ -150,6 +176,9 @@ class SameOffsets:
                     if response.error_code == ErrorCode.OFFSET_OUT_OF_RANGE:
                         await self._require_ours(portion, end)
                         portion = _after(portion, end)
+                        continue
+                    is_invalid = response.error_code == ErrorCode.INVALID_RECORD
+                    if is_invalid and await self._replace_unreadable(portion):
                         continue
                     error = broker_error(
                         response.error_code,
@@ -240,6 +269,7 @@ class NewOffsets:
         self._committed = sorted(set(committed))
         self._moved: dict[int, int] = {}
         self._count = 0
+        self.unreadable: set[tuple[int, int]] = set()
 
     def moved(self, offset: int) -> int:
         return self._moved.get(offset, self._count)
@@ -249,7 +279,7 @@ class NewOffsets:
         portions = in_portions(stored.batches(), _PORTION_BYTES, _BATCHES)
         while (portion := await _next(portions)) is not None:
             oldest_ms = oldest_ms or _oldest_ms(portion)
-            columns = await asyncio.to_thread(_decode, portion, stored.start)
+            columns = await asyncio.to_thread(_decode, portion, stored.start, self.unreadable)
             next_offset = portion[-1].header.next_offset
             while self._committed and self._committed[0] < next_offset:
                 offset = self._committed.pop(0)
@@ -281,7 +311,7 @@ class NewOffsets:
         producer = self._client.producer(delivery_timeout=max(self._timeout, 1.0))
         try:
             while at < self._count and (portion := await _next(portions)) is not None:
-                columns = await asyncio.to_thread(_decode, portion, stored.start)
+                columns = await asyncio.to_thread(_decode, portion, stored.start, self.unreadable)
                 # An interrupted restore wrote the others.
                 missing = columns.part(max(0, at - count))
                 count += len(columns)
@@ -302,11 +332,15 @@ class NewOffsets:
             raise _written_by_others(tp)
 
 
-def _decode(portion: list[Batch], start: int) -> RecordColumns:
-    """All records of these batches from offset ``start`` on."""
+def _decode(portion: list[Batch], start: int, unreadable: set[tuple[int, int]]) -> RecordColumns:
+    """All records of these batches from offset ``start`` on; adds to ``unreadable``."""
     found = RecordColumns(portion[0].header, [], [], [], [], [])
     for batch in portion:
-        columns = decode_batch(batch.data, check=False)
+        try:
+            columns = decode_batch(batch.data, check=False)
+        except CorruptBatchError:
+            unreadable.add((batch.header.base_offset, batch.header.last_offset))
+            continue
         columns = columns.part(bisect_left(columns.offsets, start))
         found.offsets.extend(columns.offsets)
         found.timestamps.extend(columns.timestamps)

@@ -3,12 +3,15 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
+from contextlib import suppress
 from typing import NamedTuple
 
 from pegel.batches import Batch
 from pegel.consumer.aborted import AbortedTransactions
 from pegel.protocol.messages.fetch import AbortedTransaction
 from pegel.protocol.record_batch.batch import (
+    HEADER_SIZE,
+    LENGTH_OVERHEAD,
     MAGIC,
     MAGIC_AT,
     NO_PRODUCER_ID,
@@ -18,7 +21,9 @@ from pegel.protocol.record_batch.batch import (
     iter_batches,
     write_header,
 )
-from pegel.protocol.record_batch.compression import Buffer
+from pegel.protocol.record_batch.compression import Buffer, CorruptBatchError, compress
+from pegel.protocol.record_batch.decode import records_section
+from pegel.protocol.record_batch.examine import check_records
 from pegel.protocol.record_batch.retain import empty_batch
 from pegel_tools.addons.backups.format import BackupError
 
@@ -161,6 +166,26 @@ def _without_producer(header: BatchHeader, data: memoryview) -> Batch:
     changed = bytearray(data)
     write_header(changed, 0, plain)
     return next(split(changed))
+
+
+def made_readable(batch: Batch) -> Batch:
+    """The batch itself, or a replacement for the same offsets if brokers would refuse it.
+
+    Brokers before 0.3.0 could store such a batch from a faulty client. If only some clients can
+    decompress it, it is compressed again. If its records cannot be read, the replacement has none.
+    """
+    header, data = batch
+    with suppress(CorruptBatchError):
+        check_records(data, 0, header)
+        return batch
+    with suppress(CorruptBatchError):
+        again = bytearray(data[:HEADER_SIZE])
+        again += compress(header.codec, records_section(data, 0, header))
+        write_header(again, 0, header._replace(batch_length=len(again) - LENGTH_OVERHEAD))
+        repaired = next(split(again))
+        check_records(again, 0, repaired.header)
+        return repaired
+    return next(split(empty_batch(header)))
 
 
 def in_portions(batches: Iterable[Batch], most_bytes: int, most: int) -> Iterator[list[Batch]]:

@@ -56,7 +56,8 @@ class Restored:
     Apache Kafka, which does not tell what checks their passwords. ``rules_left_out``: ACLs, because
     the brokers have no authorizer. ``groups_left_out``: share groups, which the brokers do not
     support; ``values_left_out``: entries of shared state, for the same reason.
-    ``settings_refused``: groups whose settings the brokers refuse, and why.
+    ``settings_refused``: groups whose settings the brokers refuse, and why. ``unreadable``: for
+    partitions with batches whose records cannot be read, the first and last offset of each.
     """
 
     moment: Moment
@@ -69,6 +70,7 @@ class Restored:
     groups_left_out: list[str] = field(default_factory=list)
     values_left_out: int = 0
     settings_refused: dict[str, str] = field(default_factory=dict)
+    unreadable: dict[str, list[tuple[int, int]]] = field(default_factory=dict)
 
 
 class _Partition(NamedTuple):
@@ -281,6 +283,11 @@ async def carry_out(
         client, checked.partitions, write_one, Pace(limit), on_progress
     )
     done.bytes_written = written.bytes_done
+    done.unreadable = {
+        str(tp): sorted(one.target.unreadable)
+        for tp, one in checked.partitions.items()
+        if one.target.unreadable
+    }
     done.groups_left_out = await _restore_groups(client, checked, timeout)
     done.groups = len(plan.groups) + len(plan.share_groups) - len(done.groups_left_out)
     if plan.is_whole:

@@ -11,6 +11,8 @@ from pegel_tools.addons.backups.restore import Restored
 from pegel_tools.cli.output import echo, print_json, print_table
 from pegel_tools.cli.rates import size_text
 
+_BATCHES_NAMED = 10
+
 
 def report_plan(plan: Plan, *, as_json: bool) -> None:
     """The answer to ``--dry-run``."""
@@ -81,6 +83,7 @@ def report_restored(done: Restored, plan: Plan, *, as_json: bool) -> None:
                 "groups_left_out": done.groups_left_out,
                 "values_left_out": done.values_left_out,
                 "settings_refused": done.settings_refused,
+                "unreadable": done.unreadable,
                 "notes": plan.notes,
             }
         )
@@ -113,6 +116,11 @@ def _differences(done: Restored) -> Iterator[str]:
     if done.values_left_out:
         left_out = counted(done.values_left_out, "value")
         yield f"{left_out} of shared state left out, because these brokers do not support it"
+    for partition, batches in done.unreadable.items():
+        offsets = ", ".join(f"{first} to {last}" for first, last in batches[:_BATCHES_NAMED])
+        more = len(batches) - _BATCHES_NAMED
+        offsets += f" and {more} more (see --json)" if more > 0 else ""
+        yield f"{partition}: records that cannot be read were left out, at offsets {offsets}"
     if done.without_password:
         names = ", ".join(done.without_password)
         yield f"these users need a new password (pegel users add): {names}"
