@@ -559,12 +559,13 @@ class PartitionLog:
         min_one: bool = True,
         memory_bytes: int | None = None,
     ) -> ReadResult | asyncio.Future[ReadResult]:
-        """Read whole batches, from the one that contains ``offset`` up to ``limit_offset``.
+        """Read whole batches, from the first that ends after ``offset`` up to ``limit_offset``.
 
         They total at most ``max_bytes``, but with ``min_one`` there is at least one batch of any
         size. The result is returned directly if the data is in memory or in the page cache. If it
         has to be read from the device, a future is returned, which raises LogError in the same
-        cases.
+        cases. Where the batches are decides only how many are returned: a read from a file ends
+        with that file.
 
         Args:
             memory_bytes: for callers that only pass the batches on: if there may be more than this,
@@ -589,18 +590,27 @@ class PartitionLog:
         if offset >= limit:
             return ReadResult([], 0, offset, offset)
         first = self._tail.first_offset
-        if 0 <= first <= offset:
+        # An offset in a gap before the unwritten batches is below all that memory has.
+        if 0 <= first <= offset or offset >= state.written_offset:
             found = self._tail.read(offset, max_bytes, limit, end, min_one)
             if memory_bytes is None or found.size <= memory_bytes or offset >= state.written_offset:
                 return found
-            limit = min(limit, state.written_offset)
         # The caller's next fetch is answered once the files are truncated.
         if state.truncation is not None:
             return ReadResult([], 0, offset, offset)
+        read_from = partial(
+            self.read,
+            max_bytes=max_bytes,
+            limit_offset=limit,
+            min_one=min_one,
+            memory_bytes=memory_bytes,
+        )
         to_send = memory_bytes is not None and max_bytes > min(memory_bytes, _AT_ONCE_BYTES)
         if to_send and not self._directory.can_send_more_files:
             max_bytes, to_send = min(max_bytes, _BYTES_WITHOUT_FILE), False
-        return self._files.read(offset, max_bytes, limit, min_one, to_send=to_send)
+        return self._files.read(
+            offset, max_bytes, limit, min_one, to_send=to_send, read_from=read_from
+        )
 
     def aborted_from(self, start: int) -> FindAborted:
         """For a read at ``start`` that begins now: a function of the offset at which it ends.

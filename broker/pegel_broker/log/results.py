@@ -41,8 +41,8 @@ class ReadResult(NamedTuple):
     then.
 
     ``first_offset`` is the base offset of the first batch, which may be below the requested offset,
-    and ``next_offset`` the offset after the last one. Without any batch, both are the requested
-    offset.
+    and ``next_offset`` the offset after the last one. Without any batch, both are the offset at
+    which to continue: the requested one, or the end of the gap in which it lies.
     """
 
     records: list[Buffer]
@@ -50,6 +50,12 @@ class ReadResult(NamedTuple):
     first_offset: int
     next_offset: int
     stored: Stored | None = None
+
+
+def nothing_before(base_offset: int, offset: int, limit_offset: int) -> ReadResult:
+    """The result of a read at ``offset`` that must not return the batch at ``base_offset``."""
+    next_offset = max(offset, min(base_offset, limit_offset))
+    return ReadResult([], 0, next_offset, next_offset)
 
 
 class TimestampOffset(NamedTuple):

@@ -73,7 +73,8 @@ def test_all_batches_within_the_limit_are_found(seed: int) -> None:
         assert next_offset in (fits[-1][1], *following)
         assert not records or b"".join(records) == data[start:end]
     else:
-        assert (records, size, first_offset, next_offset) == ([], 0, offset, offset)
+        gap_end = max(offset, min(candidates[0][0], limit))
+        assert (records, size, first_offset, next_offset) == ([], 0, gap_end, gap_end)
 
 
 def test_corrupt_headers_are_detected() -> None:

@@ -8,7 +8,6 @@ from collections.abc import Callable
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.record_batch.control import EndMarker
 from pegel_broker.log.errors import LogError
-from pegel_broker.log.results import ReadResult
 from pegel_broker.replication.manager import ReplicaManager
 from pegel_broker.replication.partition.partition import Leader
 from pegel_broker.replication.partition.replica import LocalReplica
@@ -41,29 +40,20 @@ class LocalReplicaLog:
     async def read(self, offset: int, max_bytes: int) -> tuple[list[memoryview], int]:
         log = self.replica.log
         while True:
-            limit = self.high_watermark
             try:
-                result = await self._read_below(limit, offset, max_bytes)
-                if result.records or result.next_offset > offset:
-                    return [memoryview(piece) for piece in result.records], result.next_offset
-                # After a crash, the high watermark is an older one: compaction may have removed
-                # everything from here up to it.
-                following = await self._read_below(log.log_end_offset, offset, 1)
+                found = log.read(offset, max_bytes, limit_offset=self.high_watermark)
+                result = await found if isinstance(found, asyncio.Future) else found
             except LogError as error:
                 # While the log is online, the cause was temporary, such as too many open files.
                 if error.code is not ErrorCode.KAFKA_STORAGE_ERROR or not self.is_current:
                     raise
             else:
-                if offset < limit <= following.first_offset:
-                    return [], limit
+                if result.next_offset > offset:  # without batches, if compaction has left none
+                    return [memoryview(piece) for piece in result.records], result.next_offset
                 if log.truncation is None:
                     what = f"nothing can be read at {offset}"
                     raise LogError(ErrorCode.KAFKA_STORAGE_ERROR, what)
             await asyncio.sleep(READ_RETRY)
-
-    async def _read_below(self, limit: int, offset: int, max_bytes: int) -> ReadResult:
-        found = self.replica.log.read(offset, max_bytes, limit_offset=limit)
-        return await found if isinstance(found, asyncio.Future) else found
 
     def epoch_at(self, offset: int) -> int | None:
         log = self.replica.log

@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable
 from functools import partial
-from itertools import islice
+from typing import NamedTuple
 
 from pegel.runtime.disk import File
 from pegel_broker.log.checkpoint_files import OFFSET_INDEX_SUFFIX
@@ -32,6 +32,20 @@ _UNKNOWN = -1
 _WINDOW_BYTES = 16 << 10
 _DEVICE_WINDOW_BYTES = 1 << 20
 
+Reading = ReadResult | asyncio.Future[ReadResult]
+
+
+class _Wanted(NamedTuple):
+    """The arguments of ``read_batches``, apart from the file and the position."""
+
+    offset: int
+    limit_offset: int
+    max_bytes: int
+    min_one: bool
+    end: int
+    end_offset: int
+    slack: int
+
 
 class FileReader:
     """Reads from the files of one log, and remembers where the next read will continue."""
@@ -45,109 +59,98 @@ class FileReader:
         self._next_read: tuple[int, Segment, int] | None = None
 
     def read(
-        self, offset: int, max_bytes: int, limit_offset: int, min_one: bool, *, to_send: bool
-    ) -> ReadResult | asyncio.Future[ReadResult]:
-        """Batches from one segment file.
+        self,
+        offset: int,
+        max_bytes: int,
+        limit_offset: int,
+        min_one: bool,
+        *,
+        to_send: bool,
+        read_from: Callable[[int], Reading],
+    ) -> Reading:
+        """Read batches from one segment file. ``offset`` must be below ``written_offset``.
 
-        ``to_send``: the caller only passes them on, so all but a few stay in the file, as
-        ``stored``.
+        Args:
+            to_send: the caller only passes the batches on, so all but a few stay in the file, as
+                ``stored``.
+            read_from: repeats the read at a later offset. It is called if the file has no batch
+                from ``offset`` on: the next batch is in another file, or only in memory.
 
         Raises:
             CorruptLogError: the log is now offline.
         """
         segments = self._state.segments
         number = segments.number_of(offset)
+        # Compaction leaves empty segments, and the file of a new segment may not exist yet.
+        while not segments.all[number].size and number + 1 < len(segments.all):
+            number += 1
         segment = segments.all[number]
+        # These three describe one moment. Whatever is written during the read lies beyond them.
+        end, end_offset = segment.written, self._end_offset(number)
+        gap_end = min(end_offset, self._state.written_offset, limit_offset)
+        if not end:
+            return read_from(gap_end)
         position, slack = self._start(segment, offset)
-        end = segment.written
-        if segment.reader is not None and position != _UNKNOWN:
-            pick = read_batches
-            if to_send:
-                known = _indexed(segment, limit_offset)
-                pick = partial(find_batches, window=_WINDOW_BYTES, known=known)
-            try:
-                found = pick(
-                    _nowait(segment.reader),
-                    position,
-                    end,
-                    offset,
-                    limit_offset,
-                    max_bytes,
-                    min_one=min_one,
-                    slack=slack,
-                    end_offset=self._end_offset(number),
-                )
-            except WouldBlockError:
-                pass
-            except MisreadError as error:
-                damage = CorruptLogError(segment.path(), error.position, error.problem)
-                raise self._reads.damaged(damage) from None
-            else:
-                if found.result.size or found.next_position < end:
-                    return self._remember(segment, found)
-        pick = partial(find_batches, window=_DEVICE_WINDOW_BYTES) if to_send else read_batches
-        pick = partial(
-            pick, offset=offset, limit_offset=limit_offset, max_bytes=max_bytes, min_one=min_one
-        )
-        return self._read_blocking(pick, offset, segments.all[number:], position, slack)
+        wanted = _Wanted(offset, limit_offset, max_bytes, min_one, end, end_offset, slack)
+        found = self._read_cached(segment, position, wanted, to_send=to_send)
+        if found is None:
+            queued = self._read_blocking(segment, position, wanted, to_send=to_send)
+            return asyncio.ensure_future(_read_on(queued, partial(read_from, gap_end)))
+        return self._result(segment, found, end) or read_from(gap_end)
+
+    def _read_cached(
+        self, segment: Segment, position: int, wanted: _Wanted, *, to_send: bool
+    ) -> FileRead | None:
+        """Read from the page cache; None if the read would block."""
+        if segment.reader is None or position == _UNKNOWN:
+            return None
+        pick = read_batches
+        if to_send:
+            pick = partial(find_batches, window=_WINDOW_BYTES)
+            # With gaps, only the header of a batch says where that batch ends.
+            if not self._state.has_gaps:
+                pick = partial(pick, known=_indexed(segment, wanted.limit_offset))
+        try:
+            return pick(_nowait(segment.reader), position, **wanted._asdict())
+        except WouldBlockError:
+            return None
+        except MisreadError as error:
+            damage = CorruptLogError(segment.path(), error.position, error.problem)
+            raise self._reads.damaged(damage) from None
 
     def _read_blocking(
-        self,
-        pick: Callable[..., FileRead],
-        offset: int,
-        segments: list[Segment],
-        position: int,
-        slack: int,
-    ) -> asyncio.Future[ReadResult]:
-        """Read in the read queue.
-
-        If the first segment has nothing left, continue in the next one.
-        """
+        self, segment: Segment, position: int, wanted: _Wanted, *, to_send: bool
+    ) -> asyncio.Future[ReadResult | None]:
+        """Read in the read queue. The future has what ``_result`` returns."""
         state, directory = self._state, self._reads.directory
         disk = directory.disk
-        end = segments[0].written
+        pick = partial(find_batches, window=_DEVICE_WINDOW_BYTES) if to_send else read_batches
 
-        def read() -> tuple[Segment, FileRead, File | None]:
-            at, room = position, slack
-            later = iter(segments)
-            later_ends = (s.base_offset for s in islice(segments, 1, None))
-            current, until = next(later), end
-            while True:
-                file = current.reader
-                opened = None
-                if file is None:
-                    file = opened = disk.open(current.path())
-                end_offset = next(later_ends, state.log_end_offset)
-                try:
-                    if at == _UNKNOWN:
-                        index = IndexFile(disk, current.path(OFFSET_INDEX_SUFFIX))
-                        at = index.find_position(offset - current.base_offset)
-                    found = pick(file.read, at, until, slack=room, end_offset=end_offset)
-                except BaseException as error:
-                    if opened is not None:
-                        opened.close()
-                    if isinstance(error, MisreadError):
-                        path = current.path()
-                        raise CorruptLogError(path, error.position, error.problem) from None
-                    raise
-                if found.result.size or found.next_position < until:
-                    return current, found, opened
-                following_segment = next(later, None)
-                if following_segment is None:
-                    return current, found, opened
-                if opened is not None:  # compaction left nothing in this segment from the offset on
+        def read() -> tuple[FileRead, File | None]:
+            at, file, opened = position, segment.reader, None
+            if file is None:
+                file = opened = disk.open(segment.path())
+            try:
+                if at == _UNKNOWN:
+                    index = IndexFile(disk, segment.path(OFFSET_INDEX_SUFFIX))
+                    at = index.find_position(wanted.offset - segment.base_offset)
+                return pick(file.read, at, **wanted._asdict()), opened
+            except BaseException as error:
+                if opened is not None:
                     opened.close()
-                current, until, at, room = following_segment, following_segment.written, 0, 0
+                if isinstance(error, MisreadError):
+                    raise CorruptLogError(segment.path(), error.position, error.problem) from None
+                raise
 
-        def finish(result: tuple[Segment, FileRead, File | None]) -> ReadResult:
-            current, found, opened = result
+        def finish(outcome: tuple[FileRead, File | None]) -> ReadResult | None:
+            found, opened = outcome
             if opened is not None:
                 is_cut = state.truncation is not None
-                if state.deleted or is_cut or not state.segments.has(current):
+                if state.deleted or is_cut or not state.segments.has(segment):
                     directory.close_file(opened)
                 else:
-                    directory.keep_reader(current, opened)
-            return self._remember(current, found)
+                    directory.keep_reader(segment, opened)
+            return self._result(segment, found, wanted.end)
 
         return self._reads.run(read, finish)
 
@@ -167,13 +170,16 @@ class FileReader:
         ):
             return hint[2], 0  # if the end was compacted away, the next segment continues
         if segment.index is None:
-            return (0, 0) if offset == segment.base_offset else (_UNKNOWN, 8192)
-        relative = offset - segment.base_offset
+            return (0, 0) if offset <= segment.base_offset else (_UNKNOWN, 8192)
+        relative = max(offset - segment.base_offset, 0)
         position = find_position(segment.index.offsets, relative)
         return position, self._state.config.index_interval_bytes + 4096
 
-    def _remember(self, segment: Segment, found: FileRead) -> ReadResult:
+    def _result(self, segment: Segment, found: FileRead, written: int) -> ReadResult | None:
+        """Return what was found, or None if the ``written`` bytes of the segment had nothing."""
         result, end = found
+        if not result.size and end >= written:
+            return None
         if result.size:
             if not result.records:
                 if segment.reader is None:  # closed or removed meanwhile: the client fetches again
@@ -183,6 +189,13 @@ class FileReader:
                 result = result._replace(stored=stored)
             self._next_read = (result.next_offset, segment, end)
         return result
+
+
+async def _read_on(
+    queued: asyncio.Future[ReadResult | None], read_further: Callable[[], Reading]
+) -> ReadResult:
+    found = await queued or read_further()
+    return found if isinstance(found, ReadResult) else await found
 
 
 def _indexed(segment: Segment, limit_offset: int) -> Callable[[int], int]:

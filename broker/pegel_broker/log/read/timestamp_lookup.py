@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from functools import partial
+from operator import attrgetter
 
 from pegel.protocol.record_batch.batch import HEADER_SIZE
 from pegel.runtime.disk import Disk
@@ -102,37 +103,42 @@ async def find_newest(
 ) -> TimestampOffset | None:
     """The first record with the largest timestamp, or None if no record has a timestamp.
 
-    Segments know their largest timestamp. But if the log starts within its first segment, that
-    record may be deleted; then the rest of the segment is searched.
+    Segments know their largest timestamp. But that record may be gone: the log may start after it,
+    or compaction may have left only the header of its batch. Then the segment is searched.
 
     Raises:
         LogError: KAFKA_STORAGE_ERROR.
     """
-    largest = max(segment.max_timestamp for segment in state.segments.all)
-    if largest < 0:
-        return None
-    found = await find_time(state, tail, reads, largest)
-    if found is None and state.log_start_offset < state.log_end_offset:
-        largest = await _largest_left(state, tail, reads)
-        found = await find_time(state, tail, reads, largest) if largest >= 0 else None
-    return found
+    start, segments = state.log_start_offset, state.segments
+    largest = newest_in(tail.batches_from(state.written_offset), start)
+    candidates = segments.all[segments.number_of(start) :]
+    for segment in sorted(candidates, key=attrgetter("max_timestamp"), reverse=True):
+        if segment.max_timestamp <= largest:
+            break
+        found = await find_time(state, tail, reads, segment.max_timestamp)
+        if found is not None:
+            return found
+        newest = await _largest_in_file(state, reads, segment)
+        if newest is None:
+            return await find_newest(state, tail, reads)
+        largest = max(largest, newest)
+    return await find_time(state, tail, reads, largest) if largest >= 0 else None
 
 
-async def _largest_left(state: LogState, tail: RecentBatches, reads: ReadQueue) -> int:
-    disk, start, segments = reads.directory.disk, state.log_start_offset, state.segments
-    first, *others = segments.all[segments.number_of(start) :]
-    unwritten = newest_in(tail.batches_from(state.written_offset), start)
-    largest, end = max([unwritten, *(s.max_timestamp for s in others)]), first.written
-    position = indexed_position(disk, first, start) if first.index is not None else _UNKNOWN
+async def _largest_in_file(state: LogState, reads: ReadQueue, segment: Segment) -> int | None:
+    """The largest timestamp from the log start on, or -1. None if the segment left the log."""
+    disk, start = reads.directory.disk, state.log_start_offset
+    largest, end = -1, segment.written
+    position = indexed_position(disk, segment, start) if segment.index is not None else _UNKNOWN
 
     def look(at: int) -> tuple[int, int]:
-        at = indexed_position(disk, first, start) if at == _UNKNOWN else at
-        with open_batches(disk, first) as file:
+        at = indexed_position(disk, segment, start) if at == _UNKNOWN else at
+        with open_batches(disk, segment) as file:
             return newest_in_file(file.read, at, end, start, STEP_BATCHES)
 
     while position == _UNKNOWN or end - position >= HEADER_SIZE:
-        if not segments.has(first):  # its positions mean nothing any more
-            return await _largest_left(state, tail, reads)
+        if not state.segments.has(segment):  # its positions mean nothing any more
+            return None
         newest, position = await reads.run(partial(look, position), lambda found: found)
         largest = max(largest, newest)
     return largest

@@ -9,7 +9,7 @@ from typing import NamedTuple
 from pegel.protocol.record_batch.batch import HEADER_SIZE, BatchHeader, read_header
 from pegel.protocol.record_batch.compression import CorruptBatchError
 from pegel.protocol.record_batch.examine import iter_times
-from pegel_broker.log.results import Buffer, ReadResult, TimestampOffset
+from pegel_broker.log.results import Buffer, ReadResult, TimestampOffset, nothing_before
 
 Reader = Callable[[int, int], Buffer]
 
@@ -31,7 +31,11 @@ class MisreadError(Exception):
 
 
 class FileRead(NamedTuple):
-    """The result, and the byte position after it, where the next read continues."""
+    """The result, and the byte position after it, where the next read continues.
+
+    If no batch of the segment ends after the offset, the result is empty and the position is the
+    end.
+    """
 
     result: ReadResult
     next_position: int
@@ -76,14 +80,17 @@ def read_batches(
         WouldBlockError: from ``read``.
     """
     wanted = max_bytes + slack
-    while True:
+    while position < end:
         chunk = read(position, min(max(wanted, HEADER_SIZE), end - position))
         size = len(chunk)
         at = 0
         next_offset = -1
         batch_size = 0
         while size - at >= HEADER_SIZE:  # up to the batch that contains the offset
+            previous_end = next_offset
             base, next_offset, batch_size = _place(chunk, at, position)
+            if base < previous_end:
+                raise MisreadError(position + at, f"base offset {base} after {previous_end - 1}")
             if next_offset > offset:
                 if next_offset > end_offset:
                     raise MisreadError(position + at, f"offset {next_offset - 1} of {end_offset}")
@@ -92,13 +99,11 @@ def read_batches(
         else:
             if at == 0:
                 raise MisreadError(position, f"{size} bytes where a batch must be")
-            if position + at >= end:  # compaction has removed the rest of the segment
-                return FileRead(ReadResult([], 0, offset, offset), end)
             position += at
             wanted = max_bytes + HEADER_SIZE
             continue
         if next_offset > limit_offset or (batch_size > max_bytes and not min_one):
-            return FileRead(ReadResult([], 0, offset, offset), position + at)
+            return FileRead(nothing_before(base, offset, limit_offset), position + at)
         if at + batch_size > size:
             if position + at + batch_size > end:
                 raise MisreadError(position + at, f"a batch of {batch_size} bytes ends beyond")
@@ -106,6 +111,7 @@ def read_batches(
             wanted = max(batch_size, max_bytes)
             continue
         return _gather(chunk, at, base, position, limit_offset, max_bytes)
+    return FileRead(ReadResult([], 0, offset, offset), end)
 
 
 def find_batches(
@@ -152,7 +158,7 @@ def find_batches(
             if following > end_offset:
                 raise MisreadError(at, f"offset {following - 1} of {end_offset}")
             if following > limit_offset or (size > max_bytes and not min_one):
-                break
+                return FileRead(nothing_before(base, offset, limit_offset), at)
             if at + size > end:
                 raise MisreadError(at, f"a batch of {size} bytes ends beyond")
             start, first_offset = at, base
@@ -238,6 +244,8 @@ def find_timestamp_in(
 
 def _may_hold(header: BatchHeader, timestamp: int) -> bool:
     """Whether there may be a record this new. A header may lack the largest timestamp."""
+    if not header.record_count:
+        return False
     return header.max_timestamp >= timestamp or header.newest_ms != header.max_timestamp
 
 
@@ -273,8 +281,8 @@ def newest_in_file(
             break
         head = _read_header_at(read, position)
         _base, next_offset, size = _place(head, 0, position)
-        if next_offset > start_offset:
-            header = read_header(head)
+        header = read_header(head)
+        if next_offset > start_offset and header.record_count:
             if header.base_offset >= start_offset:
                 newest = max(newest, header.newest_ms)
             else:
@@ -288,6 +296,8 @@ def newest_in(batches: Sequence[Buffer], start_offset: int) -> int:
     newest = -1
     for batch in batches:
         header = read_header(batch)
+        if not header.record_count:  # compaction has left only the header
+            continue
         if header.base_offset >= start_offset:
             newest = max(newest, header.newest_ms)
         elif header.next_offset > start_offset:

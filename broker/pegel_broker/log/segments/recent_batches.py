@@ -5,7 +5,7 @@ from __future__ import annotations
 from bisect import bisect_right
 from struct import Struct
 
-from pegel_broker.log.results import Buffer, ReadResult
+from pegel_broker.log.results import Buffer, ReadResult, nothing_before
 
 _COMPACT_AT = 64
 _PLACE = Struct(">q15xi")  # base offset, last offset delta
@@ -57,8 +57,8 @@ class RecentBatches:
             self._head = 0
 
     def drop_below(self, offset: int) -> None:
-        """Drop batches that end at or below ``offset``, but keep the last one."""
-        while self.first_offset >= 0 and 0 <= self.second_offset <= offset:
+        """Drop the batches that begin below ``offset``. They must be written."""
+        while 0 <= self.first_offset < offset:
             self.drop_first()
 
     def clear(self) -> None:
@@ -74,17 +74,18 @@ class RecentBatches:
     def read(
         self, offset: int, max_bytes: int, limit_offset: int, end_offset: int, min_one: bool
     ) -> ReadResult:
-        """Whole batches below ``limit_offset``, from the one that contains ``offset``.
+        """Whole batches below ``limit_offset``, from the first that ends after ``offset``.
 
-        ``offset`` must be >= ``first_offset``. ``end_offset`` is the log end offset.
+        No batch that is only in the files may end after ``offset``. ``end_offset`` is the log end
+        offset, which must be above ``offset``.
         """
         offsets, buffers = self._offsets, self._buffers
         start = bisect_right(offsets, offset, self._head) - 1
-        assert start >= self._head, "the offset is before the tail"
-        if offset > offsets[start] and offset >= _end_of(buffers[start]):
+        if start < self._head:
+            start = self._head  # the offset is in a gap before the first batch
+        elif offset > offsets[start] and offset >= _end_of(buffers[start]):
             start += 1  # the offset itself does not exist
         index, size, count = start, 0, len(offsets)
-        next_offset = offset
         while index < count:
             following = offsets[index + 1] if index + 1 < count else end_offset
             length = len(buffers[index])
@@ -96,7 +97,7 @@ class RecentBatches:
                 break
             size += length
             index += 1
-            next_offset = following
         if index == start:
-            return ReadResult([], 0, offset, offset)
+            return nothing_before(offsets[start], offset, limit_offset)
+        next_offset = end_offset if index == count else _end_of(buffers[index - 1])
         return ReadResult(buffers[start:index], size, offsets[start], next_offset)
