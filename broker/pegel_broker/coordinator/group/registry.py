@@ -85,7 +85,9 @@ class Groups(dict[str, Group]):
         if order.replayed(found.group_id):
             return True  # it took effect when it was written
         group = self.get(found.group_id)
-        if not isinstance(group, kind):
+        # A deleted group is not revived: in a compacted log, the record with its new epoch may come
+        # last, and until then a standby could drop the group with its new members.
+        if not isinstance(group, kind) or group.is_deleted:
             if found.value is None:
                 return True
             offsets = OffsetTable() if group is None else group.offsets

@@ -4,6 +4,9 @@ The topic is compacted, so only the last record of each key counts, whether or n
 has run. A group that commits every second has thousands of records with the same key, and one that
 commits in transactions has a marker after each of them. A record in a transaction counts from its
 place in the log, once a marker commits it. Until then it replaces only records of its own producer.
+
+The last tombstone of each key is kept as well, because a tombstone also deletes what open
+transactions have written for its key.
 """
 
 from __future__ import annotations
@@ -28,13 +31,14 @@ class Stretch:
             committed. They are older than any record here.
     """
 
-    __slots__ = ("_open", "_plain", "count", "ended")
+    __slots__ = ("_open", "_plain", "_tombstones", "count", "ended")
 
     def __init__(self) -> None:
         self.count = 0
         self.ended: dict[int, bool] = {}
         self._plain: _Newest = {}
         self._open: dict[int, _Newest] = {}
+        self._tombstones: dict[bytes, int] = {}  # the position of each key's last tombstone
 
     def add(
         self,
@@ -51,6 +55,8 @@ class Stretch:
             place += 1
             if key is not None:
                 newest[key] = place, value
+                if value is None and producer_id == NO_TRANSACTION:
+                    self._tombstones[key] = place
         self.count = place
 
     def end(self, producer_id: int, *, committed: bool) -> None:
@@ -69,6 +75,11 @@ class Stretch:
             (place, producer_id, Record(key, value))
             for producer_id, newest in ((NO_TRANSACTION, self._plain), *self._open.items())
             for key, (place, value) in newest.items()
+        ]
+        found += [
+            (place, NO_TRANSACTION, Record(key, None))
+            for key, place in self._tombstones.items()
+            if place < self._plain[key][0]
         ]
         found.sort(key=lambda entry: entry[0])
         return [(producer_id, record) for _, producer_id, record in found]

@@ -64,14 +64,14 @@ class Standby(Generic[S]):
     Attributes:
         is_preferred: this broker is the preferred leader of the partition.
         is_taken: the coordinator has the state machine now.
-        retry_at: do not catch up before this time.
+        retry_at: set while the log cannot be replayed: do not try again before this time.
     """
 
     def __init__(self, log: LocalLog, clock: Clock, make: Callable[[], S]) -> None:
         self.log = log
         self.is_preferred = False
         self.is_taken = False
-        self.retry_at = float("-inf")
+        self.retry_at: float | None = None
         self._clock = clock
         self._make = make
         self._replaying = asyncio.Lock()
@@ -86,10 +86,10 @@ class Standby(Generic[S]):
 
     @property
     def is_loading(self) -> bool:
-        """Whether it has yet to catch up for the first time, and has much to replay until then."""
-        if self.is_taken or self._caught_up_at is not None or self.retry_at > float("-inf"):
+        """Whether it has yet to catch up, and has much to replay until then or has failed to."""
+        if self.is_taken or self._caught_up_at is not None:
             return False
-        return self.log.high_watermark - self.offset > FEW_RECORDS
+        return self.retry_at is not None or self.log.high_watermark - self.offset > FEW_RECORDS
 
     def _is_outdated(self) -> bool:
         """Whether the log does not continue what has been replayed.
@@ -117,7 +117,7 @@ class Standby(Generic[S]):
             if self._is_outdated():
                 self._start_over()
             if self.offset >= min(end_offset, self.log.high_watermark):
-                self._caught_up_at = self._clock.monotonic()
+                self._caught_up_at, self.retry_at = self._clock.monotonic(), None
                 return False
             try:
                 return await self._replay_chunk()
@@ -209,7 +209,9 @@ class Standbys(Generic[S]):
 
     async def _catch_up(self, partition: int) -> None:
         standby = self._standbys.get(partition)
-        if standby is None or self._is_busy() or self._clock.monotonic() < standby.retry_at:
+        if standby is None or self._is_busy():
+            return
+        if standby.retry_at is not None and self._clock.monotonic() < standby.retry_at:
             return
         end_offset = standby.log.high_watermark
         try:

@@ -75,6 +75,7 @@ class Coordinator:
     topics: TopicIndex = field(default_factory=TopicIndex)
     consumers: ConsumerOptions = field(default_factory=ConsumerOptions)
     initial_rebalance_delay: float = 0.0
+    is_standby: bool = False
 
     def __post_init__(self) -> None:
         self.shard = GroupShard(
@@ -85,6 +86,7 @@ class Coordinator:
             consumer_options=lambda _: self.consumers,
             addon_kinds=[lambda shard: ShareGroupMembers(shard, lambda _: ShareGroupOptions())],
             initial_rebalance_delay=lambda: self.initial_rebalance_delay,
+            is_standby=self.is_standby,
         )
 
     @property

@@ -164,6 +164,22 @@ def test_a_standby_counts_as_loading_until_it_has_caught_up(
     run(main)
 
 
+def test_a_standby_that_has_given_up_counts_as_loading_until_it_succeeds() -> None:
+    """Otherwise the controller would elect it, although other replicas are ready."""
+
+    async def main(runtime: Runtime) -> None:
+        log = FollowedLog(b"a", b"broken")
+        failed = runtime.standbys.add(PARTITION, log)
+        await until(lambda: failed.retry_at is not None)
+        assert runtime.standbys.loading() == [PARTITION]
+        log.replace_from(1, b"b")
+        failed.retry_at = 0.0
+        await until(lambda: log.rounds > 0)
+        assert runtime.standbys.loading() == []
+
+    run(main)
+
+
 def test_partitions_that_will_move_here_are_replayed_first() -> None:
     async def main(runtime: Runtime) -> None:
         other, preferred = FollowedLog(b"a"), FollowedLog(b"a")

@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable
 from functools import partial
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 from uuid import UUID
 
 from pegel_broker.coordinator.group.consumer import records as r
+from pegel_broker.coordinator.group.consumer.claims import Claims
 from pegel_broker.coordinator.group.consumer.member import ConsumerMember
 from pegel_broker.coordinator.group.modern.group import (
     MemberState,
@@ -18,8 +18,6 @@ from pegel_broker.coordinator.group.modern.group import (
 )
 from pegel_broker.coordinator.group.modern.records import ModernRecord
 from pegel_broker.coordinator.group.offsets import OffsetTable
-
-K = TypeVar("K")
 
 
 class ResolvedRegex(NamedTuple):
@@ -49,8 +47,8 @@ class ConsumerGroup(ModernGroup[ConsumerMember]):
 
     def __init__(self, group_id: str, offsets: OffsetTable) -> None:
         super().__init__(group_id, offsets)
-        self.static_ids: dict[str, str] = {}
-        self.owners: dict[tuple[UUID, int], str] = {}
+        self.static_ids: Claims[str] = Claims()
+        self.owners: Claims[tuple[UUID, int]] = Claims()
         self.patterns: Counter[str] = Counter()
         self.resolved: dict[str, ResolvedRegex] = {}
         self.assignors: Counter[str] = Counter()
@@ -89,10 +87,10 @@ class ConsumerGroup(ModernGroup[ConsumerMember]):
 
     def _count(self, member: ConsumerMember, sign: int) -> None:
         super()._count(member, sign)
-        member_id = member.member_id
+        change = Claims.claim if sign > 0 else Claims.release
         if member.instance_id is not None:
-            self._claim(self.static_ids, [member.instance_id], member_id, sign)
-        self._claim(self.owners, member.holds(), member_id, sign)
+            change(self.static_ids, [member.instance_id], member.member_id)
+        change(self.owners, member.holds(), member.member_id)
         if member.regex:
             add_up(self.patterns, [member.regex], sign)
         if member.assignor is not None:
@@ -101,15 +99,6 @@ class ConsumerGroup(ModernGroup[ConsumerMember]):
             self.classic_members += sign
             names = {protocol.name for protocol in member.classic.supported_protocols}
             add_up(self.classic_protocols, names, sign)
-
-    @staticmethod
-    def _claim(table: dict[K, str], keys: Iterable[K], member_id: str, sign: int) -> None:
-        """The last claim counts: in a compacted log, it can come before the former is given up."""
-        for key in keys:
-            if sign > 0:
-                table[key] = member_id
-            elif table.get(key) == member_id:
-                del table[key]
 
     # -- questions
 
