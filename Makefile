@@ -8,6 +8,11 @@ STAMP := $(VENV)/.complete
 WORKERS ?= 4
 # Each takes minutes, most of them waiting for MirrorMaker's timeouts.
 MIRROR_MAKER_TESTS := tests/system/interop/test_java_mirror.py
+QUICK_TESTS := tests/controller/raft tests/controller/control tests/controller/metadata tests/broker/log \
+	tests/broker/replication tests/broker/coordinator tests/client/protocol tests/system/simulation/test_scripted.py
+QUICK_MARKERS := not (process or long or java or prometheus or browser or monitoring)
+# ARGS, with these tests unless ARGS names some itself.
+tests_or = $(if $(filter tests tests/%,$(ARGS)),,$(1)) $(ARGS)
 
 .DEFAULT_GOAL := help
 .PHONY: $(shell sed -n 's/^\([a-z][a-z-]*\):.*/\1/p' Makefile)
@@ -43,8 +48,11 @@ up: $(INSTALLED) ## run a three-broker cluster on port 9092 until Ctrl-C
 monitor: $(STAMP) ## run a cluster with Prometheus (and Alertmanager and Grafana, if installed); FETCH=1 unpacks Debian's packages; ARGS=--help
 	@exec $(BIN)/python -m grafana.monitor $(if $(FETCH),--fetch) $(ARGS)
 
-test: $(VENV)/.compiled ## run the tests
-	$(BIN)/python -m pytest -n $(WORKERS) --dist worksteal -q
+quick: $(STAMP) ## run the tests of the core that start no process, in under a minute (ARGS='-k raft')
+	$(BIN)/python -m pytest -n 2 --dist worksteal -q -m '$(QUICK_MARKERS)' $(call tests_or,$(QUICK_TESTS))
+
+test: $(VENV)/.compiled ## run the tests (ARGS=tests/broker/log, or any arguments of pytest)
+	$(BIN)/python -m pytest -n $(WORKERS) --dist worksteal -q $(ARGS)
 
 lint: site ## check formatting, rules, types, and the links of the manual
 	$(BIN)/ruff format --check .

@@ -13,7 +13,7 @@ from hypothesis import HealthCheck, settings
 
 import pegel.client
 from dev.install_programs import INSTALLERS, install
-from dev.support import warm_start
+from dev.support import process_guard, warm_start
 
 # The same examples each time, without failures because the machine is busy.
 settings.register_profile(
@@ -37,6 +37,10 @@ if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:
 
 
 warm_start.install()
+
+
+def pytest_configure(config: pytest.Config) -> None:
+    config.pluginmanager.register(process_guard)
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:

@@ -144,6 +144,7 @@ def test_a_row_with_an_existing_cluster_is_measured_and_evaluated(tmp_path: Path
     with_brokers(body)
 
 
+@pytest.mark.process
 def test_an_unknown_row_is_rejected_by_name() -> None:
     async def main() -> None:
         code, _, err = await finished(await bench("baseline", "--rows", "fetsch"))

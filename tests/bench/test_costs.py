@@ -89,6 +89,7 @@ def _until_attached(programs: Path, count: int) -> None:
         time.sleep(0.001)
 
 
+@pytest.mark.process
 def test_each_case_runs_once_under_each_program(programs: Path) -> None:
     (programs / "perf.txt").write_text(PERF)
     (programs / "strace.txt").write_text(STRACE)
@@ -114,6 +115,7 @@ def test_each_case_runs_once_under_each_program(programs: Path) -> None:
     assert found.calls == {"futex": 10.0, "read": 4.0}  # close is too rare for a figure
 
 
+@pytest.mark.process
 def test_a_program_that_ignores_an_interrupt_is_terminated(
     programs: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -130,6 +132,7 @@ def test_a_program_that_ignores_an_interrupt_is_terminated(
     assert found.calls == {"futex": 10.0, "read": 4.0}
 
 
+@pytest.mark.process
 def test_a_program_that_may_not_attach_reports_the_reason(
     programs: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -70,6 +70,7 @@ def test_a_child_process_is_registered_before_a_signal_can_interrupt_its_start()
     assert noted
 
 
+@pytest.mark.process
 def test_an_interrupt_while_waiting_for_a_program_leaves_no_process(tmp_path: Path) -> None:
     started = tmp_path / "started"
 
@@ -85,6 +86,7 @@ def test_an_interrupt_while_waiting_for_a_program_leaves_no_process(tmp_path: Pa
         assert not Path(f"/proc/{int(started.read_text())}").exists()
 
 
+@pytest.mark.process
 @pytest.mark.parametrize("hangs", ["format", "kafka.Kafka"])
 def test_ctrl_c_while_kafka_starts_leaves_nothing_behind(tmp_path: Path, hangs: str) -> None:
     """``java`` is a script here: it hangs while it formats the storage, or while a node runs."""

@@ -107,6 +107,7 @@ def test_thread_time_is_not_attributed_to_a_stack(tmp_path: Path) -> None:
     assert part_of(("threads",)) == "threads: files"
 
 
+@pytest.mark.process
 def test_the_baseline_copies_bytes_to_every_replica(tmp_path: Path) -> None:
     leader, followers = bare(100_000, str(tmp_path), 20)
     assert leader > 0

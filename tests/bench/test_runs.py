@@ -152,6 +152,7 @@ def test_our_client_sends_no_batches_above_the_brokers_limit() -> None:
     with_brokers(body)
 
 
+@pytest.mark.process
 def test_a_lost_acknowledged_record_fails_the_run() -> None:
     def lie(broker: FakeBroker, message: Message, version: int) -> Message | None:
         """Acknowledges a record and removes it from the log."""
@@ -187,6 +188,7 @@ def test_a_lost_acknowledged_record_fails_the_run() -> None:
     with_brokers(body)
 
 
+@pytest.mark.process
 def test_a_batch_with_other_content_counts_as_lost() -> None:
     def swap(broker: FakeBroker, message: Message, version: int) -> Message | None:
         """There is a batch, but it is the previous one."""
@@ -223,6 +225,7 @@ def test_a_batch_with_other_content_counts_as_lost() -> None:
     with_brokers(body)
 
 
+@pytest.mark.process
 def test_an_unreachable_bootstrap_address() -> None:
     async def body(cluster: FakeCluster) -> None:
         (broker,) = cluster.brokers.values()
@@ -270,6 +273,7 @@ def test_usage_errors_are_reported_before_anything_starts(
     assert not done.stdout
 
 
+@pytest.mark.process
 def test_failover_rejects_a_cluster_that_it_cannot_kill() -> None:
     async def body(cluster: FakeCluster) -> None:
         code, _, err = await finished(await bench("failover", "-b", cluster.bootstrap))
@@ -280,6 +284,7 @@ def test_failover_rejects_a_cluster_that_it_cannot_kill() -> None:
     with_brokers(body)
 
 
+@pytest.mark.process
 def test_a_metrics_port_in_use_is_reported_in_one_line() -> None:
     async def body(cluster: FakeCluster) -> None:
         (broker,) = cluster.brokers.values()
@@ -295,6 +300,7 @@ def test_a_metrics_port_in_use_is_reported_in_one_line() -> None:
     with_brokers(body)
 
 
+@pytest.mark.process
 def test_one_request_at_a_time_whatever_the_number_of_connections() -> None:
     async def body(cluster: FakeCluster) -> None:
         unanswered = most = 0

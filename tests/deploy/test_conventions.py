@@ -151,6 +151,7 @@ def test_bitnamis_mounted_file_is_read() -> None:
     assert _prepared(KRAFT, files).settings["num.partitions"] == "7"
 
 
+@pytest.mark.process
 @pytest.mark.parametrize(
     ("variables", "port", "advertised"),
     [
@@ -196,6 +197,7 @@ def test_wurstmeisters_topics(text: str, separator: str) -> None:
     assert dict(b.configs) == {"cleanup.policy": text.strip().rpartition(":")[2]}
 
 
+@pytest.mark.process
 def test_ids_and_authorizers_of_the_time_of_zookeeper() -> None:
     assert _prepared(ZOOKEEPER | {"BROKER_ID_COMMAND": "echo 7"}).settings["node.id"] == "7"
     old = {
@@ -217,6 +219,7 @@ def test_a_registry_that_kafka_would_ignore_needs_no_scheme() -> None:
     assert found.settings["schema.registry.url"] == "http://registry:8081"
 
 
+@pytest.mark.process
 @pytest.mark.parametrize(
     ("variables", "cause"),
     [

@@ -124,6 +124,7 @@ def test_options_stay_until_they_are_given_again(tmp_path: Path) -> None:
     assert claim["spec"]["storageClassName"] == "fast"
 
 
+@pytest.mark.process
 @pytest.mark.skipif(bool(missing(RELEASES["format-3"])), reason="needs the project's history")
 def test_a_folder_of_the_last_release_keeps_its_options(tmp_path: Path) -> None:
     output = tmp_path / "plan"
@@ -143,6 +144,7 @@ def test_a_folder_of_the_last_release_keeps_its_options(tmp_path: Path) -> None:
     }
 
 
+@pytest.mark.process
 def test_added_pods_only_have_a_broker_and_restart_no_others(tmp_path: Path) -> None:
     assert _plan(tmp_path) == ""
     settings, pod = (

@@ -70,6 +70,7 @@ def test_added_brokers_get_the_settings_for_all_hosts(output: Path, encoding: st
     assert _values(output, "log.retention.hours") == [None] * 8
 
 
+@pytest.mark.process
 @pytest.mark.skipif(bool(missing(RELEASES["format-3"])), reason="needs the project's history")
 def test_a_folder_of_the_last_release_keeps_its_options_and_settings(tmp_path: Path) -> None:
     output, wheel = tmp_path / "plan", tmp_path / "pegel-0.2.0-py3-none-any.whl"

@@ -12,6 +12,8 @@ import pytest
 
 from pegel_deploy.plan import unit_of_further_brokers
 
+pytestmark = pytest.mark.process
+
 TOOL = shutil.which("systemd-analyze")
 # Out of 100. A unit without hardening has 96.
 EXPOSURE_MAX = 20

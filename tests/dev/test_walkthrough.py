@@ -67,10 +67,12 @@ def _follow(text: str, folder: Path) -> None:
     follow(folder / "page.md")
 
 
+@pytest.mark.process
 def test_a_true_page_passes(tmp_path: Path) -> None:
     _follow(PAGE, tmp_path)
 
 
+@pytest.mark.process
 @pytest.mark.parametrize(
     ("block", "says"),
     [

@@ -114,6 +114,7 @@ def test_the_page_names_every_release_and_documented_module() -> None:
     assert not [one for one in (*COMMITS, *DOCUMENTED_MODULES) if f"`{one}`" not in page]
 
 
+@pytest.mark.process
 def test_type_checkers_see_the_same_exports() -> None:
     assert formatted(exports(), EXPORTS) == EXPORTS.read_text(), "run `make facade`"
 

@@ -79,6 +79,7 @@ def test_the_entry_points_of_every_release_load() -> None:
         assert pkgutil.resolve_name(point)
 
 
+@pytest.mark.process
 def test_an_editable_install_that_does_not_know_the_tools_finds_them() -> None:
     code = f"""
 import sys
@@ -89,6 +90,7 @@ main()
     assert "Usage" in _python("-c", code, "topics", "--help")
 
 
+@pytest.mark.process
 @pytest.mark.parametrize("first", ["former", "now"])
 def test_a_module_is_the_same_by_its_old_and_new_name(first: str) -> None:
     code = f"""
@@ -102,6 +104,7 @@ for former, now in {NAMES}.items():
     _python("-c", code)
 
 
+@pytest.mark.process
 def test_old_modules_are_attributes_of_their_old_folders() -> None:
     code = """
 import pegel.sync, pegel_broker
@@ -131,6 +134,7 @@ def test_pickles_of_earlier_releases_load() -> None:
     assert pickle.loads(old) == credentials
 
 
+@pytest.mark.process
 def test_python_runs_a_module_by_its_old_name() -> None:
     assert (
         _python("-m", "pegel_broker.gate.document")
@@ -138,6 +142,7 @@ def test_python_runs_a_module_by_its_old_name() -> None:
     )
 
 
+@pytest.mark.process
 def test_the_package_can_be_imported_a_second_time() -> None:
     """As by tools that reload code; there are two finders then."""
     code = """
@@ -149,6 +154,7 @@ import pegel.sync, pegel.tls
     _python("-c", code)
 
 
+@pytest.mark.process
 def test_aliases_load_nothing_until_they_are_used() -> None:
     code = "import sys, pegel.cluster, pegel_broker.node; print(*sys.modules)"
     ours = {name for name in _python("-c", code).split() if name.startswith("pegel")}

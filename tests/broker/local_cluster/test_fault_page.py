@@ -167,6 +167,7 @@ host.close()
 """
 
 
+@pytest.mark.process
 def test_a_page_that_waits_for_paused_nodes_does_not_delay_the_shutdown() -> None:
     subprocess.run([sys.executable, "-c", _BUSY_PAGE], timeout=120, check=True)
 

@@ -48,6 +48,7 @@ def test_a_start_that_hangs_reports_nothing_more(monkeypatch):
     asyncio.run(main())
 
 
+@pytest.mark.process
 @pytest.mark.parametrize("hangs", [False, True])
 def test_a_local_cluster_waits_anew_after_each_report(monkeypatch, hangs):
     program = "import os\nfor _ in range(3): input(); os.write(2, b'loading')"

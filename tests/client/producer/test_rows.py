@@ -181,6 +181,7 @@ def test_each_callback_runs_in_the_context_of_its_own_call() -> None:
     _run(body)
 
 
+@pytest.mark.process
 def test_a_row_belongs_to_the_producers_own_event_loop() -> None:
     async def body(cluster: FakeCluster, client: AsyncClient) -> None:
         async with client.producer() as producer:

@@ -63,6 +63,7 @@ os._exit(7)
 """
 
 
+@pytest.mark.process
 def test_a_forked_process_does_not_wait_for_threads_of_its_parent() -> None:
     assert subprocess.run([sys.executable, "-c", _FORKS], timeout=120, check=False).returncode == 7
 

@@ -5,7 +5,11 @@ from __future__ import annotations
 import subprocess
 import sys
 
+import pytest
+
 from pegel.runtime.tether import Tether
+
+pytestmark = pytest.mark.process
 
 KILLED = """
 import os, signal, subprocess

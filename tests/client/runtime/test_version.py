@@ -73,6 +73,7 @@ def test_a_downloaded_archive_knows_its_commit(
     assert "client/pegel/runtime/version.py export-subst" in attributes
 
 
+@pytest.mark.process
 def test_the_version_command_shows_it() -> None:
     said = subprocess.run(
         [sys.executable, "-m", "pegel", "--version"], capture_output=True, text=True, check=True

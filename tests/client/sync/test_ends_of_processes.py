@@ -10,6 +10,8 @@ import pytest
 from dev.support.fake_broker import FakeCluster, Fault
 from pegel.protocol.api_keys import ApiKey
 
+pytestmark = pytest.mark.process
+
 # How long the end of the process waits for what is not acknowledged.
 _PATIENCE = """
 from pegel.producer import unclosed

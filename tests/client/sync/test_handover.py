@@ -349,6 +349,7 @@ def test_a_callback_that_would_wait_for_its_own_thread() -> None:
         assert "own thread" in str(found[0])
 
 
+@pytest.mark.process
 def test_a_forked_child_does_not_add_to_a_row_that_nobody_takes(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:

@@ -165,6 +165,7 @@ def test_memory_kept_over_a_life_is_detected(monkeypatch: pytest.MonkeyPatch) ->
         run_life("broker", 0, 1_000)
 
 
+@pytest.mark.process
 def test_a_life_that_crashes_or_hangs_its_process_can_be_repeated_with_one_command(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:

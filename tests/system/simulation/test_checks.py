@@ -13,6 +13,7 @@ from dev.simulation.cluster.cluster import Shape
 from dev.simulation.cluster.health import _out_of_reach
 from dev.simulation.cluster.kernel import Scheduler, SimLoop, Trace
 from dev.simulation.cluster.simulate import simulate
+from dev.simulation.cluster.story import story
 from dev.support.seeds import quick_first
 from pegel.protocol.record_batch.batch import read_header, set_leader_epoch
 from pegel.protocol.record_batch.encode import encode_batch
@@ -27,7 +28,6 @@ from pegel_controller.node.node import ControllerNode
 from pegel_controller.raft import election
 from pegel_controller.raft.quorum import VoteResult
 from pegel_controller.raft.states import Leader as RaftLeader
-from tests.system.simulation.test_scripted import story
 
 
 @pytest.mark.parametrize(

@@ -10,12 +10,12 @@ from unittest.mock import patch
 import pytest
 
 from dev.simulation.cluster.cluster import Shape
+from dev.simulation.cluster.story import Story, story
 from dev.support.seeds import quick_first
 from pegel.errors import PegelError
 from pegel_broker.coordinator.group.shard import GroupShard
 from pegel_broker.coordinator.runtime import replica_log, standby, steps
 from pegel_broker.coordinator.runtime.kinds import GROUPS
-from tests.system.simulation.test_scripted import Story, story
 
 NAMES = [f"group-{number}" for number in range(6)]
 PARTITIONS = 3

@@ -8,10 +8,10 @@ from random import Random
 import pytest
 
 from dev.simulation.cluster.locks import Caller
+from dev.simulation.cluster.story import Story, story
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages import state_transaction as t
 from pegel.protocol.shared_state import OperationKind
-from tests.system.simulation.test_scripted import Story, story
 
 CLIENTS = 30
 

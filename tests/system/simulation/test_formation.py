@@ -12,10 +12,10 @@ import pytest
 from dev.simulation.cluster.cluster import Cluster, Shape
 from dev.simulation.cluster.machine import LOGS, NodeMachine
 from dev.simulation.cluster.site_faults import give_votes_back, recover_quorum
+from dev.simulation.cluster.story import Story, story
 from pegel_broker.membership import log_id_file
 from pegel_broker.monitoring.http.views import why_not_ready
 from pegel_controller.metadata.log_id import log_id_of
-from tests.system.simulation.test_scripted import Story, story
 
 RECORDS = [b"%d" % n for n in range(20)]
 SAME_ID = "5L6g3nShT-eMCtK--X86sw"

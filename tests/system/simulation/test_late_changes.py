@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import pytest
 
+from dev.simulation.cluster.story import story
 from pegel.errors import RequestTimeoutError
 from pegel.protocol.messages import state_transaction as t
 from pegel.protocol.shared_state import OperationKind
-from tests.system.simulation.test_scripted import story
 
 
 def test_a_broker_that_stood_still_does_not_make_changes_for_clients_that_are_gone() -> None:

@@ -7,10 +7,10 @@ import asyncio
 import pytest
 
 from dev.simulation.cluster.network import ANY_PORT
+from dev.simulation.cluster.story import Story, story
 from pegel.protocol.errors import ErrorCode
 from pegel_controller.rpc.framing import RpcRefusedError
 from pegel_controller.rpc.messages import HeartbeatRequest
-from tests.system.simulation.test_scripted import Story, story
 
 
 def _cut_off(told: Story, node: int) -> None:

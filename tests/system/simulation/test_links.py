@@ -7,7 +7,7 @@ from random import Random
 import pytest
 
 from dev.simulation.cluster.cluster import Shape
-from tests.system.simulation.test_scripted import Story, story
+from dev.simulation.cluster.story import Story, story
 
 LAG_MS = 30_000
 

@@ -11,9 +11,9 @@ from collections.abc import Callable
 import pytest
 
 from dev.simulation.cluster.cluster import Shape
+from dev.simulation.cluster.story import Story, story
 from pegel_tools.health.diagnosis import Examination, examine
 from pegel_tools.health.health import Health, worst
-from tests.system.simulation.test_scripted import Story, story
 
 KNOWN_AFTER = 5.0  # seconds; anything earlier is reflected in the answer
 GOES_ON_WITHIN = 6.0

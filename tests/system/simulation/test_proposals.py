@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from tests.system.simulation.test_scripted import story
+from dev.simulation.cluster.story import story
 
 
 def test_a_controller_with_too_many_proposals_resigns_and_the_cluster_continues() -> None:

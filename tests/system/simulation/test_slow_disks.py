@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
+from dev.simulation.cluster.story import Story, story
 from pegel_broker.handlers.topics import ask
 from pegel_controller.rpc import messages as m
-from tests.system.simulation.test_scripted import Story, story
 
 # Maximum extra seconds for one disk job. ``RaftOptions.disk_stall_max`` exceeds two of them.
 SLOW = 3.0

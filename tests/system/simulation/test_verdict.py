@@ -20,12 +20,12 @@ import pytest
 from dev.simulation.cluster.cluster import Cluster, Shape
 from dev.simulation.cluster.kernel import SimLoop
 from dev.simulation.cluster.machine import Machine
+from dev.simulation.cluster.story import Story, story
 from pegel import AsyncClient
 from pegel.config import ClientOptions
 from pegel.errors import PegelError
 from pegel_tools.addons.page.live import Live
 from pegel_tools.health.health import REBALANCE_SECONDS, UNREAD_SECONDS
-from tests.system.simulation.test_scripted import Story, story
 
 TRUE_AFTER = 2
 # Lines that fit on the first screen of a phone (``test_page_in_browser.py``).

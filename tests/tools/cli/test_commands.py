@@ -25,6 +25,7 @@ from pegel_tools.cli.consume import _Silence
 from tests.tools.cli.harness import pegel, run, start
 
 
+@pytest.mark.process
 def test_the_life_of_a_topic() -> None:
     async def body(cluster: FakeCluster) -> None:
         code, out, _ = await pegel(
@@ -51,6 +52,7 @@ def test_the_life_of_a_topic() -> None:
     run(body)
 
 
+@pytest.mark.process
 def test_lines_are_produced_and_consumed() -> None:
     async def body(cluster: FakeCluster) -> None:
         cluster.add_topic("t", 2)
@@ -98,6 +100,7 @@ def test_lines_are_produced_and_consumed() -> None:
     run(body)
 
 
+@pytest.mark.process
 def test_binary_data_is_base64_in_json() -> None:
     async def body(cluster: FakeCluster) -> None:
         cluster.add_topic("t")
@@ -109,6 +112,7 @@ def test_binary_data_is_base64_in_json() -> None:
     run(body)
 
 
+@pytest.mark.process
 def test_a_rejected_record_prints_one_line_and_exits_with_1() -> None:
     async def body(cluster: FakeCluster) -> None:
         cluster.add_topic("t")
@@ -120,6 +124,7 @@ def test_a_rejected_record_prints_one_line_and_exits_with_1() -> None:
     run(body)
 
 
+@pytest.mark.process
 def test_consume_since_a_time_skips_older_records_after_the_end_of_a_transaction() -> None:
     """Brokers find the marker of its end, which is newer than the copied records around it."""
 
@@ -151,6 +156,7 @@ def test_consume_waits_for_a_group_that_its_coordinator_does_not_know_yet() -> N
     asyncio.run(_Silence(client, "t", "billing", 5.0)._explain_group())
 
 
+@pytest.mark.process
 def test_ctrl_c_stops_consume_without_an_error() -> None:
     async def body(cluster: FakeCluster) -> None:
         cluster.add_topic("t")
@@ -165,6 +171,7 @@ def test_ctrl_c_stops_consume_without_an_error() -> None:
     run(body)
 
 
+@pytest.mark.process
 def test_consume_says_that_it_waits_for_a_leader() -> None:
     async def body(cluster: FakeCluster) -> None:
         cluster.add_topic("t", 2)
@@ -183,6 +190,7 @@ def test_consume_says_that_it_waits_for_a_leader() -> None:
     run(body)
 
 
+@pytest.mark.process
 def test_consume_reads_all_topics_that_match_a_pattern() -> None:
     async def body(cluster: FakeCluster) -> None:
         for name in ("orders-eu", "orders-us", "invoices"):
@@ -201,6 +209,7 @@ def test_consume_reads_all_topics_that_match_a_pattern() -> None:
     run(body)
 
 
+@pytest.mark.process
 @pytest.mark.parametrize("group", [(), ("--group", "g")], ids=["alone", "group"])
 def test_consume_says_that_no_topic_matches(group: tuple[str, ...]) -> None:
     async def body(cluster: FakeCluster) -> None:
@@ -218,6 +227,7 @@ def test_consume_says_that_no_topic_matches(group: tuple[str, ...]) -> None:
     run(body)
 
 
+@pytest.mark.process
 def test_a_closed_pipe_is_not_an_error() -> None:
     async def body(cluster: FakeCluster) -> None:
         cluster.add_topic("t")
@@ -233,6 +243,7 @@ def test_a_closed_pipe_is_not_an_error() -> None:
     run(body)
 
 
+@pytest.mark.process
 def test_cluster_status() -> None:
     async def body(cluster: FakeCluster) -> None:
         cluster.add_topic("t", 4)
@@ -247,6 +258,7 @@ def test_cluster_status() -> None:
     run(body, brokers=2)
 
 
+@pytest.mark.process
 def test_a_replica_that_is_being_added_is_not_under_replicated() -> None:
     """As in Kafka, the ISR is compared with the original replicas (KIP-455)."""
 
@@ -266,6 +278,7 @@ def test_a_replica_that_is_being_added_is_not_under_replicated() -> None:
     run(body, brokers=2)
 
 
+@pytest.mark.process
 @pytest.mark.parametrize(
     ("arguments", "code", "says"),
     [
@@ -295,6 +308,7 @@ def test_exit_codes(arguments: tuple[str, ...], code: int, says: str) -> None:
     run(body)
 
 
+@pytest.mark.process
 @pytest.mark.parametrize("command", [("produce",), ("consume", "--exit-at-end")])
 def test_an_unknown_partition_prints_one_line_with_the_existing_ones(
     command: tuple[str, ...],
@@ -308,6 +322,7 @@ def test_an_unknown_partition_prints_one_line_with_the_existing_ones(
     run(body)
 
 
+@pytest.mark.process
 def test_an_offset_beyond_the_end_is_an_error_that_shows_the_end() -> None:
     async def body(cluster: FakeCluster) -> None:
         cluster.add_topic("t", 2)
@@ -325,6 +340,7 @@ def test_an_offset_beyond_the_end_is_an_error_that_shows_the_end() -> None:
     run(body)
 
 
+@pytest.mark.process
 def test_a_deleted_offset_continues_with_the_first_available_one() -> None:
     async def body(cluster: FakeCluster) -> None:
         partition = cluster.add_topic("t").partitions[0]
@@ -337,6 +353,7 @@ def test_a_deleted_offset_continues_with_the_first_available_one() -> None:
     run(body)
 
 
+@pytest.mark.process
 def test_produce_says_what_it_waits_for_and_times_out() -> None:
     """With too few in-sync replicas, it must not look like a hang."""
 
@@ -354,6 +371,7 @@ def test_produce_says_what_it_waits_for_and_times_out() -> None:
     run(body)
 
 
+@pytest.mark.process
 def test_produce_names_a_leaderless_partition() -> None:
     async def body(cluster: FakeCluster) -> None:
         cluster.add_topic("t", 2)
@@ -368,6 +386,7 @@ def test_produce_names_a_leaderless_partition() -> None:
     run(body)
 
 
+@pytest.mark.process
 def test_a_completed_transaction_is_not_shown_as_open() -> None:
     async def body(cluster: FakeCluster) -> None:
         cluster.transactions["billing-1"] = FakeTransaction(7)
@@ -381,6 +400,7 @@ def test_a_completed_transaction_is_not_shown_as_open() -> None:
     run(body)
 
 
+@pytest.mark.process
 def test_an_authorization_error_says_how_to_grant_the_right() -> None:
     async def body(cluster: FakeCluster) -> None:
         cluster.add_topic("t")
@@ -392,6 +412,7 @@ def test_an_authorization_error_says_how_to_grant_the_right() -> None:
     run(body)
 
 
+@pytest.mark.process
 def test_the_live_page_uses_another_port_if_its_own_is_in_use() -> None:
     """For example, by a node of ``pegel up``."""
 

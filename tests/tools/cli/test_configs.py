@@ -13,6 +13,7 @@ from dev.support.node import running_node
 from tests.tools.cli.harness import pegel as command
 
 
+@pytest.mark.process
 def test_settings_of_groups_and_brokers_are_changed_and_shown() -> None:
     async def main() -> None:
         async with running_node() as node:

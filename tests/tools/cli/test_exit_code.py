@@ -27,6 +27,7 @@ runpy.run_module("pegel", run_name="__main__")
 """
 
 
+@pytest.mark.process
 def test_ctrl_c_determines_the_exit_code_of_code_run_from_text_too(
     tmp_path: Path,
 ) -> None:

@@ -6,6 +6,8 @@ import asyncio
 import json
 import sys
 
+import pytest
+
 import pegel
 from dev.support.node import NodeUnderTest, run
 from pegel.admin.types import Feature
@@ -16,6 +18,7 @@ NAME = "transaction.version"
 HIGHEST = SUPPORTED[NAME].highest
 
 
+@pytest.mark.process
 def test_feature_levels_are_shown_and_changed() -> None:
     async def main(node: NodeUnderTest) -> None:
         assert node.node.addresses.client is not None

@@ -26,6 +26,7 @@ def _fill(cluster: FakeCluster, count: int) -> None:
             log.append(encode_batch([b"%d" % i], timestamps=1000 * i))
 
 
+@pytest.mark.process
 def test_a_group_is_consumed_described_reset_and_deleted() -> None:
     async def body(cluster: FakeCluster) -> None:
         _fill(cluster, 5)
@@ -111,6 +112,7 @@ def test_a_group_is_consumed_described_reset_and_deleted() -> None:
     run(body)
 
 
+@pytest.mark.process
 def test_what_can_be_deleted_is_deleted_and_each_failure_reported() -> None:
     async def body(cluster: FakeCluster) -> None:
         for name in "ac":
@@ -125,6 +127,7 @@ def test_what_can_be_deleted_is_deleted_and_each_failure_reported() -> None:
     run(body)
 
 
+@pytest.mark.process
 def test_a_reset_of_a_group_that_does_not_exist() -> None:
     async def body(cluster: FakeCluster) -> None:
         code, _, err = await pegel(cluster, "groups", "reset-offsets", "TYPO", "--to-earliest")
@@ -135,6 +138,7 @@ def test_a_reset_of_a_group_that_does_not_exist() -> None:
     run(body)
 
 
+@pytest.mark.process
 def test_a_reset_lists_what_it_skips_and_cannot_reach() -> None:
     async def body(cluster: FakeCluster) -> None:
         _fill(cluster, 5)
@@ -169,6 +173,7 @@ def test_members_with_the_same_client_id_can_be_distinguished(
     assert out[4] == "rdkafka-9 at /127.0.0.1 has no partitions"
 
 
+@pytest.mark.process
 def test_groups_of_both_protocols_look_the_same() -> None:
     async def body(cluster: FakeCluster) -> None:
         cluster.group_version = 1
@@ -201,6 +206,7 @@ def test_groups_of_both_protocols_look_the_same() -> None:
     run(body)
 
 
+@pytest.mark.process
 def test_a_consumer_stopped_by_ctrl_c_commits_what_it_printed() -> None:
     async def body(cluster: FakeCluster) -> None:
         _fill(cluster, 3)
@@ -245,6 +251,7 @@ def test_usage_errors_say_what_is_correct(arguments: list[str], says: str) -> No
     assert says in result.output
 
 
+@pytest.mark.process
 def test_json_lines_survive_a_round_trip_through_a_topic() -> None:
     async def body(cluster: FakeCluster) -> None:
         log = cluster.add_topic("t").partitions[0]
@@ -287,6 +294,7 @@ def test_json_lines_survive_a_round_trip_through_a_topic() -> None:
     run(body)
 
 
+@pytest.mark.process
 def test_topics_are_altered() -> None:
     async def body(cluster: FakeCluster) -> None:
         cluster.add_topic("t")

@@ -32,6 +32,7 @@ def _values(topic: FakeTopic) -> list[bytes | None]:
     return [value for partition in topic.partitions for value in partition.values()]
 
 
+@pytest.mark.process
 @pytest.mark.parametrize("encoding", ["utf-8", "utf-16"])
 def test_lines_before_an_invalid_one_are_written_and_the_rest_later(encoding: str) -> None:
     """More lines than are read at once, for several partitions."""
@@ -54,6 +55,7 @@ def test_lines_before_an_invalid_one_are_written_and_the_rest_later(encoding: st
     run(body)
 
 
+@pytest.mark.process
 def test_if_the_cluster_dies_some_lines_are_uncertain() -> None:
     async def body(cluster: FakeCluster) -> None:
         topic = cluster.add_topic("t")
@@ -99,6 +101,7 @@ def test_a_command_that_stood_still_waits_for_what_arrived_meanwhile(
     assert next(looks) == 4
 
 
+@pytest.mark.process
 def test_lines_that_were_never_sent_are_not_uncertain() -> None:
     """Five batches are in flight when the broker stops responding; the others have not been
     sent."""
@@ -116,6 +119,7 @@ def test_lines_that_were_never_sent_are_not_uncertain() -> None:
     run(body)
 
 
+@pytest.mark.process
 def test_rejected_lines_are_not_uncertain() -> None:
     """The broker says what is wrong with which record, as for one without a key."""
 
@@ -141,6 +145,7 @@ def test_rejected_lines_are_not_uncertain() -> None:
     run(body)
 
 
+@pytest.mark.process
 def test_unsent_lines_are_not_mentioned() -> None:
     async def body(cluster: FakeCluster) -> None:
         cluster.add_topic("t", 2)
@@ -158,6 +163,7 @@ def test_unsent_lines_are_not_mentioned() -> None:
     run(body)
 
 
+@pytest.mark.process
 def test_a_terminated_import_says_it_too() -> None:
     async def body(cluster: FakeCluster) -> None:
         topic = cluster.add_topic("t")
@@ -187,6 +193,7 @@ def test_an_unreadable_input_is_not_its_end(tmp_path: Path) -> None:
     asyncio.run(main())
 
 
+@pytest.mark.process
 def test_a_record_too_large_for_the_broker_is_identified_by_its_line() -> None:
     async def body(cluster: FakeCluster) -> None:
         cluster.add_topic("t")

@@ -4,10 +4,14 @@ from __future__ import annotations
 
 import json
 
+import pytest
+
 from dev.support.fake_broker import FakeCluster
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.messages.describe_nodes import DescribedNode, DescribeNodesResponse
 from tests.tools.cli.harness import pegel, run
+
+pytestmark = pytest.mark.process
 
 
 def test_missing_information_from_old_brokers_is_no_error() -> None:

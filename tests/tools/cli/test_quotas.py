@@ -22,6 +22,7 @@ def test_what_is_shown_can_be_typed(rate: int) -> None:
     assert shown == pytest.approx(rate, rel=0.001, abs=0.5)
 
 
+@pytest.mark.process
 def test_a_quota_is_set_shown_and_removed() -> None:
     async def main(node: NodeUnderTest) -> None:
         assert node.node.addresses.client is not None

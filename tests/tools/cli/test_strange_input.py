@@ -24,6 +24,7 @@ from pegel_tools.cli.options import cluster_options, explain
 from tests.tools.cli.harness import pegel, run, start
 
 
+@pytest.mark.process
 def test_an_empty_group_name() -> None:
     async def body(cluster: FakeCluster) -> None:
         cluster.add_topic("t")
@@ -33,6 +34,7 @@ def test_an_empty_group_name() -> None:
     run(body)
 
 
+@pytest.mark.process
 def test_an_unknown_group_state() -> None:
     async def body(cluster: FakeCluster) -> None:
         code, _, err = await pegel(cluster, "groups", "list", "--state", "foo")
@@ -43,6 +45,7 @@ def test_an_unknown_group_state() -> None:
     run(body)
 
 
+@pytest.mark.process
 def test_output_of_consume_can_be_produced_unchanged() -> None:
     async def body(cluster: FakeCluster) -> None:
         cluster.add_topic("t", 3)
@@ -80,6 +83,7 @@ def test_output_of_consume_can_be_produced_unchanged() -> None:
     run(body)
 
 
+@pytest.mark.process
 @pytest.mark.parametrize(
     ("record", "why"),
     [
@@ -109,6 +113,7 @@ def test_a_json_line_with_unknown_fields(record: dict[str, object], why: str) ->
     run(body)
 
 
+@pytest.mark.process
 def test_a_line_that_is_too_long_is_rejected_before_its_end() -> None:
     async def body(cluster: FakeCluster) -> None:
         cluster.add_topic("t")
@@ -133,6 +138,7 @@ def test_a_line_that_is_too_long_is_rejected_before_its_end() -> None:
     run(body)
 
 
+@pytest.mark.process
 def test_an_interrupted_produce_says_what_was_written() -> None:
     async def body(cluster: FakeCluster) -> None:
         topic = cluster.add_topic("t")
@@ -152,6 +158,7 @@ def test_an_interrupted_produce_says_what_was_written() -> None:
     run(body)
 
 
+@pytest.mark.process
 @pytest.mark.skipif(not os.path.exists("/dev/full"), reason="Linux has /dev/full")
 def test_a_full_output_device() -> None:
     async def body(cluster: FakeCluster) -> None:
@@ -176,6 +183,7 @@ def test_a_full_output_device() -> None:
     run(body)
 
 
+@pytest.mark.process
 def test_a_topic_can_be_copied_exactly() -> None:
     async def body(cluster: FakeCluster) -> None:
         log = cluster.add_topic("t").partitions[0]
@@ -205,6 +213,7 @@ def test_a_topic_can_be_copied_exactly() -> None:
     run(body)
 
 
+@pytest.mark.process
 def test_a_file_saved_on_windows() -> None:
     async def body(cluster: FakeCluster) -> None:
         log = cluster.add_topic("t").partitions[0]
@@ -239,6 +248,7 @@ def test_authentication_errors_do_not_suggest_starting_a_cluster() -> None:
     assert explain(error) == str(error)
 
 
+@pytest.mark.process
 @pytest.mark.parametrize("command", ["consume", "produce"])
 def test_commands_on_an_unknown_topic_say_how_to_list_topics(command: str) -> None:
     async def body(cluster: FakeCluster) -> None:
@@ -250,6 +260,7 @@ def test_commands_on_an_unknown_topic_say_how_to_list_topics(command: str) -> No
     run(body)
 
 
+@pytest.mark.process
 def test_health_says_why_a_broker_that_responded_before_does_not() -> None:
     async def body(cluster: FakeCluster) -> None:
         cluster.script(ApiKey.LIST_GROUPS, *[Fault.SILENCE] * 99)
@@ -264,6 +275,7 @@ def test_health_says_why_a_broker_that_responded_before_does_not() -> None:
     run(body)
 
 
+@pytest.mark.process
 def test_waiting_for_a_group_coordinator_is_reported() -> None:
     async def body(cluster: FakeCluster) -> None:
         cluster.add_topic("t")
@@ -282,6 +294,7 @@ def test_waiting_for_a_group_coordinator_is_reported() -> None:
     run(body)
 
 
+@pytest.mark.process
 def test_a_setting_with_a_time_unit() -> None:
     async def body(cluster: FakeCluster) -> None:
         code, _, err = await pegel(cluster, "topics", "alter", "t", "--config", "retention.ms=2d")
@@ -295,6 +308,7 @@ def test_a_setting_with_a_time_unit() -> None:
     run(body)
 
 
+@pytest.mark.process
 def test_a_time_in_seconds_is_rejected_and_a_date_accepted() -> None:
     async def body(cluster: FakeCluster) -> None:
         log = cluster.add_topic("t").partitions[0]
@@ -345,6 +359,7 @@ def test_a_rejected_password_from_the_environment_is_mentioned(tmp_path: Path) -
     assert CliRunner().invoke(command, [], env=left).output == "no\n"
 
 
+@pytest.mark.process
 def test_line_endings_of_old_macs_are_reported() -> None:
     async def body(cluster: FakeCluster) -> None:
         cluster.add_topic("t")
@@ -356,6 +371,7 @@ def test_line_endings_of_old_macs_are_reported() -> None:
     run(body)
 
 
+@pytest.mark.process
 def test_an_authorization_error_is_not_reported_as_unavailability() -> None:
     async def body(cluster: FakeCluster) -> None:
         refused = [ErrorCode.CLUSTER_AUTHORIZATION_FAILED] * 99

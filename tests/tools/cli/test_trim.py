@@ -4,9 +4,13 @@ from __future__ import annotations
 
 from types import SimpleNamespace
 
+import pytest
+
 from dev.support.node import NodeUnderTest, produce, records, run
 from pegel.protocol.record_batch.encode import encode_batch
 from tests.tools.cli.harness import pegel
+
+pytestmark = pytest.mark.process
 
 
 def test_records_are_trimmed_by_each_kind_of_time() -> None:

@@ -208,6 +208,7 @@ def test_a_node_without_known_brokers_shows_no_other_cluster(
     run(main, pages=True)
 
 
+@pytest.mark.process
 def test_a_node_does_not_import_the_page_or_the_client_at_its_start() -> None:
     """They would take a tenth of an idle broker's memory."""
     program = "import sys, pegel_broker.node.run; print(*sys.modules)"

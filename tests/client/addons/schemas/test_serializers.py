@@ -447,6 +447,7 @@ def test_other_errors(registry: SchemaRegistry) -> None:
         pegel.SchemaRegistry("localhost:8081")
 
 
+@pytest.mark.process
 def test_without_the_packages() -> None:
     code = (
         "import sys; sys.modules['fastavro'] = sys.modules['jsonschema'] = None\n"

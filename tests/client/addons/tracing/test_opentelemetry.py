@@ -223,6 +223,7 @@ def test_one_interceptor_per_group() -> None:
             other.producer(interceptors=[telemetry])
 
 
+@pytest.mark.process
 def test_without_the_package() -> None:
     """Everything else works, and creating the interceptor names the missing package."""
     code = (

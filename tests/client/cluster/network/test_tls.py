@@ -102,6 +102,7 @@ def test_a_tls_alert_in_response_to_plaintext_means_tls() -> None:
     asyncio.run(main())
 
 
+@pytest.mark.process
 def test_commands_take_tls_settings_from_options_and_the_environment() -> None:
     async def main() -> None:
         async with _cluster(clients=AUTHORITY) as cluster:
@@ -117,6 +118,7 @@ def test_commands_take_tls_settings_from_options_and_the_environment() -> None:
     asyncio.run(main())
 
 
+@pytest.mark.process
 def test_certificates_are_described_whatever_their_issuer_and_expiry() -> None:
     async def main() -> None:
         async with _cluster(clients=AUTHORITY) as cluster:

@@ -27,6 +27,7 @@ def test_random_histories_keep_all_invariants(first: int) -> None:
             raise AssertionError(f"seed {seed} failed; repeat with: {again(seed)}") from error
 
 
+@pytest.mark.process
 def test_a_seed_always_gives_the_same_history_whatever_the_hash_seed() -> None:
     command = [sys.executable, "-m", "dev.simulation.raft", "--seeds", "12", "--digest"]
     digests = {

@@ -8,11 +8,14 @@ import stat
 import sys
 from pathlib import Path
 
+import pytest
+
 import pegel
 from dev.support.node import NodeUnderTest, run
 from pegel_tools.copying.pace import Pace
 
 
+@pytest.mark.process
 def test_the_commands(tmp_path: Path) -> None:
     place = tmp_path / "backup"
 

@@ -67,6 +67,7 @@ def run(body: Callable[[System], Awaitable[None]]) -> None:
     asyncio.run(main())
 
 
+@pytest.mark.process
 def test_a_job_with_letters_of_its_worker_and_of_a_broker_is_sent_back_once() -> None:
     async def body(system: System) -> None:
         client = system.client
@@ -107,6 +108,7 @@ def test_a_job_with_letters_of_its_worker_and_of_a_broker_is_sent_back_once() ->
     run(body)
 
 
+@pytest.mark.process
 def test_jobs_that_cannot_be_sent_are_named_and_keep_waiting() -> None:
     async def body(system: System) -> None:
         client = system.client

@@ -6,11 +6,15 @@ import asyncio
 import json
 from types import SimpleNamespace
 
+import pytest
+
 import pegel
 from dev.support.node import running_node
 from pegel.admin.types import ConfigResourceType
 from tests.broker.handlers.test_share_offsets import beat, coordinator
 from tests.tools.cli.harness import pegel as command
+
+pytestmark = pytest.mark.process
 
 
 def test_a_share_group_is_treated_like_the_others() -> None:

@@ -50,6 +50,7 @@ async def _records(cluster: FakeCluster, topic: str, count: int) -> list[tuple[o
     return [(record.key, record.value, list(record.headers)) for record in records]
 
 
+@pytest.mark.process
 def test_a_copy_has_the_same_bytes_and_decoded_values_can_be_written_again(
     registry: SchemaRegistry,
 ) -> None:
@@ -92,6 +93,7 @@ def test_an_ignored_field_is_named_once() -> None:
     assert notes[0].endswith("add --key-schema")
 
 
+@pytest.mark.process
 def test_schemas_from_files(registry: SchemaRegistry, tmp_path: Path) -> None:
     """The lines before an invalid one are written."""
     (tmp_path / "key.json").write_text('{"type": "string"}', encoding="utf-8-sig")

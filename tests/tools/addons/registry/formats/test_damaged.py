@@ -50,6 +50,7 @@ def test_damaged_json(kind: str) -> None:
     assert SEEDS // 10 < accepted < SEEDS
 
 
+@pytest.mark.process
 def test_damaged_descriptors(monkeypatch: pytest.MonkeyPatch) -> None:
     """Up to the point where protoc, which takes too long for so many, would judge their text."""
     files = [b64decode(parse("PROTOBUF", each, {}).formatted("serialized")) for each in EVERYTHING]

@@ -72,6 +72,7 @@ def _doubling_json(leaf: str, levels: int) -> object:
     return {"$defs": defined, "$ref": f"#/$defs/{levels}"}
 
 
+@pytest.mark.process
 def test_schemas_beyond_the_limits_are_refused_within_a_cap() -> None:
     backtracking = {"patternProperties": {"^(a+)+$": False}}
     _check_under_a_cap(
@@ -160,6 +161,7 @@ def test_json_schema_fetches_nothing(tmp_path: Path) -> None:
         assert select.select([server], [], [], 0)[0] == []
 
 
+@pytest.mark.process
 def test_a_library_is_imported_only_for_its_format() -> None:
     code = """
 import sys

@@ -16,6 +16,8 @@ from pegel_tools.addons.registry.formats.limits import InvalidSchemaError
 from pegel_tools.addons.registry.formats.parsed import ParsedSchema
 from pegel_tools.addons.registry.formats.schemas import incompatibilities, parse
 
+pytestmark = pytest.mark.process
+
 EVERYTHING = [
     r"""
     syntax = "proto3"; package shop; // a comment

@@ -1,0 +1,64 @@
+"""A simulated cluster for scripted tests, which inject each fault themselves."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import contextmanager
+
+from dev.simulation.cluster.checks import Checker, Observer
+from dev.simulation.cluster.cluster import Cluster, Shape
+from dev.simulation.cluster.health import unhealthy
+
+
+class Story:
+    """A cluster of three with the topic "t" (one partition, RF 3, min ISR 2) and one client."""
+
+    def __init__(self, cluster: Cluster) -> None:
+        self.cluster = cluster
+        self.checker = Checker(cluster)
+        cluster.look = self.checker.step
+        self.loop, self.client, _ = cluster.client("client")
+
+    def pass_time(self, seconds: float) -> None:
+        """Advance the time, checking the invariants after each step and at the end."""
+        self.cluster.scheduler.run_until(self.cluster.now + seconds, self.checker.step)
+        self.checker.look()
+
+    def until_healthy(self) -> None:
+        end = self.cluster.now + 30.0
+        while (why := unhealthy(self.cluster)) is not None:
+            assert self.cluster.now < end, why
+            self.pass_time(0.02)
+
+    def write(self, *values: bytes) -> None:
+        async def send() -> None:
+            await self.client.send_many("t", list(values), partition=0)
+
+        self.cluster.complete(self.loop, send(), 30.0)
+
+    @property
+    def leader(self) -> int:
+        state = self.cluster.image().partition("t", 0)
+        assert state is not None
+        return state.leader
+
+
+@contextmanager
+def story(seed: int = 1, shape: Shape | None = None) -> Iterator[Story]:
+    cluster = Cluster(seed, shape or Shape())
+    with Observer(cluster).installed():
+        for machine in cluster.nodes.values():
+            machine.start()
+        told = Story(cluster)
+        told.until_healthy()
+
+        async def make() -> None:
+            await told.client.create_topic(
+                "t", partitions=1, replication=3, config={"min.insync.replicas": 2}
+            )
+
+        cluster.complete(told.loop, make(), 10.0)
+        yield told
+        assert not cluster.violations
+        assert not cluster.problems()
+        cluster.close()

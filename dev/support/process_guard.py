@@ -1,0 +1,40 @@
+"""A pytest plugin that fails a test which starts a process without having a marker for that.
+
+``make quick`` relies on the marker ``process``, and so does ``steady_time``.
+"""
+
+from __future__ import annotations
+
+import os
+import subprocess
+import threading
+from collections.abc import Callable, Generator
+from typing import Any
+
+import pytest
+
+# Each of these markers implies that the test may start processes.
+MARKERS = frozenset({"process", "interop", "java", "prometheus", "browser", "monitoring", "long"})
+
+
+def _guarded(start: Callable[..., Any]) -> Callable[..., Any]:
+    def start_or_fail(*arguments: Any, **options: Any) -> Any:
+        # Other threads may belong to a fixture that earlier tests have started.
+        if threading.current_thread() is threading.main_thread():
+            pytest.fail("this test starts a process: give it the marker `process`")
+        return start(*arguments, **options)
+
+    return start_or_fail
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_call(item: pytest.Item) -> Generator[None, None, None]:
+    with pytest.MonkeyPatch.context() as patch:
+        if MARKERS.isdisjoint(marker.name for marker in item.iter_markers()):
+            patch.setattr(subprocess.Popen, "__init__", _guarded(subprocess.Popen.__init__))
+            patch.setattr(os, "fork", _guarded(os.fork))
+        return (yield)
+
+
+# Fixtures start most clusters.
+pytest_runtest_setup = pytest_runtest_call
