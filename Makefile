@@ -21,7 +21,7 @@ tests_or = $(if $(filter tests tests/%,$(ARGS)),,$(1)) $(ARGS)
 $(INSTALLED): pyproject.toml
 	@$(PYTHON) -c 'import sys; sys.exit(0 if sys.version_info >= (3, 11) else "Pegel needs Python 3.11 or newer; run: make setup PYTHON=/path/to/python3.11")'
 	test -x $(BIN)/python || $(PYTHON) -m venv $(VENV)
-	$(BIN)/python -m pip install --quiet --disable-pip-version-check --constraint $(LOCKED) --editable .
+	PEGEL_COMPILE=0 $(BIN)/python -m pip install --quiet --disable-pip-version-check --constraint $(LOCKED) --editable .
 	$(BIN)/python -m compileall -q -j 0 client tools controller broker bench deploy
 	@touch $@
 
@@ -31,6 +31,16 @@ $(STAMP): $(INSTALLED) $(LOCKED)
 	$(BIN)/python -m pip install --quiet --constraint $(LOCKED) --group dev
 	$(BIN)/python -m compileall -q -j 0 dev tests
 	@touch $@
+
+# A copy of Pegel with compiled modules, for measurements. The editable installation has none, and
+# this copy is built again whenever a source has changed, so neither can hide an edit.
+COMPILED := $(VENV)/compiled
+WITH_COMPILED := PYTHONPATH="$(abspath $(COMPILED))"
+SOURCES := $(shell find client tools controller broker bench deploy -name '*.py')
+$(COMPILED): $(INSTALLED) hatch_build.py $(SOURCES)
+	@echo "compiling, which takes a minute"; rm -rf $@ $@.new; touch $@.began
+	@$(BIN)/python -m pip install --quiet --disable-pip-version-check --no-deps --target $@.new .
+	@mv $@.new $@ && touch -r $@.began $@ && $(WITH_COMPILED) $(BIN)/python -m pegel --version
 
 # pytest compiles tests in its own way. Without this, each of its processes would compile all of them.
 $(VENV)/.compiled: $(STAMP)
@@ -90,11 +100,11 @@ lock: ## lock the development tools to their newest versions, in dev/constraints
 	@folder=$$(mktemp -d); trap 'rm -rf "$$folder"' EXIT; set -e; \
 	$(PYTHON) -m venv "$$folder"; \
 	"$$folder/bin/python" -m pip install --quiet --upgrade 'pip>=25.1'; \
-	"$$folder/bin/python" -m pip install --quiet --editable . --group dev; \
+	PEGEL_COMPILE=0 "$$folder/bin/python" -m pip install --quiet --editable . --group dev; \
 	{ echo '# Written by `make lock`.'; "$$folder/bin/python" -m pip freeze --exclude-editable; } > $(LOCKED)
 
-compiled: $(STAMP) ## build a wheel whose client reads records faster, into dist/ (needs a C compiler)
-	HATCH_BUILD_HOOKS_ENABLE=1 $(BIN)/python -m pip wheel --no-deps --wheel-dir dist .
+compiled: $(STAMP) ## build a wheel with compiled modules, into dist/ (needs a C compiler)
+	PEGEL_COMPILE=1 $(BIN)/python -m pip wheel --no-deps --wheel-dir dist .
 
 image: $(STAMP) ## build the container image, and run Compose files with it (options for podman build: BUILD=…)
 	@if ! command -v podman > /dev/null || [ "$$(id -u)" != 0 ]; then echo "skipped: needs podman, and root"; else \
@@ -162,8 +172,8 @@ MINUTES ?= 10
 soak: $(INSTALLED) ## run three brokers under load for MINUTES=10, with retention, compaction and restarts; nothing may grow or be lost
 	@exec $(BIN)/pegel soak --minutes $(MINUTES)
 
-aged: $(STAMP) ## kill three brokers with a long history under load (SCALE=0.1: less history; KAFKA=1: Apache Kafka too)
-	@exec $(BIN)/python -m pegel_bench.aged --scale $(or $(SCALE),1) $(if $(KAFKA),--kafka)
+aged: $(STAMP) $(COMPILED) ## kill three brokers with a long history under load (SCALE=0.1: less history; KAFKA=1: Apache Kafka too)
+	@$(WITH_COMPILED) exec $(BIN)/python -m pegel_bench.aged --scale $(or $(SCALE),1) $(if $(KAFKA),--kafka)
 
 # ONLY=3 plays round 3 alone; FAULTS=pulled-cable,cut-link draws from these; KEEP_GOING=1 goes on
 # after a finding; `pegel chaos --help` has the rest.
@@ -242,10 +252,8 @@ vanished: $(STAMP) ## unplug a broker's host, and measure how long librdkafka, t
 	@$(BIN)/python -m dev.compatibility.vanished $(if $(ONLY),--only $(ONLY))
 
 # ARGS="--doing records --stored-bytes 600" measures a part; ARGS=--help for the rest.
-compare-clients: $(STAMP) ## compare the compiled client with confluent-kafka and aiokafka (needs a C compiler; ARGS="--rounds 1")
-	@echo "compiling the client"; folder=$$(mktemp -d); trap 'rm -rf "$$folder"' EXIT; \
-	HATCH_BUILD_HOOKS_ENABLE=1 $(BIN)/python -m pip install --quiet --no-deps --target "$$folder" . \
-	&& PYTHONPATH="$$folder" $(BIN)/python -m pegel bench clients --lines --rounds 5 $(ARGS)
+compare-clients: $(STAMP) $(COMPILED) ## compare the compiled client with confluent-kafka and aiokafka (needs a C compiler; ARGS="--rounds 1")
+	@$(WITH_COMPILED) $(BIN)/python -m pegel bench clients --lines --rounds 5 $(ARGS)
 
 # ETCD=PROGRAM if it is not on the PATH; ARGS=--quick for a minute, ARGS=--help for the rest.
 compare-etcd: $(STAMP) ## compare locks and shared values with those of etcd, in turns (ARGS=--quick)
@@ -258,6 +266,9 @@ compare-celery: $(STAMP) ## compare jobs of queues with those of Celery and Redi
 	@$(BIN)/python -m dev.measure.celery $(ARGS)
 
 ##@ Measure
+
+bench: $(STAMP) $(COMPILED) ## run `pegel bench` with compiled modules, if there is a C compiler (ARGS="throughput --compare kafka")
+	@$(WITH_COMPILED) exec $(BIN)/python -m pegel bench $(ARGS)
 
 scale: $(STAMP) ## measure the pure controller with 1,000 brokers and 100,000 partitions: CPU and memory
 	$(BIN)/python -m dev.simulation.scale

@@ -1,63 +1,124 @@
-"""Compiles the modules that each record passes through, if asked to; see ``make compiled``."""
+"""Compiles the modules that each record passes through, with mypyc.
+
+``PEGEL_COMPILE=1`` fails if that is not possible, and ``PEGEL_COMPILE=0`` builds a wheel for any
+system. By default, they are compiled if there is a C compiler. An editable installation never gets
+them: Python would go on importing them after their sources have changed.
+"""
 
 from __future__ import annotations
 
+import os
+import shlex
+import subprocess
+import sys
+import sysconfig
+from functools import cache
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any
 
 from hatchling.builders.hooks.plugin.interface import BuildHookInterface
 
+_TOOLS = ["mypy[mypyc]>=2.5", "setuptools>=77"]
 # None with classes that users subclass or pickle, and none that checks their arguments: compiled
 # code enforces annotations first. Code that runs once per request gains nothing.
 _MODULES = [
-    f"client/pegel/{name}.py"
-    for name in (
-        "consumer/cursor",
-        "consumer/subscription",
-        "producer/batch",
-        "producer/headers",
-        "producer/reservations",
-        "producer/sparse_columns",
-        "producer/partitioner",
-        "producer/row",
-        "protocol/record_batch/encode",
-        "protocol/record_batch/fields",
-        "protocol/record_batch/records",
-        "protocol/record_batch/series",
-        "protocol/record_batch/varint",
-        "sync/pending_record",
-        "sync/open_rows",
-    )
+    "broker/pegel_broker/log/compaction/key_table.py",
+    *(
+        f"client/pegel/{name}.py"
+        for name in (
+            "consumer/cursor",
+            "consumer/subscription",
+            "producer/batch",
+            "producer/headers",
+            "producer/reservations",
+            "producer/sparse_columns",
+            "producer/partitioner",
+            "producer/row",
+            "protocol/record_batch/encode",
+            "protocol/record_batch/fields",
+            "protocol/record_batch/records",
+            "protocol/record_batch/retain",
+            "protocol/record_batch/series",
+            "protocol/record_batch/varint",
+            "protocol/record_batch/walk",
+            "sync/pending_record",
+            "sync/open_rows",
+        )
+    ),
 ]
 
 
 class CompileHook(BuildHookInterface[Any]):
     """Adds extension modules to a wheel, beside their sources; leaves nothing in the checkout."""
 
-    def initialize(self, version: str, build_data: dict[str, Any]) -> None:
-        if version == "editable":  # it would go on using them after the sources have changed
-            return
-        from setuptools import Distribution  # before mypyc, which adapts to it
-        from mypyc.build import mypycify  # isort: skip
+    _folder: TemporaryDirectory[str] | None = None
 
+    def dependencies(self) -> list[str]:
+        """Only if they will be used: without a compiler, pip may be unable to install them."""
+        return _TOOLS if _is_wanted() is not False and _has_compiler() else []
+
+    def initialize(self, version: str, build_data: dict[str, Any]) -> None:
+        if version == "editable" or _is_wanted() is False:
+            return
         self._folder = TemporaryDirectory()
-        sources, built = Path(self._folder.name, "sources"), Path(self._folder.name, "built")
-        extensions = mypycify(
-            ["--config-file=", "--ignore-missing-imports", *_MODULES],
-            target_dir=str(sources),
-            group_name="pegel",
-            opt_level="2",
-            debug_level="0",
-        )
-        command: Any = Distribution({"ext_modules": extensions}).get_command_obj("build_ext")
-        command.build_lib, command.build_temp = str(built), str(sources)
-        command.ensure_finalized()
-        command.run()
-        for module in built.rglob("*.so"):
-            build_data["force_include"][str(module)] = str(module.relative_to(built))
+        try:
+            modules = _compile(Path(self._folder.name))
+        except (Exception, SystemExit) as error:  # mypyc exits if it finds an error
+            if _is_wanted():
+                raise
+            self.app.display_warning(f"Pegel is built without compiled modules: {error!r}")
+            return
+        build_data["force_include"].update(modules)
         build_data["infer_tag"], build_data["pure_python"] = True, False
 
     def finalize(self, version: str, build_data: dict[str, Any], artifact_path: str) -> None:
-        if version != "editable":
+        if self._folder is not None:
             self._folder.cleanup()
+
+
+def _is_wanted() -> bool | None:
+    """Whether compiled modules were asked for or declined; None if neither."""
+    said = os.environ.get("PEGEL_COMPILE", "")
+    if said not in {"", "0", "1"}:
+        raise ValueError(f"PEGEL_COMPILE is 0 or 1, not {said!r}")
+    if said:
+        return said == "1"
+    return True if os.environ.get("HATCH_BUILD_HOOKS_ENABLE") in {"1", "true"} else None
+
+
+@cache
+def _has_compiler() -> bool:
+    """Whether the C compiler works and finds Python's headers. On macOS, ``cc`` may be a stub."""
+    if sys.implementation.name != "cpython":
+        return False
+    compiler = shlex.split(os.environ.get("CC") or sysconfig.get_config_var("CC") or "cc")
+    command = [*compiler, "-I", sysconfig.get_path("include"), "-fsyntax-only", "-x", "c", "-"]
+    try:
+        subprocess.run(command, input=b"#include <Python.h>\n", capture_output=True, check=True)
+    except (OSError, subprocess.CalledProcessError):
+        return False
+    return True
+
+
+def _compile(folder: Path) -> dict[str, str]:
+    """Build the extension modules in ``folder``; returns their paths there and in the wheel."""
+    if not _has_compiler():
+        raise RuntimeError("there is no C compiler, or Python's C headers are not installed")
+    from setuptools import Distribution  # before mypyc, which adapts to it
+    from mypyc.build import mypycify  # isort: skip
+
+    sources, built = folder / "sources", folder / "built"
+    options = ["--config-file=", "--ignore-missing-imports", "--follow-imports=silent"]
+    extensions = mypycify(
+        [*options, f"--cache-dir={folder / 'cache'}", *_MODULES],
+        target_dir=str(sources),
+        group_name="pegel",
+        opt_level="2",
+        debug_level="0",
+    )
+    command: Any = Distribution({"ext_modules": extensions}).get_command_obj("build_ext")
+    command.build_lib, command.build_temp = str(built), str(sources)
+    command.ensure_finalized()
+    command.run()
+    return {str(module): str(module.relative_to(built)) for module in built.rglob("*.so")}

@@ -30,7 +30,7 @@ jobs:
       - name: Build wheel and sdist
         run: |
           python -m pip install build
-          python -m build
+          PEGEL_COMPILE=0 python -m build
       - name: Install the wheel, and start it
         run: |
           python -m venv "$RUNNER_TEMP/installed"
@@ -54,7 +54,7 @@ jobs:
         with: {python-version: "3.13"}
       - name: Build a wheel for each Python, install it, and see that it is compiled
         env:
-          CIBW_ENVIRONMENT: HATCH_BUILD_HOOKS_ENABLE=1
+          CIBW_ENVIRONMENT: PEGEL_COMPILE=1
           CIBW_SKIP: "*-musllinux_* cp3??t-*"
           CIBW_TEST_COMMAND: pegel --version | grep -F compiled
         run: |

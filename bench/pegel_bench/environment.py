@@ -9,6 +9,7 @@ from datetime import UTC, datetime
 from importlib.metadata import PackageNotFoundError, version
 from pathlib import Path
 
+from pegel.protocol.record_batch.fields import IS_COMPILED
 from pegel.runtime.version import current_version
 
 _COPIED_BYTES = 64 << 20
@@ -26,6 +27,7 @@ def environment() -> dict[str, object]:
         "copy_gb_per_s": copy_gb_per_s(),
         "system": f"{platform.system()} {platform.release()}",
         "python": platform.python_version(),
+        "compiled": IS_COMPILED,
         "packages": {
             "pegel": current_version(),
             **{name: _version(name) for name in ("uvloop", "confluent-kafka")},

@@ -11,6 +11,7 @@ from typing import TypeVar
 
 from pegel.config import parse_bootstrap
 from pegel.errors import PegelError
+from pegel.protocol.record_batch.fields import BUILD
 from pegel.runtime.version import current_version
 from pegel.testing import ClusterError, LocalCluster
 from pegel_bench.kafka import VERSION as KAFKA_VERSION
@@ -113,7 +114,7 @@ def kill_own(found: Iterable[Target], say: Say) -> None:
 def _first(plan: Plan, stack: contextlib.ExitStack, say: Say) -> Target:
     if plan.bootstrap is not None:
         return _given("target", plan.bootstrap)
-    say(f"starting {plan.brokers} Pegel brokers")
+    say(f"starting {plan.brokers} Pegel brokers ({BUILD})")
 
     def make() -> LocalCluster:
         return LocalCluster(plan.brokers, settings=plan.settings, tls=plan.tls)
@@ -124,7 +125,7 @@ def _first(plan: Plan, stack: contextlib.ExitStack, say: Say) -> Target:
     return Target(
         "pegel",
         cluster.bootstrap,
-        f"Pegel {current_version()}, Python {platform.python_version()}",
+        f"Pegel {current_version()} ({BUILD}), Python {platform.python_version()}",
         cluster,
         dict(plan.settings),
         another=make,

@@ -22,11 +22,13 @@ import asyncio
 import pegel
 from pegel.consumer import cursor
 from pegel.producer import batch, reservations
-from pegel.protocol.record_batch import encode, records as decoder, series
+from pegel.protocol.record_batch import encode, records as decoder, retain, series, walk
 from pegel.sync import open_rows
 from pegel.testing import LocalCluster
+from pegel_broker.log.compaction import key_table
 
-for module in (batch, cursor, decoder, encode, open_rows, reservations, series):
+of_clients = batch, cursor, decoder, encode, open_rows, reservations, series
+for module in (*of_clients, key_table, retain, walk):
     assert not module.__file__.endswith(".py"), module
 values = [b"x" * (i % 300) for i in range(3000)]
 headers = [[("name", b"%d" % i)] if i % 7 == 0 else [] for i in range(3000)]
@@ -77,7 +79,6 @@ def test_a_compiled_wheel_reads_and_writes_the_same_records(tmp_path: Path) -> N
         "--wheel-dir",
         str(tmp_path),
         str(ROOT),
-        HATCH_BUILD_HOOKS_ENABLE="1",
     )
     (wheel,) = tmp_path.glob("*.whl")
     run(*python, "pip", "install", "--quiet", "--no-deps", "--target", str(installed), str(wheel))
@@ -88,4 +89,6 @@ def test_a_compiled_wheel_reads_and_writes_the_same_records(tmp_path: Path) -> N
     # These replace functions that compiled code calls directly.
     chosen = "not (encodes_a_bounded_number or nobody_foresaw or where_nobody_leads_another)"
     paths = [str(ROOT / "tests" / "client" / path) for path in tests]
+    of_logs = ("damaged_batches", "headers", "compaction", "compaction_rules", "timestamp_lookup")
+    paths += [str(ROOT / "tests" / "broker" / "log" / f"test_{name}.py") for name in of_logs]
     run(*python, "pytest", "-q", "-p", "no:cacheprovider", "-n", "2", "-k", chosen, *paths, **used)

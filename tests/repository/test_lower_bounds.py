@@ -42,7 +42,8 @@ import pegel_bench.bench
 
 
 @pytest.mark.long
-def test_every_lower_bound_works(tmp_path: Path) -> None:
+def test_every_lower_bound_works(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("PEGEL_COMPILE", "0")
     project = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]
     oldest = []
     for dependency in project["dependencies"]:

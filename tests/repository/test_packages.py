@@ -40,7 +40,11 @@ with LocalCluster(brokers=1) as cluster:
 
 
 def run(*command: str | Path, at: Path) -> str:
-    done = subprocess.run(command, cwd=at, capture_output=True, text=True, check=False)
+    # As on a machine without a C compiler; ``test_compiled.py`` has one.
+    environment = os.environ | {"CC": "no-such-compiler"}
+    done = subprocess.run(
+        command, cwd=at, env=environment, capture_output=True, text=True, check=False
+    )
     assert done.returncode == 0, (command, done.stdout, done.stderr)
     return done.stdout
 
@@ -105,7 +109,8 @@ def test_an_installed_package_has_everything(
     run(python, "-m", "pip", "install", "--quiet", "pytest", wheels["checkout"], at=tmp_path)
     # As messages advise. pip takes the extras of the installed package, and needs none on PyPI.
     run(python, "-m", "pip", "install", "--quiet", "pegel[tls]", at=tmp_path)
-    assert wheels["checkout"].name.split("-")[1] in run(pegel, "--version", at=tmp_path)
+    version = wheels["checkout"].name.split("-")[1]
+    assert f"{version} (interpreted)" in run(pegel, "--version", at=tmp_path)
     run(python, "-c", _PAGE, at=tmp_path)
     run(pegel, "deploy", "plan", "broker-1", at=tmp_path)
     assert len(list(tmp_path.glob("pegel-hosts/grafana/*.json"))) == 9

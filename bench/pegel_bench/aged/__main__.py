@@ -14,6 +14,8 @@ import click
 from rich.console import Console
 
 from pegel.errors import PegelError
+from pegel.protocol.record_batch.fields import BUILD
+from pegel.runtime.version import current_version
 from pegel.testing import ClusterError, LocalCluster
 from pegel_bench.aged import report
 from pegel_bench.aged.building import Cluster, create_topics, write_history
@@ -69,6 +71,7 @@ def aged(scale: float, kafka: bool, settings: tuple[str, ...], data_dir: str | N
     logging.getLogger("pegel").setLevel(logging.ERROR)  # clients warn about each killed broker
     history = History(scale, int(time.time() * 1000))
     try:
+        say(f"Pegel {current_version()} ({BUILD})")
         own = dict(setting.split("=", 1) for setting in settings)
         results = {report.PEGEL: run(LocalCluster(3, data_dir, own), history, say)}
         if kafka:

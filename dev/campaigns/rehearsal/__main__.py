@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import argparse
 import asyncio
+import os
 import signal
 import subprocess
 import sys
@@ -25,7 +26,8 @@ Step = Callable[[Operator], None]
 def build(source: str, folder: Path, wheels: Path) -> Path:
     """The wheel of ``source``. What it needs on the hosts' Python is put into ``wheels``."""
     pip = [sys.executable, "-m", "pip", "--quiet"]
-    subprocess.run([*pip, "wheel", "--no-deps", "--wheel-dir", folder, source], check=True)
+    command = [*pip, "wheel", "--no-deps", "--wheel-dir", folder, source]
+    subprocess.run(command, check=True, env=os.environ | {"PEGEL_COMPILE": "0"})
     (wheel,) = folder.iterdir()
     for_hosts = "--python-version=3.11", "--only-binary=:all:"
     subprocess.run([*pip, "download", *for_hosts, "--dest", wheels, wheel], check=True)

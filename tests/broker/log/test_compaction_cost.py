@@ -207,6 +207,31 @@ def test_the_cleaner_pauses_for_the_processor_time_of_its_steps(
     asyncio.run(main())
 
 
+def test_compaction_that_is_behind_takes_the_time_that_the_event_loop_leaves(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    pauses: list[float] = []
+    real_sleep = asyncio.sleep
+
+    async def sleep(seconds: float) -> None:
+        pauses.append(seconds)
+        await real_sleep(0)
+
+    async def main() -> None:
+        h = Harness()
+        manager = await _manager(h)
+        log = manager.create("t", 0, TOPIC_ID)
+        await _put(log, [*range(500)] * 2)
+        # Each step takes half a second, while the event loop uses 1/64 of one.
+        times = (time for n in itertools.count() for time in (0, 0.5, n / 64))
+        monkeypatch.setattr(asyncio, "sleep", sleep)
+        await Cleaner(replace(h.world, thread_time=times.__next__), manager).clean(log)
+        assert pauses[:2] == [0.5, 0.5]
+        assert set(pauses[2:]) == {0.125}
+
+    asyncio.run(main())
+
+
 def test_every_log_gets_a_pass_before_any_gets_another() -> None:
     async def main() -> None:
         h = Harness()
@@ -317,7 +342,7 @@ def test_the_table_agrees_with_a_dict_until_it_is_full(
     table, expected = KeyTable(r.randrange(100, 3_000), 600, base_offset=2**40), {}
     for offset, key in enumerate(keys, 2**40):
         if table.has_room(1, len(key), offset):
-            table.put(key, offset)
+            table.put_all({key: offset})
             expected[key] = offset
     assert 0 < len(table) == len(expected) < len(set(keys))
     assert [table.get(key) for key in keys] == [expected.get(key, -1) for key in keys]

@@ -78,5 +78,5 @@ def test_the_version_command_shows_it() -> None:
     said = subprocess.run(
         [sys.executable, "-m", "pegel", "--version"], capture_output=True, text=True, check=True
     )
-    assert said.stdout == f"pegel, version {current_version()}\n"
+    assert said.stdout == f"pegel, version {current_version()} (interpreted)\n"
     assert current_version().startswith(NUMBER)

@@ -60,12 +60,11 @@ class _Commands(OpenGroup):
 
 def _tell_version(context: click.Context, _option: click.Parameter, wanted: bool) -> None:
     if wanted:
-        from pegel.protocol.record_batch.fields import IS_COMPILED
+        from pegel.protocol.record_batch.fields import BUILD
         from pegel.runtime.version import current_version
         from pegel_tools.cli.output import echo
 
-        kind = " (compiled)" if IS_COMPILED else ""
-        echo(f"pegel, version {current_version()}{kind}")
+        echo(f"pegel, version {current_version()} ({BUILD})")
         context.exit()
 
 

@@ -33,12 +33,14 @@ from pegel_broker.log.stats import TopicStats
 _log = logging.getLogger("pegel.broker")
 T = TypeVar("T")
 
-# One part in so many of the memory is reserved for small logs.
+# An eighth of the memory is reserved for small logs.
 RESERVED_SHARE = 8
 # A log is small up to this multiple of the memory, so it needs few passes even if all keys differ.
 SMALL_MULTIPLE = 2
 # Seconds until a log is tried again after an unexpected error.
 RETRY_AFTER = 600.0
+# Compaction is behind once it has used so many seconds of processor time and still has work.
+BEHIND_AFTER = 1.0
 
 
 def _always(_topic: str, _partition: int) -> bool:
@@ -81,12 +83,17 @@ class Cleaner:
         self._turn_at = 0.0
         # Logs whose compaction failed with an unexpected error, and when it did.
         self._failed_at: dict[PartitionLog, float] = {}
+        # Processor time that compaction has used since it last had nothing to do.
+        self._used = 0.0
+        # The processor time of the event loop's thread after the last step.
+        self._loop_time = 0.0
 
     async def run(self) -> None:
         """Runs until cancelled."""
         while True:
             await self._pause(self._interval)
             self.roll_overdue()
+            self._used = 0.0
             while await self.clean_dirtiest():
                 pass
 
@@ -261,21 +268,35 @@ class Cleaner:
         )
 
     async def _step(self, call: Callable[[], T], size: int = 0) -> T:
-        """Run ``call`` off the event loop, then pause for as long as it has used the processor.
-
-        Compaction shares the interpreter with the event loop, and must not take more than half of
-        it. Waits for the disk, the interpreter or a core do not count: pausing for those too would
-        slow compaction down twice over on a busy broker, which needs it most.
+        """Run ``call`` off the event loop, then pause; see ``pause_after``.
 
         After ``size`` bytes the pause is longer if the limit requires it.
         """
         if self._queue is None:
             self._queue = self._world.new_disk_queue("log-cleaner")
         result, used = await self._queue.submit(partial(_timed, call, self._world.thread_time))
-        await asyncio.sleep(used)
+        self._used += used
+        before, self._loop_time = self._loop_time, self._world.thread_time()
+        is_behind = self._used > BEHIND_AFTER
+        await asyncio.sleep(pause_after(used, self._loop_time - before, is_behind=is_behind))
         if size:
             await self._pause(lambda: size / max(self._bytes_per_second(), 1.0))
         return result
+
+
+def pause_after(used: float, loop_used: float, *, is_behind: bool) -> float:
+    """Seconds to pause after a step that took ``used`` seconds of processor time.
+
+    Compaction shares the interpreter with the event loop, so it takes no more than half of it. If
+    it is behind, the pause depends on the time that the event loop has used since the step before
+    (``loop_used``). So it gets nearly a whole core on an idle broker, and half of one again once
+    the event loop is busy for a sixteenth of the time. That threshold is low because the event
+    loop waits for the interpreter after every system call while a step runs.
+
+    Waits for the disk, the interpreter or a core do not count: pausing for those too would slow
+    compaction down twice over on a busy broker, which needs it most.
+    """
+    return min(used, 8 * loop_used) if is_behind else used
 
 
 def _timed(call: Callable[[], T], thread_time: Callable[[], float]) -> tuple[T, float]:

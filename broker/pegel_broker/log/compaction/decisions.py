@@ -24,8 +24,8 @@ from typing import NamedTuple
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.record_batch.batch import BatchHeader, compute_crc, iter_batches
 from pegel.protocol.record_batch.compression import Buffer, CorruptBatchError
-from pegel.protocol.record_batch.retain import keyed_records, retain_records
-from pegel_broker.log.compaction.key_table import KeyTable
+from pegel.protocol.record_batch.retain import Keep, keyed_records, retain_records
+from pegel_broker.log.compaction.key_table import KeyTable, survivors
 from pegel_broker.log.producers.aborted_transactions import decode_entries
 
 # The default of ``log.cleaner.dedupe.buffer.size``.
@@ -141,24 +141,23 @@ class KeyMap:
         self.end_offset = header.next_offset
         return True
 
-    def _put(self, found: Mapping[bytes, int], header: BatchHeader) -> bool:
+    def _put(self, found: dict[bytes, int], header: BatchHeader) -> bool:
         count, key_bytes = len(found), sum(map(len, found))
         if self._last is None:
             size = max(self._table_bytes, KeyTable.size_for(count, key_bytes))
             self._last = KeyTable(size, max(self._records_max, count), header.base_offset)
         if not self._last.has_room(count, key_bytes, header.last_offset):
             return False
-        for key, offset in found.items():
-            self._last.put(key, offset)
+        self._last.put_all(found)
         return True
 
     def skip_to(self, offset: int) -> None:
         """There is nothing more below ``offset``: a segment may have lost its last batches."""
         self.end_offset = max(self.end_offset, offset)
 
-    def is_superseded(self, key: bytes, offset: int) -> bool:
-        """Whether the key was written again later."""
-        return self._last is not None and offset < self._last.get(key)
+    def survivors(self, *, keep_tombstones: bool) -> Keep:
+        """A filter for the records whose key was not written again later."""
+        return survivors(self._last, keep_tombstones=keep_tombstones)
 
     def release(self) -> None:
         """Forget the keys, and free their memory."""
@@ -257,12 +256,7 @@ def _compact_batch(
     expired = counts and _has_expired(header, keys, rules)
     horizon_ms = rules.horizon_ms if counts else None
     is_aborted = not counts and keys.transactions.is_aborted(header)
-
-    def keep(offset: int, key: bytes | None, is_tombstone: bool) -> bool:
-        if is_aborted or key is None or keys.is_superseded(key, offset):
-            return False
-        return not (is_tombstone and expired)
-
+    keep: Keep = (lambda *_: False) if is_aborted else keys.survivors(keep_tombstones=not expired)
     whole = memoryview(chunk)[position : position + header.size]
     # A rewritten batch gets a new checksum, which must not cover up a flipped bit.
     _check_crc(chunk, position, header)
@@ -279,7 +273,7 @@ def _compact_batch(
             keep_empty=keep_empty,
         )
     except CorruptBatchError:
-        # Brokers do not parse records when they accept them, so a client may have written invalid
+        # Brokers before 0.3.0 did not check all records, so a client may have written invalid
         # ones. The batch is kept as it is: that is no reason to take the replica offline.
         return whole
 

@@ -3,21 +3,31 @@
 A ``dict`` takes about 180 bytes for a short key; this takes the key's length and about 11 bytes.
 Keys are stored and compared whole. Apache Kafka stores their MD5 digests, so it removes a record if
 another key has the same digest; here, equal hashes only cost time.
+
+Compaction calls it for every record, so it is one of the modules that mypyc compiles.
 """
 
 from __future__ import annotations
 
 import mmap
 from struct import Struct
+from typing import Final
 
+from pegel.protocol.mypyc_support import let_other_threads_run
+from pegel.protocol.record_batch.retain import Keep
 from pegel.protocol.record_batch.varint import VARINTS
 
 # Positions and offsets have 32 bits.
-BYTES_MAX = OFFSET_DELTA_MAX = 2**32 - 1
-_OFFSET = Struct("I")
-_SLOT_BYTES = _OFFSET_BYTES = 4
+BYTES_MAX: Final = 0xFFFFFFFF
+OFFSET_DELTA_MAX: Final = 0xFFFFFFFF
+_OFFSET: Final = Struct("I")
+_pack_offset: Final = _OFFSET.pack
+_unpack_offset: Final = _OFFSET.unpack_from
+_SLOT_BYTES: Final = 4
+_OFFSET_BYTES: Final = 4
 # Allowed for the length of a key, when it is checked whether keys fit.
-_LENGTH_BYTES_MAX = 5
+_LENGTH_BYTES_MAX: Final = 5
+_KEYS_BETWEEN_PAUSES: Final = 512
 
 
 class KeyTable:
@@ -64,28 +74,36 @@ class KeyTable:
             and last_offset - self._base_offset <= OFFSET_DELTA_MAX
         )
 
-    def put(self, key: bytes, offset: int) -> None:
-        """Add the key, or change its offset. The caller has checked ``has_room``."""
-        name = VARINTS[len(key)] + key
-        slot = self._slot_of(name)
-        at = self._slots[slot]
-        if not at:
-            at = self._slots[slot] = self._end + _OFFSET_BYTES
-            self._end = at + len(name)
-            self._memory[at : self._end] = name
-            self._count += 1
-        _OFFSET.pack_into(self._memory, at - _OFFSET_BYTES, offset - self._base_offset)
+    def put_all(self, offsets: dict[bytes, int]) -> None:
+        """Add the keys, or change their offsets. The caller has checked ``has_room``."""
+        slots, memory, until_pause = self._slots, self._memory, _KEYS_BETWEEN_PAUSES
+        for key, offset in offsets.items():
+            name = VARINTS[len(key)] + key
+            packed: bytes = _pack_offset(offset - self._base_offset)
+            slot, at = self._slot_of(name)
+            if at:
+                memory[at - _OFFSET_BYTES : at] = packed
+            else:
+                start = self._end
+                slots[slot] = start + _OFFSET_BYTES
+                self._end = start + _OFFSET_BYTES + len(name)
+                memory[start : self._end] = packed + name
+                self._count += 1
+            until_pause -= 1
+            if not until_pause:
+                until_pause = _KEYS_BETWEEN_PAUSES
+                let_other_threads_run()
 
     def get(self, key: bytes) -> int:
         """The offset of the key; -1 if it is not there."""
-        at = self._slots[self._slot_of(VARINTS[len(key)] + key)]
+        _, at = self._slot_of(VARINTS[len(key)] + key)
         if not at:
             return -1
-        delta: int = _OFFSET.unpack_from(self._memory, at - _OFFSET_BYTES)[0]
+        delta: int = _unpack_offset(self._memory, at - _OFFSET_BYTES)[0]
         return self._base_offset + delta
 
-    def _slot_of(self, name: bytes) -> int:
-        """The slot with this length and key, or the free one in which it belongs.
+    def _slot_of(self, name: bytes) -> tuple[int, int]:
+        """The slot with this length and key, or the free one in which it belongs, and its content.
 
         Python seeds its hash at random, so clients cannot choose keys that collide. Only the slot
         depends on it: what fits and what is found is the same in every run.
@@ -95,7 +113,18 @@ class KeyTable:
         while (at := slots[slot]) and memory[at : at + size] != name:
             stride += 1
             slot = (slot + stride) & mask
-        return slot
+        return slot, at
+
+
+def survivors(table: KeyTable | None, *, keep_tombstones: bool) -> Keep:
+    """A filter for ``retain_records``: records with a key that ``table`` has at no later offset."""
+
+    def keep(offset: int, key: bytes | None, is_tombstone: bool) -> bool:
+        if key is None or (is_tombstone and not keep_tombstones):
+            return False
+        return table is None or offset >= table.get(key)
+
+    return keep
 
 
 def _slots_for(count: int) -> int:

@@ -31,8 +31,9 @@ from pegel_broker.log.segments.segment import (
     write_tail,
 )
 
-# Read, filtered and written at a time.
-CHUNK_BYTES = 256 * 1024
+# Read, filtered and written at a time. Each of these steps waits for a turn of the event loop, so
+# small chunks would make compaction slow on a busy broker.
+CHUNK_BYTES = 1024 * 1024
 # File systems make the syncs of other files wait while they write or free a file, which takes
 # seconds for a whole segment. So no more than this is written or freed where other logs notice it.
 BURST_BYTES = 16 * 1024 * 1024
