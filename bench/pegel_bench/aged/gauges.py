@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextlib
 import threading
 import time
+from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from typing import NamedTuple
@@ -14,6 +15,7 @@ from pegel.errors import PegelError
 from pegel.protocol.messages.api_versions import ApiVersionsRequest, ApiVersionsResponse
 from pegel_bench.aged.building import Cluster
 from pegel_bench.aged.waiting import TIMEOUT
+from pegel_bench.chaos.load import Load
 from pegel_bench.load.blocking_client import BlockingClient
 from pegel_bench.processes import resident_mb
 
@@ -39,9 +41,11 @@ def reads_of(pid: int) -> Reads:
 
 @dataclass(slots=True)
 class Peaks:
-    """``pause``: seconds of processor time that the main thread used while a request waited."""
+    """While a request waited, the main thread ran for ``pause`` seconds, and had no core for
+    ``starved`` seconds."""
 
     pause: float = 0.0
+    starved: float = 0.0
     resident_mb: float = 0.0
 
 
@@ -72,14 +76,40 @@ class NodeGauge:
                 with contextlib.suppress(OSError, PegelError):  # it was killed
                     before = _main_thread_seconds(pid)
                     asker.ask(address, ApiVersionsRequest(), 0, ApiVersionsResponse)
-                    used = _main_thread_seconds(pid) - before
+                    after = _main_thread_seconds(pid)
                     if answered_by == pid:  # the first request may wait for the start
-                        self._peaks.pause = max(self._peaks.pause, used)
+                        self._peaks.pause = max(self._peaks.pause, after[0] - before[0])
+                        self._peaks.starved = max(self._peaks.starved, after[1] - before[1])
                     answered_by = pid
 
 
-def _main_thread_seconds(pid: int) -> float:
-    return int(Path(f"/proc/{pid}/task/{pid}/schedstat").read_text().split()[0]) / 1e9
+def _main_thread_seconds(pid: int) -> tuple[float, float]:
+    """How long it has run, and how long it has waited for a core."""
+    ran, waited, _ = Path(f"/proc/{pid}/task/{pid}/schedstat").read_text().split()
+    return int(ran) / 1e9, int(waited) / 1e9
+
+
+class ClientGauge:
+    """Measures how late the clients' own event loops are: their delays count as waits too."""
+
+    def __init__(self, loads: Sequence[Load]) -> None:
+        self._loads = loads
+        self._lag = 0.0
+        self._ends = threading.Event()
+        threading.Thread(target=self._run, daemon=True).start()
+
+    def take(self) -> float:
+        """The longest lag since the last call, in seconds."""
+        lag, self._lag = self._lag, 0.0
+        return lag
+
+    def stop(self) -> None:
+        self._ends.set()
+
+    def _run(self) -> None:
+        while not self._ends.wait(_PROBE_PAUSE):
+            lag = max(load.lag() for load in self._loads)
+            self._lag = max(self._lag, lag)
 
 
 class CompactionGauge:

@@ -133,13 +133,16 @@ def show(console: Console, results: Mapping[str, Result]) -> None:
 
 
 def _steps(system: str, result: Result) -> Table:
-    table = _table(system, "took s", "wait s", "pause ms", "memory MB", "read MB", "read calls")
+    delays = "wait s", "pause ms", "no core ms", "client ms"
+    table = _table(system, "took s", *delays, "memory MB", "read MB", "read calls")
     for step in result.steps.values():
         table.add_row(
             step.name,
             f"{step.ended - step.began:.1f}",
             f"{step.wait:.2f}",
             f"{1000 * step.pause:,.0f}" if system == PEGEL else "",
+            f"{1000 * step.starved:,.0f}" if system == PEGEL else "",
+            f"{1000 * step.client_lag:,.0f}",
             f"{step.resident_mb:,.0f}",
             f"{step.reads.size / 1e6:,.1f}",
             f"{step.reads.calls:,}",

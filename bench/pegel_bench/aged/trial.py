@@ -17,10 +17,10 @@ from pegel.testing import LocalCluster
 from pegel_bench.aged import checks
 from pegel_bench.aged import history as names
 from pegel_bench.aged.building import YOUNG, YOUNG_PARTITIONS, Built, Cluster
-from pegel_bench.aged.gauges import CompactionGauge, NodeGauge, Reads, reads_of
+from pegel_bench.aged.gauges import ClientGauge, CompactionGauge, NodeGauge, Reads, reads_of
 from pegel_bench.aged.history import History
 from pegel_bench.aged.waiting import until
-from pegel_bench.chaos.campaign import ACKNOWLEDGED_BEFORE, gaps
+from pegel_bench.chaos.campaign import ACKNOWLEDGED_BEFORE
 from pegel_bench.chaos.load import Load
 from pegel_bench.chaos.transactional_copy import TransactionalCopy
 from pegel_bench.load.blocking_client import BlockingClient
@@ -47,8 +47,10 @@ class Step:
     Attributes:
         began, ended: times of ``time.time``.
         answered: seconds until what the step had interrupted worked again, if it did.
-        wait: the longest time without an acknowledgement, in seconds.
+        wait: the longest time that a write waited for its acknowledgement, in seconds.
         pause: the longest pause of an event loop, in seconds of processor time.
+        starved: the longest time that an event loop had work but no core, in seconds.
+        client_lag: the longest delay of the writers' own event loops, in seconds.
         reads: without those of compaction, and of starting an empty broker.
     """
 
@@ -58,6 +60,8 @@ class Step:
     answered: float | None = None
     wait: float = 0.0
     pause: float = 0.0
+    starved: float = 0.0
+    client_lag: float = 0.0
     resident_mb: float = 0.0
     reads: Reads = field(default_factory=Reads)
 
@@ -101,6 +105,7 @@ class Trial:
             Load(cluster.bootstrap, names.EVENTS, names.EVENT_PARTITIONS, "0", _CALM, history.ends),
             Load(cluster.bootstrap, YOUNG, YOUNG_PARTITIONS, "0", _CALM),
         ]
+        self._client_gauge = ClientGauge(self._loads)
         self._copying = TransactionalCopy(cluster.bootstrap, YOUNG, YOUNG_PARTITIONS, "0", _REST)
         self._events_seen = 0
 
@@ -109,6 +114,7 @@ class Trial:
         with contextlib.ExitStack() as stack:
             stack.enter_context(self._client)
             stack.callback(self._asker.close)
+            stack.callback(self._client_gauge.stop)
             for gauge in self._gauges.values():
                 stack.callback(gauge.stop)
             self._new_events()  # the brokers were killed while their history was written
@@ -275,12 +281,14 @@ class Trial:
         before = {node.pid: reads_of(node.pid) for node in nodes.values()}
         for gauge in self._gauges.values():
             gauge.take()
+        self._client_gauge.take()
         step = self._result.steps[name] = Step(name, time.time())
         yield step
-        step.ended = time.time()
+        step.ended, step.client_lag = time.time(), self._client_gauge.take()
         for node_id, node in nodes.items():
             peaks = self._gauges[node_id].take()
             step.pause = max(step.pause, peaks.pause)
+            step.starved = max(step.starved, peaks.starved)
             if node_id in compacting:
                 peaks.resident_mb -= CLEANER_MB
             else:
@@ -316,9 +324,9 @@ class Trial:
             verdict = load.verdict()
             result.findings += verdict.lines
             result.acknowledged += verdict.acknowledged
-            for gap in gaps(load, load.began):
+            for sent, answered in load.waits:
                 for step in result.steps.values():
-                    waited = min(gap.ended, step.ended) - max(gap.began, step.began)
+                    waited = min(answered, step.ended) - max(sent, step.began)
                     step.wait = max(step.wait, waited)
         self._copying.stop()
         if self._copying.failed:

@@ -56,6 +56,8 @@ class Load:
         self._starts = starts
         # By partition: when each record of its prober was acknowledged.
         self.acknowledged: dict[int, list[float]] = {p: [] for p in range(partitions)}
+        # When each record of a prober was sent, and when it was acknowledged or given up.
+        self.waits: list[tuple[float, float]] = []
         self.began = self.ended = 0.0
         # Records on which a client gave up, by error: they may or may not be in the log.
         self.gave_up: dict[str, int] = {}
@@ -110,6 +112,16 @@ class Load:
                     self._loop.call_soon_threadsafe(cancel_all)
             self._threads[0].join(0.2)
 
+    def lag(self) -> float:
+        """Seconds until the client's event loop runs a callback; 0 if it is not running."""
+        ran, began = threading.Event(), time.monotonic()
+        with contextlib.suppress(RuntimeError):  # the loop is already closed
+            if self._loop is not None:
+                self._loop.call_soon_threadsafe(ran.set)
+                if ran.wait(ABANDON_TIMEOUT):
+                    return time.monotonic() - began
+        return 0.0
+
     def acknowledged_since(self, at: float) -> int:
         """The smallest number of acknowledgements since then, among all probers."""
         return min(sum(t > at for t in times[-200:]) for times in self.acknowledged.values())
@@ -150,12 +162,13 @@ class Load:
         times = self.acknowledged[partition]
         async with client.producer(acks="all", delivery_timeout=DELIVERY_TIMEOUT) as producer:
             while not self._ends.is_set():
-                sent = self._sent("prober", partition)
+                sent, sent_at = self._sent("prober", partition), time.time()
                 delivery = await producer.send_soon(
                     self._topic, sent.value, key=sent.value, partition=partition
                 )
                 if await self._settled(delivery, sent):
                     times.append(time.time())
+                self.waits.append((sent_at, time.time()))
                 await asyncio.sleep(PROBE_PAUSE * self.calm)
 
     async def _write(self, client: pegel.AsyncClient) -> None:
