@@ -197,6 +197,7 @@ async def running_node(**settings: object) -> AsyncIterator[NodeUnderTest]:
         encrypts_pages=only_tls,
         further=further,
         logs_in=False if further else None,
+        forming_wait=0.0,
     )
     node = Node(world, config)
     await node.start()

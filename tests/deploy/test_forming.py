@@ -27,6 +27,7 @@ ONE, TWO, UNNUMBERED = (Claim(n, f"kafka-{n}:9393", f"kafka-{n}:9092") for n in 
 class FakeZooKeeper:
     held: Claim | None = None
     is_up: bool = True
+    has_mark: bool = False
     numbers: Iterator[int] = field(default_factory=itertools.count)
 
     def read(self) -> Claim | None:
@@ -37,6 +38,12 @@ class FakeZooKeeper:
     def claim(self, claim: Claim) -> bool:
         self.held = self.held or claim
         return self.held is claim
+
+    def is_marked(self) -> bool:
+        return self.has_mark
+
+    def mark(self) -> None:
+        self.has_mark = True
 
     def next_number(self) -> int:
         return next(self.numbers)
@@ -75,6 +82,17 @@ def test_brokers_without_ids_get_different_ones() -> None:
     zookeeper, own = FakeZooKeeper(), Candidate(UNNUMBERED, has_id=False)
     ids = [take_place(own, zookeeper, _alive, _ticks()).node_id for _ in range(3)]
     assert ids == [1001, 1002, 1003]
+
+
+@pytest.mark.parametrize("emptied", [ONE, TWO])
+def test_an_empty_broker_begins_no_cluster_while_another_one_has_records(emptied: Claim) -> None:
+    zookeeper = FakeZooKeeper()
+    for own in (Candidate(UNNUMBERED, was_broker=True), Candidate(emptied)):
+        with pytest.raises(ContainerError, match="has not started"):
+            take_place(own, zookeeper, _alive, _ticks())
+    assert take_place(
+        Candidate(ONE, was_controller=True), zookeeper, _alive, _ticks()
+    ).is_controller
 
 
 def test_a_broker_with_records_waits_for_its_controller() -> None:

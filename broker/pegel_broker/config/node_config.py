@@ -100,6 +100,9 @@ class NodeConfig:
     logs_in: bool | None = None
     # The brokers that are started together with this node, if whoever starts it knows them.
     starts_with: frozenset[int] | None = None
+    # Seconds for which an empty sole voter listens before it forms a cluster. The nodes of an
+    # existing one call a controller that is down at least four times a second.
+    forming_wait: float = 0.35
 
     def __post_init__(self) -> None:
         """Raises NodeConfigError."""

@@ -38,6 +38,9 @@ async def describe_nodes(request: Request) -> DescribeNodesResponse:
                 clock_ahead_ms=node.clock_ahead_ms,
                 unreachable=list(node.unreachable),
                 version=node.version,
+                set_aside_count=node.set_aside.count if node.set_aside else 0,
+                set_aside=list(node.set_aside.paths) if node.set_aside else [],
+                second_process=node.second_process,
             )
             for node in found.nodes
         ]

@@ -9,8 +9,11 @@ from random import SystemRandom
 
 import click
 
+from pegel.runtime.clock import RealClock
 from pegel.runtime.disk import LockedError, RealDisk
+from pegel_broker.config import properties_file
 from pegel_broker.local_cluster.directory_lock import NODE_LOCK
+from pegel_broker.log.checkpoint_files import META_PROPERTIES_FILE
 from pegel_broker.node.server_command import read_config
 
 
@@ -18,18 +21,26 @@ from pegel_broker.node.server_command import read_config
 @click.option(
     "--config",
     "config_file",
-    required=True,
     type=click.Path(dir_okay=False),
     help="The properties file of the controller that continues.",
 )
+@click.option(
+    "--data-dir",
+    type=click.Path(file_okay=False),
+    help="Instead of --config, as in a container: its data directory. Needs --node-id.",
+)
+@click.option("--node-id", type=click.IntRange(min=0), help="Its id, with --data-dir.")
 @click.option("--apply", is_flag=True, help="Do it. Without this, only say what would happen.")
-def recover(config_file: str, apply: bool) -> None:
+def recover(
+    config_file: str | None, data_dir: str | None, node_id: int | None, apply: bool
+) -> None:
     """Make one stopped controller the only voter, so that the cluster has a leader again.
 
     Only for a cluster in which a majority of the controllers has lost its disks for good. Metadata
-    changes that only the lost controllers had are gone. If several controllers still have the
-    metadata log, run this command on each of them without --apply, and use the one whose log ends
-    at the highest epoch and, if those are equal, at the highest offset.
+    changes that only the lost controllers had are gone; brokers set aside records that depend on
+    them. If several controllers still have the metadata log, run this command on each of them
+    without --apply, and use the one whose log ends at the highest epoch and, if those are equal,
+    at the highest offset.
 
     \b
     pegel cluster quorum recover --config node-1/server.properties            show
@@ -37,13 +48,14 @@ def recover(config_file: str, apply: bool) -> None:
     pegel server --config node-1/server.properties
     pegel cluster quorum add 2@host:9093              each other controller, once it runs
     """
+    from pegel_broker.node.installed import ADDONS
+    from pegel_controller.node.quorum_recovery import recover_quorum
     from pegel_controller.raft.errors import RaftError
     from pegel_controller.raft.options import RaftOptions
-    from pegel_controller.raft.sole_voter import continue_alone, log_end
+    from pegel_controller.raft.sole_voter import log_end
     from pegel_controller.raft.wal import WriteAheadLog
 
-    config = read_config(config_file)
-    node_id, home = config.node_id, Path(config.data_dir)
+    node_id, home, configured = _find_node(config_file, data_dir, node_id)
     folder = home / "raft"
     _check_user(home)
     if not any(folder.glob("*.wal")):
@@ -65,18 +77,27 @@ def recover(config_file: str, apply: bool) -> None:
             raise click.ClickException(
                 f"the metadata log in {folder} is empty: run this on a controller that has one"
             )
-        voters = end.voters or tuple(sorted(config.controllers))
+        voters = end.voters or configured
         click.echo(
             f"the metadata log of node {node_id} ends at epoch {end.term}, offset {end.index}; "
-            f"its voters are {', '.join(map(str, voters))}"
+            f"its voters are {', '.join(map(str, voters)) or 'those in its settings'}"
         )
         if voters == (node_id,):
             click.echo(f"node {node_id} is the only voter already: start it")
         elif apply:
-            continue_alone(log, found, node_id, SystemRandom())
+            extension = next((one.controller.metadata for one in ADDONS if one.controller), None)
+            recover_quorum(
+                log,
+                found,
+                node_id,
+                random=SystemRandom(),
+                wall_ms=RealClock().wall_ms(),
+                extension=extension,
+            )
             click.echo(
                 f"node {node_id} is the only voter now. Start it, then each other controller, and "
-                "let those vote again with `pegel cluster quorum add ID@HOST:PORT`"
+                "let those vote again with `pegel cluster quorum add ID@HOST:PORT`. Brokers that "
+                "are still running may stop: start them again"
             )
         else:
             click.echo(
@@ -84,10 +105,27 @@ def recover(config_file: str, apply: bool) -> None:
                 "controllers is lost for good: metadata changes that only they had are lost"
             )
         log.close()
-    except (RaftError, OSError) as error:
+    except (RaftError, OSError, ValueError) as error:
         raise click.ClickException(f"the metadata log cannot be used: {error}") from None
     finally:
         lock.close()
+
+
+def _find_node(
+    config_file: str | None, data_dir: str | None, node_id: int | None
+) -> tuple[int, Path, tuple[int, ...]]:
+    """The node's id, its data directory, and the configured voters if they are known."""
+    if config_file is not None and data_dir is None and node_id is None:
+        config = read_config(config_file)
+        return config.node_id, Path(config.data_dir), tuple(sorted(config.controllers))
+    if config_file is not None or data_dir is None or node_id is None:
+        raise click.UsageError("give either --config, or --data-dir and --node-id")
+    meta = Path(data_dir, "log", META_PROPERTIES_FILE)
+    if meta.exists():  # a dedicated controller has none
+        owner = properties_file.parse(meta.read_text(errors="replace")).get("node.id")
+        if owner not in (None, str(node_id)):
+            raise click.ClickException(f"{data_dir} belongs to node {owner}, not {node_id}")
+    return node_id, Path(data_dir), ()
 
 
 def _check_user(home: Path) -> None:

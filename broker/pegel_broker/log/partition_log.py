@@ -657,20 +657,24 @@ class PartitionLog:
 
     # --- truncation, retention, removal ---
 
-    def truncate_to(self, offset: int) -> asyncio.Future[None]:
+    def truncate_to(self, offset: int, *, keeps_copy: bool = False) -> asyncio.Future[None]:
         """Remove all batches that extend to ``offset`` or beyond.
 
-        Until that is done, appends are rejected.
+        Until that is done, appends are rejected. ``keeps_copy``: set them aside first.
 
         The future raises LogError (KAFKA_STORAGE_ERROR) on failure.
         """
-        return self._truncate(max(offset, self.state.log_start_offset), fully=False)
+        return self._truncate(
+            max(offset, self.state.log_start_offset), fully=False, keeps_copy=keeps_copy
+        )
 
     def truncate_fully_and_start_at(self, offset: int) -> asyncio.Future[None]:
         """Remove everything and continue, empty, at ``offset``; otherwise like ``truncate_to``."""
         return self._truncate(offset, fully=True)
 
-    def _truncate(self, offset: int, *, fully: bool) -> asyncio.Future[None]:
+    def _truncate(
+        self, offset: int, *, fully: bool, keeps_copy: bool = False
+    ) -> asyncio.Future[None]:
         state = self.state
         done: asyncio.Future[None] = asyncio.get_running_loop().create_future()
         if state.offline is not None or state.deleted or state.truncation is not None:
@@ -680,7 +684,7 @@ class PartitionLog:
             self.checkpoints.mark_epochs(state)
             done.set_result(None)
         else:
-            truncation = Truncation(offset, fully, done)
+            truncation = Truncation(offset, fully, done, keeps_copy)
             LogTruncation(truncation, state, self._writer, self.checkpoints).begin()
         return done
 

@@ -19,12 +19,13 @@ class Truncation:
     """A truncation that is in progress. ``fully``: remove everything and continue at ``offset``.
 
     ``checkpointed_max``: while files are being truncated, no checkpoint may contain a higher offset
-    of this log.
+    of this log. ``keeps_copy``: set aside what is removed.
     """
 
     offset: int
     fully: bool
     done: asyncio.Future[None]
+    keeps_copy: bool = False
     checkpointed_max: int = 2**63 - 1
 
 

@@ -8,6 +8,7 @@ import uuid
 from collections import deque
 from collections.abc import Callable
 from contextlib import suppress
+from dataclasses import replace
 
 from pegel.errors import error_name
 from pegel.protocol.errors import ErrorCode
@@ -121,6 +122,11 @@ class BrokerSession:
         return self._registration.incarnation
 
     @property
+    def fetched(self) -> MetadataImage:
+        """The latest metadata that has arrived; ``image`` lags behind it during the start."""
+        return self._fetched
+
+    @property
     def applied_index(self) -> int:
         """Up to where this broker has applied the metadata. CreateTopics waits for this."""
         if not self._status.has_pending_replicas():
@@ -209,14 +215,15 @@ class BrokerSession:
     async def _register(self) -> None:
         obstacle = ""
         while True:
+            request = replace(self._registration, address_check=self._status.address_check())
             try:
-                response = await self._channel.call(
-                    "register_broker", self._registration, REGISTER_TIMEOUT
-                )
+                response = await self._channel.call("register_broker", request, REGISTER_TIMEOUT)
             except ControllerUnavailableError:
                 self._channel.drop()  # it hangs: another controller may be active by now
                 raise
             assert isinstance(response, m.RegisterBrokerResponse)
+            if response.has_rival:
+                self._listener.on_rival()
             if not response.error:
                 self.broker_epoch = response.broker_epoch
                 broker, epoch = self._registration.broker_id, response.broker_epoch
@@ -247,6 +254,7 @@ class BrokerSession:
             clock_ahead_ms=self.clock_ahead_ms,
             unreachable=self._status.unreachable(),
             loading=self._status.loading(),
+            set_aside=self._status.set_aside(),
         )
         self._expect_response()
         try:
@@ -276,6 +284,8 @@ class BrokerSession:
             self._set_fenced(True)
             self._listener.on_lost()
             return 0.0
+        if response.has_rival:
+            self._listener.on_rival()
         if response.should_shut_down:
             self._may_leave.set()
         if response.caught_up and not self.caught_up.is_set():

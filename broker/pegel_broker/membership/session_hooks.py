@@ -8,6 +8,7 @@ from uuid import UUID
 
 from pegel_controller.metadata import MetadataDelta, MetadataImage
 from pegel_controller.rpc.messages import HandOver
+from pegel_controller.rpc.node_messages import AddressCheck, SetAside
 from pegel_controller.rpc.recovery_messages import LogEnd, Wanted
 
 
@@ -24,6 +25,7 @@ class SessionListener:
             that are waiting for one.
         acknowledge: waits briefly until earlier writes to these partitions are acknowledged.
         on_silence: called again and again while no controller responds.
+        on_rival: called again and again while another process runs with this broker's id.
         on_failed: called with the reason if the session cannot continue.
     """
 
@@ -33,6 +35,7 @@ class SessionListener:
     on_hand_over: Callable[[tuple[HandOver, ...]], tuple[HandOver, ...]] = lambda _partitions: ()
     acknowledge: Callable[[tuple[HandOver, ...]], Awaitable[None]] | None = None
     on_silence: Callable[[], None] = lambda: None
+    on_rival: Callable[[], None] = lambda: None
     on_failed: Callable[[str], None] = lambda _reason: None
 
 
@@ -49,6 +52,8 @@ class BrokerStatus:
         loading: (topic id, partition) whose standby coordinators are still replaying their logs.
         unreachable: the nodes that do not respond to this one.
         log_ends: the log ends of these leaderless partitions, as far as they no longer change.
+        set_aside: the folders with records that no replica uses.
+        address_check: whether its advertised address leads to this process.
     """
 
     disk_stalled: Callable[[], float] = lambda: 0.0
@@ -58,3 +63,5 @@ class BrokerStatus:
     loading: Callable[[], tuple[tuple[UUID, int], ...]] = lambda: ()
     unreachable: Callable[[], tuple[int, ...]] = lambda: ()
     log_ends: Callable[[tuple[Wanted, ...]], tuple[LogEnd, ...]] = lambda _wanted: ()
+    set_aside: Callable[[], SetAside | None] = lambda: None
+    address_check: Callable[[], AddressCheck] = lambda: AddressCheck.NOT_NEEDED

@@ -27,6 +27,7 @@ from pegel_broker.handlers.context import Broker
 from pegel_broker.handlers.registry import answer_here
 from pegel_broker.log.open_files import advise_on_connections
 from pegel_broker.membership import past_incarnations
+from pegel_broker.membership.address_check import AdvertisedAddress
 from pegel_broker.membership.broker_lifecycle import BrokerSession
 from pegel_broker.membership.link_checks import LinkChecks
 from pegel_broker.membership.reachability import Reachability
@@ -56,6 +57,7 @@ from pegel_controller.node.node import ControllerNode
 from pegel_controller.rpc import messages as m
 from pegel_controller.rpc.channel import ControllerChannel
 from pegel_controller.rpc.framing import RpcRefusedError
+from pegel_controller.rpc.node_messages import SET_ASIDE_NAMED_MAX, SetAside
 
 _log = logging.getLogger("pegel.broker")
 
@@ -109,6 +111,14 @@ class BrokerPart:
         self.broker: Broker = self._new_broker(world)
         self.listener: ClientListener = self._new_listener(world)
         self._advertised: list[Address] = []  # for each listener, once it is bound
+        self._own_address = AdvertisedAddress(
+            world.network,
+            lambda: self._advertised[0],
+            arrivals=lambda: self.listener.counters.accepted + self.listener.counters.refused,
+            is_registered=lambda: self.session.broker_epoch >= 0,
+            on_result=self._on_address_checked,
+        )
+        self.obstacle = ""  # why this process must not be the broker
         self.session: BrokerSession = self._new_session()
         self.maintenance = LogMaintenance(context, self.broker)
         self.group_lag = GroupLag(
@@ -222,6 +232,7 @@ class BrokerPart:
                 on_hand_over=replicas.hand_over,
                 acknowledge=partial(replicas.acknowledge, timeout=HAND_OVER_TIMEOUT),
                 on_silence=self._on_silence,
+                on_rival=self._own_address.on_rival,
                 on_failed=self._context.fail,
             ),
             status=BrokerStatus(
@@ -232,6 +243,8 @@ class BrokerPart:
                 loading=self.broker.coordinators.loading,
                 unreachable=self._unreachable,
                 log_ends=replicas.log_ends,
+                set_aside=self._set_aside,
+                address_check=lambda: self._own_address.check,
             ),
             interval=number("broker.heartbeat.interval.ms") / 1000,
             disk_timeout=number("broker.disk.timeout.ms") / 1000,
@@ -256,6 +269,7 @@ class BrokerPart:
         spawn(self._become_ready(bound[0]), "ready")
         self.maintenance.start(self.session.caught_up)
         spawn(self._link_checks.run(), "link-checks")
+        spawn(self._own_address.run(), "address-check")
         if config.http is not None:  # otherwise nobody could read the result
             spawn(self.group_lag.run(), "group-lag")
         return bound
@@ -390,6 +404,13 @@ class BrokerPart:
         if delta.configs_changed:
             self.maintenance.cleaner.on_configs_changed()
 
+    def _on_address_checked(self, problem: str) -> None:
+        self.obstacle = problem
+        if self._controller is not None:
+            self._controller.is_second_process = bool(problem)
+        if problem and self.session.broker_epoch >= 0:
+            self._context.fail(problem)
+
     def _on_metadata_not_applied(self, error: Exception) -> None:
         self.session.on_metadata_not_applied(error)
 
@@ -414,8 +435,14 @@ class BrokerPart:
 
     def _is_encrypted(self, host: str, port: int) -> bool:
         """Whether the broker that registered this address uses TLS there."""
+        if (host, port) in self._advertised[:1]:  # this one may not be registered yet
+            return self._config.encrypts_clients
         brokers = self.replicas.image.brokers.values()
         return any(b.encrypted for b in brokers if (b.host, b.port) == (host, port))
+
+    def _set_aside(self) -> SetAside | None:
+        paths = self._storage.logs.set_aside()
+        return SetAside(len(paths), tuple(paths[:SET_ASIDE_NAMED_MAX])) if paths else None
 
     def _unreachable(self) -> tuple[int, ...]:
         now = self._context.world.clock.monotonic()

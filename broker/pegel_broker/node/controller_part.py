@@ -15,6 +15,7 @@ from pegel_broker.node.listening import OPEN_TO_ALL, Address, binding
 from pegel_controller.control.options import ControllerOptions
 from pegel_controller.node.controller_addresses import Controllers
 from pegel_controller.node.node import ControllerNode
+from pegel_controller.raft.options import RaftOptions
 from pegel_controller.rpc.proof import NodeSecrets
 
 _log = logging.getLogger("pegel.broker")
@@ -42,6 +43,7 @@ class ControllerPart:
             directory.raft_path,
             config.controllers,
             cluster_id=directory.cluster_id,
+            raft_options=_raft_options(config),
             options=_options(config),
             address=config.controller_listen,
             known=directory.controllers,
@@ -53,6 +55,8 @@ class ControllerPart:
             may_form=not directory.has_joined,
             log_id=directory.log_id,
             extension=context.controller_extension,
+            is_cluster_id_chosen=bool(config.cluster_id),
+            on_formed_again=self._on_formed_again,
         )
 
     async def start(self) -> Address:
@@ -111,11 +115,20 @@ class ControllerPart:
             lost,
         )
 
+    def _on_formed_again(self, reason: str) -> None:
+        self._directory.save_formed_again(reason)
+        self._context.fail(reason)
+
     def on_metadata_log_failed(self, error: Exception) -> None:
         """Without its metadata log a node stops, as without any log directory."""
         self._context.process_stats.raft_offline = True
         _log.error(Event("log_directory_offline", dir=self._directory.raft_path, reason=error))
         self._context.fail(f"the metadata log failed: {error}")
+
+
+def _raft_options(config: NodeConfig) -> RaftOptions:
+    is_only_node = config.starts_with == frozenset({config.node_id})
+    return RaftOptions(forming_wait=0.0 if is_only_node else config.forming_wait)
 
 
 def _options(config: NodeConfig) -> ControllerOptions:

@@ -29,6 +29,8 @@ from pegel_controller.node.controller_addresses import Controllers
 _log = logging.getLogger("pegel.broker")
 
 LOCK_FILE = "node.lock"
+# Says why the node must not serve. Without it, each restart would serve until the next call.
+FORMED_AGAIN_FILE = "formed-again"
 
 
 class DataDirectory:
@@ -41,7 +43,8 @@ class DataDirectory:
         controllers: those that joined or left since the node was configured.
 
     Raises:
-        NodeError: the directory is in use, or belongs to another node or cluster.
+        NodeError: the directory is in use, belongs to another node or cluster, or to a cluster that
+            was formed by mistake.
     """
 
     def __init__(self, world: World, config: NodeConfig) -> None:
@@ -60,6 +63,7 @@ class DataDirectory:
                 "directory (--data-dir)"
             ) from None
         try:
+            self._refuse_if_formed_again()
             self.cluster_id = self._read_cluster_id()
             self.has_joined = has_joined(disk, self.log_path)
             self.log_id = read_log_id(disk, self.log_path)
@@ -71,6 +75,22 @@ class DataDirectory:
 
     def close(self) -> None:
         self._lock.close()
+
+    def _refuse_if_formed_again(self) -> None:
+        disk, path = self._world.disk, f"{self.path}/{FORMED_AGAIN_FILE}"
+        if disk.exists(path):
+            reason = disk.read_file(path).decode(errors="replace").strip()
+            raise NodeError(
+                f"{reason}. To keep the new cluster instead, stop the nodes of the old one, and "
+                f"delete {path}"
+            )
+
+    def save_formed_again(self, reason: str) -> None:
+        """Refuse all later starts with this ``reason``."""
+        try:
+            self._world.disk.write_file(f"{self.path}/{FORMED_AGAIN_FILE}", f"{reason}\n".encode())
+        except OSError as error:  # after a restart, the next call stops the node again
+            _log.error("cannot save why this node must not serve: %s", advise(error))
 
     def _read_cluster_id(self) -> str:
         config, disk = self._config, self._world.disk

@@ -50,6 +50,7 @@ from pegel_broker.replication.manager import ReplicaManager
 from pegel_broker.security.node_secrets import keep_secrets, read_secrets
 from pegel_controller.config import Value, value_now
 from pegel_controller.metadata import MetadataImage
+from pegel_controller.metadata.quorum_recovery import is_part_of
 from pegel_controller.node.controller_addresses import Controllers, merge_controllers
 from pegel_controller.node.node import ControllerNode
 from pegel_controller.raft.errors import RaftError
@@ -176,6 +177,7 @@ class Node:
             on_refused_hello=self._on_refused,
             secrets=secrets,
             log_id=lambda: directory.log_id or (controller.log_id() if controller else ""),
+            may_follow=self._may_follow,
         )
         self._add(channel).start()
         if not cluster_id:
@@ -230,6 +232,19 @@ class Node:
         if broker := self.part(BrokerPart):
             broker.wake_session()
 
+    def _may_follow(self, recovery: str) -> bool:
+        """Stop if the broker has acted on metadata that a recovery of the quorum has given up.
+
+        Its leaders, epochs and coordinators cannot go back while it runs.
+        """
+        if self.session is None or is_part_of(self.session.fetched, recovery):
+            return True
+        self.context.fail(
+            "the quorum was recovered, and this broker may have metadata that was lost. Start it "
+            "again: it then takes the recovered metadata, and sets aside records that do not fit"
+        )
+        return False
+
     def _on_secrets(self) -> None:
         if self.controller is not None:
             self.controller.on_secrets_changed()
@@ -275,6 +290,7 @@ class Node:
             listener=self.listener,
             session=self.session,
             group_lag=broker.group_lag if broker else None,
+            broker_obstacle=broker.obstacle if broker else "",
             certificate=context.tls.own,
             authenticator=http.authenticator if http else None,
         )

@@ -597,7 +597,13 @@ class Admin(
             raise broker_error(response.error_code, "nodes", response.error_message)
         return [
             NodeDescription(
-                node.node_id, node.clock_ahead_ms, tuple(node.unreachable), node.version
+                node.node_id,
+                node.clock_ahead_ms,
+                tuple(node.unreachable),
+                node.version,
+                node.set_aside_count,
+                tuple(node.set_aside),
+                node.second_process,
             )
             for node in response.nodes
         ]

@@ -399,12 +399,19 @@ class NodeDescription:
     ``clock_ahead_ms``: how far its clock is at least ahead of the active controller's (negative:
     behind); 0 for a node that is not a broker. ``unreachable``: live nodes that do not respond to
     it. ``version``: of its release; empty for releases before 0.2.0.
+
+    ``set_aside_count``: folders with records that it has set aside; ``set_aside`` has the paths of
+    the first five. ``second_process``: the host from which another process tries to register with
+    its id, if one does.
     """
 
     node_id: int
     clock_ahead_ms: int = 0
     unreachable: tuple[int, ...] = ()
     version: str = ""
+    set_aside_count: int = 0
+    set_aside: tuple[str, ...] = ()
+    second_process: str = ""
 
 
 @dataclass(frozen=True, slots=True, order=True)

@@ -1,17 +1,26 @@
 """The id of the metadata log, which tells apart clusters that were formed with the same cluster id.
 
 Operators configure the cluster id, so nodes that have lost their disks would use it again. This id
-is chosen at random when a cluster is formed. It is stored as a config of a dedicated resource,
-because every release keeps those in its snapshots.
+is chosen when a cluster is formed, and contains the time, so that the older of two logs can be
+recognized. It is stored as a config of a dedicated resource, because every release keeps those in
+its snapshots.
 """
 
 from __future__ import annotations
+
+from random import Random
 
 from pegel_controller.metadata.image import MetadataImage
 from pegel_controller.metadata.records import ConfigRecord
 
 RESOURCE_LOG = 102
 _KEY = "id"
+# An id has 32 hex digits: these, 12 for the time, and 12 random ones. Up to 0.2.0, all were random.
+_DATED = "70656731"
+
+
+def new_log_id(wall_ms: int, random: Random) -> str:
+    return f"{_DATED}{wall_ms % 2**48:012x}{random.getrandbits(48):012x}"
 
 
 def log_id_of(image: MetadataImage) -> str:
@@ -27,3 +36,10 @@ def log_id_record(log_id: str) -> ConfigRecord:
 def are_different(ours: str, theirs: str) -> bool:
     """Whether two nodes are known to belong to different metadata logs; "" is an unknown id."""
     return bool(ours and theirs) and ours != theirs
+
+
+def is_older(theirs: str, ours: str) -> bool:
+    """Whether the log ``theirs`` is known to have begun before the log ``ours``."""
+    if not theirs or not ours.startswith(_DATED):
+        return False
+    return not theirs.startswith(_DATED) or theirs < ours

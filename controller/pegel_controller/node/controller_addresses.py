@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Container, Mapping
 
 from pegel.runtime.parsing.addresses import is_everywhere
 
@@ -37,3 +37,11 @@ class ControllerAddresses:
         found = merge_controllers(self._first, joined)
         everywhere = any(is_everywhere(host) for host, _ in self._own.values())
         self.known = self._own | found if everywhere else found | self._own
+
+    def former(self, brokers: Container[int]) -> dict[int, Address]:
+        """Configured controllers that have left, but whose nodes are still among ``brokers``.
+
+        Their own configuration may name them as the only voter. If such a node loses its disk, only
+        a call tells it that the cluster exists.
+        """
+        return {i: at for i, at in self._first.items() if i not in self.known and i in brokers}

@@ -7,9 +7,10 @@ from dataclasses import replace
 from pegel.runtime.clock import Clock
 from pegel.runtime.version import current_version
 from pegel_controller.control.controller import Controller
+from pegel_controller.node.second_processes import SecondProcesses
 from pegel_controller.raft.runner import RaftRunner
 from pegel_controller.raft.views import FollowerView
-from pegel_controller.rpc.node_messages import NodesResponse, NodeStatus
+from pegel_controller.rpc.node_messages import NodesResponse, NodeStatus, SetAside
 
 # A controller that votes reports several times a second.
 HEARD_WITHIN = 2.0
@@ -31,6 +32,11 @@ class NodeLinks:
         self._reports: dict[int, tuple[float, tuple[int, ...]]] = {}
         # Of each node that has connected since this one was started, the latest last.
         self._versions: dict[int, str] = {}
+        self._set_aside: dict[int, SetAside | None] = {}  # by broker
+        self.second_processes = SecondProcesses()
+
+    def on_set_aside_reported(self, broker_id: int, set_aside: SetAside | None) -> None:
+        self._set_aside[broker_id] = set_aside
 
     def on_unreachable_reported(self, node_id: int, unreachable: tuple[int, ...]) -> None:
         """A controller is alive, and cannot reach the nodes in ``unreachable``."""
@@ -77,12 +83,15 @@ class NodeLinks:
         own = self._raft.node_id
         found.setdefault(own, NodeStatus(own))
         versions = self._versions | {own: current_version()}
+        second_hosts = self.second_processes.hosts(now)
         return NodesResponse(
             nodes=tuple(
                 replace(
                     node,
                     unreachable=tuple(i for i in node.unreachable if i in live),
                     version=versions.get(node_id, ""),
+                    set_aside=self._set_aside.get(node_id),
+                    second_process=second_hosts.get(node_id, ""),
                 )
                 for node_id, node in sorted(found.items())
                 if node_id in live

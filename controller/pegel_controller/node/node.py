@@ -26,7 +26,8 @@ from pegel_controller.metadata import (
 )
 from pegel_controller.metadata.extension import SHARED_STATE
 from pegel_controller.metadata.features import extension_abilities, level_of
-from pegel_controller.metadata.log_id import are_different, log_id_of, log_id_record
+from pegel_controller.metadata.log_id import are_different, log_id_of, log_id_record, new_log_id
+from pegel_controller.metadata.quorum_recovery import recovery_of
 from pegel_controller.metadata.records import BrokerFencedRecord, decode_records
 from pegel_controller.metadata.snapshot import snapshot_pieces
 from pegel_controller.metadata.wire import Wire
@@ -34,6 +35,7 @@ from pegel_controller.node.broker_probes import BrokerProbes
 from pegel_controller.node.controller_addresses import Address, ControllerAddresses, Controllers
 from pegel_controller.node.events import log_events
 from pegel_controller.node.extension import ControllerExtension
+from pegel_controller.node.formation import Formation
 from pegel_controller.node.leadership import Leadership
 from pegel_controller.node.links_and_clocks import NodeLinks
 from pegel_controller.node.metadata_feed import MetadataFeed
@@ -46,7 +48,6 @@ from pegel_controller.raft.errors import RaftError
 from pegel_controller.raft.interfaces import RaftStatus
 from pegel_controller.raft.options import RaftOptions
 from pegel_controller.raft.runner import RaftRunner
-from pegel_controller.raft.voters import new_directory
 from pegel_controller.rpc import messages as m
 from pegel_controller.rpc.framing import RpcConnection, RpcRefusedError
 from pegel_controller.rpc.hello import ROLE_CONTROLLER, HelloRequest, HelloResponse
@@ -82,6 +83,7 @@ class ControllerNode:
         log_id: of the metadata log that this node's records belong to, if it is known. Messages
             from other logs are ignored.
         extension: that of the add-on, if this node has it.
+        is_cluster_id_chosen, on_formed_again: see ``Formation``.
     """
 
     def __init__(
@@ -104,6 +106,8 @@ class ControllerNode:
         may_form: bool = True,
         log_id: str = "",
         extension: ControllerExtension | None = None,
+        is_cluster_id_chosen: bool = False,
+        on_formed_again: Callable[[str], None] = lambda _reason: None,
     ) -> None:
         own = address or voters.get(node_id) or (known or {}).get(node_id)
         if own is None:
@@ -113,9 +117,12 @@ class ControllerNode:
         self.stats = ControllerStats(node_id)
         self.feed = MetadataFeed()
         self.leader_known = asyncio.Event()  # a controller leads, or has led
+        # This node seems to be a clone. It must not vote or acknowledge in the original's name.
+        self.is_second_process = False
         self._on_suspicion = on_suspicion
         self._wanted_cluster_id = cluster_id
         self._wanted_log_id = log_id
+        self._new_log_id = new_log_id(world.clock.wall_ms(), world.random)
         self._log_limit = LogLimit(world.clock.monotonic, FOREIGN_WARNING_INTERVAL)
         self._own = own
         self._on_controllers = on_controllers
@@ -157,6 +164,15 @@ class ControllerNode:
             state_machine=self,
             on_fatal=on_fatal,
             may_form=may_form,
+            new_log_id=bytes.fromhex(self._new_log_id),
+        )
+        self._formation = Formation(
+            self.raft,
+            cluster_id=self.cluster_id,
+            log_id=self.log_id,
+            new_log_id=self._new_log_id,
+            is_cluster_id_chosen=is_cluster_id_chosen,
+            on_formed_again=on_formed_again,
         )
         controller, clock = self.controller, world.clock
         propagation = MetadataPropagation(controller.brokers_behind)
@@ -208,6 +224,7 @@ class ControllerNode:
             raise RaftError(f"the metadata log cannot be opened: {error}") from error
         except ValueError as error:
             raise RaftError(f"the metadata log cannot be read: {error}") from error
+        self._formation.on_started()
         self.links.start()
 
     async def close(self) -> None:
@@ -302,6 +319,8 @@ class ControllerNode:
         self._recent.append((index, term, self.image))
         if self.image.controllers is not before.controllers:
             self._take_controllers()
+        elif self.image.controllers and self.image.brokers is not before.brokers:
+            self._call_controllers()
         if level_of(before, SHARED_STATE) > 0 >= level_of(self.image, SHARED_STATE):
             self._drop_extension_records(index)
         else:
@@ -339,10 +358,13 @@ class ControllerNode:
         """Apply that controllers have joined or left."""
         joined = self.image.controllers
         self._addresses.on_joined(joined)
-        self.links.set_peers(self._addresses.known)
+        self._call_controllers()
         self._expect_controllers()
         if self._on_controllers is not None:
             self._on_controllers(joined)
+
+    def _call_controllers(self) -> None:
+        self.links.set_peers(self._addresses.known, self._addresses.former(self.image.brokers))
 
     def _expect_controllers(self) -> None:
         """Features that all controllers must support depend on those that there are now."""
@@ -374,7 +396,7 @@ class ControllerNode:
             return
         # Controllers that lack this entry go by the id in their voter set, so the two must agree.
         named = self.status().membership.log_id
-        log_id = self.log_id() or (named or new_directory(self.world.random)).hex()
+        log_id = self.log_id() or named.hex() or self._new_log_id
         if self.image.cluster_id:
             self._leadership.propose_without_response(self.controller.note(log_id_record(log_id)))
         else:
@@ -384,14 +406,16 @@ class ControllerNode:
     # -- RpcService
 
     def greet(self, hello: HelloRequest) -> HelloResponse:
-        ours = self.cluster_id()
+        ours, is_called_back = self.cluster_id(), self._formation.on_hello(hello)
         if hello.cluster_id and ours and hello.cluster_id != ours:
             _log.warning("refused node %d of cluster %s", hello.node_id, hello.cluster_id)
             raise RpcRefusedError(
                 ErrorCode.INCONSISTENT_CLUSTER_ID,
                 f"node {hello.node_id} belongs to cluster {hello.cluster_id}, but this is {ours}",
             )
-        if hello.role == ROLE_CONTROLLER:
+        if is_called_back:
+            self._learn_controllers(hello)
+        elif hello.role == ROLE_CONTROLLER:
             self._refuse_unknown(hello)
         self.node_links.on_hello(hello.node_id, hello.version)
         if hello.role == ROLE_CONTROLLER:
@@ -403,8 +427,21 @@ class ControllerNode:
         active = self.active and bool(self.image.cluster_id)
         at = self.controllers.get(leader, ("", -1))
         return HelloResponse(
-            self.node_id, ours, leader, active, *at, remembers=True, log_id=self.log_id()
+            self.node_id,
+            ours,
+            leader,
+            active,
+            *at,
+            remembers=True,
+            log_id=self.log_id(),
+            recovery=recovery_of(self.image),
         )
+
+    def _learn_controllers(self, hello: HelloRequest) -> None:
+        """Tell this node's broker where the controllers are, if no leader sends the log here."""
+        named = {node_id: (host, port) for node_id, host, port in hello.controllers}
+        if named and self.node_id not in named and self._on_controllers is not None:
+            self._on_controllers(named)
 
     def _refuse_unknown(self, hello: HelloRequest) -> None:
         """Only known controllers may send Raft messages. Raises RpcRefusedError.
@@ -425,13 +462,17 @@ class ControllerNode:
         if not self.active:
             raise self._leadership.not_controller()
         try:
-            return await self.requests.dispatch(request)
+            return await self.requests.dispatch(request, connection.peer_host)
         except NotActiveError:
             raise self._leadership.not_controller() from None
 
     def on_raft_message(self, peer_id: int, payload: bytes, log_id: str) -> None:
         """Raft must not see messages from another log. It would take that log's entries for its
         own wherever index and term happen to be the same, and replace the others."""
+        if log_id != self.log_id():
+            self._formation.on_other_node(peer_id, log_id)
+        if self._formation.has_formed_again or self.is_second_process:
+            return
         if not are_different(self.log_id(), log_id):
             self.raft.on_message(peer_id, payload)
         elif self._log_limit.due(peer_id) is not None:

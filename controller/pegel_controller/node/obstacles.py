@@ -22,6 +22,16 @@ def other_log(ours: str, controller: int, theirs: str) -> str:
     )
 
 
+def formed_again(ours: str, caller: int, theirs: str) -> str:
+    """For a sole voter that was called by a node of an older cluster."""
+    return (
+        f"this node began a new cluster with an empty disk (metadata log {ours}), but node "
+        f"{caller} expects a controller of an older one here (metadata log {theirs}). This node "
+        "serves nobody, because that cluster would never get the records. Move its data directory "
+        f'away, and start it while the others run ({_MANUAL}, "Two clusters with one id")'
+    )
+
+
 def left_out(controller: int) -> str:
     """For a controller without a leader, on a node whose broker has found the active one."""
     return (
@@ -63,7 +73,9 @@ def _why_empty_waits(status: RaftStatus, answers: Mapping[int, bytes]) -> str:
         return (
             "the cluster exists, but this node does not have its metadata log, and waits for a "
             "leader to copy it from. If most controllers have lost their disks, run "
-            f'{_RECOVER} on one that has not ({_MANUAL}, "Most controllers are lost")'
+            f'{_RECOVER} on one that has not ({_MANUAL}, "Most controllers are lost"). If no '
+            "controller has the log any more, restore it from a copy, or start anew with empty "
+            "data directories on all nodes, including this one"
         )
     silent = [v for v in status.voters if v != status.node_id and v not in answers]
     if not silent:

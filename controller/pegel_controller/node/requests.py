@@ -27,7 +27,7 @@ from pegel_controller.rpc.change import Change
 from pegel_controller.rpc.credential_messages import AlterCredentialsRequest
 from pegel_controller.rpc.feature_messages import UpdateFeaturesRequest
 from pegel_controller.rpc.framing import RpcRefusedError
-from pegel_controller.rpc.node_messages import NodesRequest
+from pegel_controller.rpc.node_messages import AddressCheck, NodesRequest
 from pegel_controller.rpc.quorum_messages import AddVoterRequest, RemoveVoterRequest
 from pegel_controller.rpc.quota_messages import AlterQuotasRequest
 from pegel_controller.rpc.reassignment_messages import AlterReassignmentsRequest
@@ -75,8 +75,10 @@ class ControllerRequests:
         # first one, later: by then, it could have an effect.
         self._without_effect = Answers((), WITHOUT_EFFECT_MAX, WITHOUT_EFFECT_BYTES_MAX)
 
-    async def dispatch(self, request: Wire) -> Wire:
+    async def dispatch(self, request: Wire, peer_host: str = "") -> Wire:
         """The response. A repeated request gets the same one, and is not carried out again."""
+        if isinstance(request, m.RegisterBrokerRequest):
+            return await self._register(request, peer_host)
         request_id = request.request_id if isinstance(request, Change) else b""
         if not request_id:
             return await self._serve(request, b"")
@@ -166,8 +168,6 @@ class ControllerRequests:
                 return await respond(controller.resign(now, request))
             case ReportLogEndsRequest():
                 return await respond(controller.report_log_ends(now, request))
-            case m.RegisterBrokerRequest():
-                return await respond(controller.register_broker(now, request))
             case m.AllocateProducerIdsRequest():
                 return await respond(controller.allocate_producer_ids(now, request))
             case m.UnregisterBrokerRequest():
@@ -183,6 +183,26 @@ class ControllerRequests:
                 return await self._events(request)
         raise RpcRefusedError(ErrorCode.UNSUPPORTED_VERSION, f"no rule for {type(request)}")
 
+    async def _register(self, request: m.RegisterBrokerRequest, peer_host: str) -> Wire:
+        """Register a broker, unless it is a second process that nobody could reach."""
+        response: Wire
+        if request.address_check == AddressCheck.NOT_PASSED:
+            response = m.RegisterBrokerResponse(
+                ErrorCode.DUPLICATE_BROKER_REGISTRATION,
+                f"Another process has run as broker {request.broker_id} at the same time, and this "
+                "one has not reached itself at its advertised address.",
+            )
+        else:
+            result = self._controller.register_broker(self._clock.monotonic(), request)
+            response = await self._leadership.respond(result)
+        assert isinstance(response, m.RegisterBrokerResponse)
+        second_processes = self._node_links.second_processes
+        if response.error != ErrorCode.DUPLICATE_BROKER_REGISTRATION:
+            second_processes.on_registered(request.incarnation)
+            return response
+        is_second = second_processes.on_refused(self._clock.monotonic(), request, peer_host)
+        return replace(response, has_rival=is_second)
+
     async def _heartbeat(self, request: m.HeartbeatRequest) -> Wire:
         """Renew the broker's lease and report what it should do next.
 
@@ -196,6 +216,7 @@ class ControllerRequests:
         controller, broker = self._controller, request.broker_id
         result = controller.heartbeat(self._clock.monotonic(), request)
         assert isinstance(result.response, m.HeartbeatResponse)
+        has_rival = not result.response.error and self._note_heartbeat(request)
         self._propagation.check()
         settled = controller.proposed.image.brokers.get(broker) == controller.committed.brokers.get(
             broker
@@ -205,7 +226,14 @@ class ControllerRequests:
             result, depends_on_uncommitted=depends_on_uncommitted
         )
         assert isinstance(response, m.HeartbeatResponse)
-        return replace(response, wall_ms=self._clock.wall_ms())
+        return replace(response, wall_ms=self._clock.wall_ms(), has_rival=has_rival)
+
+    def _note_heartbeat(self, request: m.HeartbeatRequest) -> bool:
+        """Keep what health reports. Returns whether another process claims the broker's address."""
+        links, broker = self._node_links, self._controller.proposed.image.brokers[request.broker_id]
+        links.on_set_aside_reported(broker.node_id, request.set_aside)
+        address = broker.host, broker.port
+        return links.second_processes.on_heartbeat(self._clock.monotonic(), broker.node_id, address)
 
     async def _fetch(self, request: m.MetadataFetchRequest) -> m.MetadataFetchResponse:
         """Long poll; the request also reports what the broker has applied."""

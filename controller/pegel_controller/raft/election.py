@@ -4,7 +4,8 @@ A vote belongs to a server and its directory: the response shows the candidate w
 the directory that the voter set names. A server with an empty log belongs to a cluster that is
 still being formed, or has lost its disk. It cannot tell which, and neither can a majority of such
 servers: the one voter that is off may have everything. So it starts a new log only when *every*
-voter has answered, and none knows of an older one.
+voter has answered, and none knows of an older one. The configured voters may be outdated, so a call
+from any node of an existing cluster prevents a new log too.
 """
 
 from __future__ import annotations
@@ -89,6 +90,14 @@ class Election:
     def _has_heard_all(self, state: PreCandidate) -> bool:
         """Before a new cluster is formed: any voter might know of an existing one."""
         return all(voter in state.votes for voter in self._server.memberships.newest.voters)
+
+    def on_cluster_exists(self, now: float) -> None:
+        """Give up forming a cluster, unless this server has a log already."""
+        server = self._server
+        if server.is_empty and server.may_form:
+            server.may_form = False
+            if not isinstance(self._role.state, Follower):
+                self._role.follow(server.term, None, now)
 
     def on_vote_request(self, sender: int, request: VoteRequest, now: float) -> None:
         server, role = self._server, self._role

@@ -40,7 +40,8 @@ class RaftNode:
     ``voters`` is the membership of a new cluster; one from a snapshot or the log takes precedence.
     ``hard_state``, ``snapshot`` and ``entries`` were read from disk, so they are durable.
     ``may_form``: if the disk is empty, this server may help to form a new cluster. If it is known
-    to have belonged to a cluster, it waits for that one instead.
+    to have belonged to a cluster, it waits for that one instead. ``new_log_id``: the id that this
+    server gives to a log without one; random if it is empty.
     """
 
     def __init__(
@@ -55,10 +56,12 @@ class RaftNode:
         snapshot: Snapshot | None = None,
         entries: Sequence[Entry] = (),
         may_form: bool = True,
+        new_log_id: bytes = b"",
     ) -> None:
         self.node_id = node_id
         self._now = now
         self._random, self._options = random, options
+        self._new_log_id = new_log_id
         server = ServerState(
             node_id, voters, hard_state or HardState(), snapshot, entries, may_form=may_form
         )
@@ -70,7 +73,10 @@ class RaftNode:
         self._rounds = Rounds(server, options)
         self._replication = Replication(server, role, self._rounds, options)
         if self.membership.voters == (node_id,):
-            self._election.campaign(now, pre_vote=False)
+            if server.is_empty and options.forming_wait:
+                role.wait_until(now + options.forming_wait)
+            else:
+                self._election.campaign(now, pre_vote=False)
 
     # -- state
 
@@ -197,7 +203,7 @@ class RaftNode:
             self.membership, caught_up | {self.node_id: server.directory}, settled
         )
         if new != self.membership and self._why_not(leader, new) is None:
-            new = replace(new, log_id=new.log_id or new_directory(self._random))
+            new = replace(new, log_id=new.log_id or self._new_log_id or new_directory(self._random))
             server.append_own(EntryKind.MEMBERSHIP, new.encode())
             self._replication.on_membership(leader, now)
 
@@ -219,6 +225,11 @@ class RaftNode:
                 self._replication.on_snapshot_response(sender, message, now)
             case TimeoutNow():
                 self._election.on_timeout_now(sender, message, now)
+
+    def on_cluster_exists(self, now: float) -> None:
+        """A node of an existing cluster has called: an empty log must not begin a new one."""
+        self._now = now
+        self._election.on_cluster_exists(now)
 
     def on_peer_lost(self, peer: int, now: float) -> None:
         """The process of ``peer`` is known to be dead."""

@@ -27,6 +27,8 @@ class RaftOptions:
     hurry_retry_max: float = 0.090
     # An empty directory gets its predecessor's vote once its server has used only it for this long.
     replacement_wait: float = 1.0
+    # A sole voter with an empty log waits this long for a call from an existing cluster.
+    forming_wait: float = 0.0
     # Maximum extra time for voters whose disks sync slowly.
     vote_wait_max: float = 5.0
     # A leader whose own sync takes longer steps down. Until then, it commits by the others' disks.

@@ -64,6 +64,10 @@ class Role:
             deadline = timeouts.on_leader_heard(term, now - heard_at, now)
             self._become(Follower(deadline, leader_id, now))
 
+    def wait_until(self, deadline: float) -> None:
+        """Follow nobody, and do not campaign before ``deadline``."""
+        self._become(Follower(deadline))
+
     def follow_term(self, term: int, now: float) -> None:
         """A response has a newer term. It may be old, so a server that hears a leader ignores it.
 

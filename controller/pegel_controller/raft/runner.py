@@ -34,8 +34,8 @@ class RaftRunner:
     ``voters`` is the first configuration (node id to host and port); an existing log takes
     precedence. All methods must be called on one event loop. ``on_fatal`` is called once if the
     disk fails or the state machine raises: the node has stopped, and must not be trusted to have
-    stored anything since. A full disk has not failed (``RaftStorage``). ``may_form``: see
-    ``RaftNode``.
+    stored anything since. A full disk has not failed (``RaftStorage``). ``may_form`` and
+    ``new_log_id``: see ``RaftNode``.
     """
 
     def __init__(
@@ -50,6 +50,7 @@ class RaftRunner:
         on_fatal: Callable[[Exception], None] | None = None,
         *,
         may_form: bool = True,
+        new_log_id: bytes = b"",
     ) -> None:
         if node_id < 0:
             raise ValueError(f"node id {node_id} is negative")
@@ -58,6 +59,7 @@ class RaftRunner:
         self._world = world
         self._voters = dict(voters)
         self._may_form = may_form
+        self._new_log_id = new_log_id
         self._transport = transport
         self._options = options
         self._state_machine = state_machine
@@ -169,6 +171,7 @@ class RaftRunner:
             snapshot=found.snapshot,
             entries=found.entries,
             may_form=self._may_form,
+            new_log_id=self._new_log_id,
         )
         self._schedule_pump()
         self._arm()
@@ -287,6 +290,13 @@ class RaftRunner:
             self._answers[peer_id] = now, message.directory
         self._node.step(peer_id, message, now)
         self._schedule_pump()
+
+    def on_cluster_exists(self) -> None:
+        """See ``RaftNode``; may be called while the log is still being recovered."""
+        self._may_form = False
+        if self._node is not None and not self._closed:
+            self._node.on_cluster_exists(self._world.clock.monotonic())
+            self._schedule_pump()
 
     def on_peer_connected(self, peer_id: int) -> None:
         """The transport can reach ``peer_id`` again; the next heartbeat continues replication."""

@@ -77,8 +77,11 @@ class ServerState:
         membership = self.memberships.newest
         if self.is_empty and not self.may_form:
             return False
-        # If there is only one voter, nobody else can know more.
-        return membership.voters == (self.node_id,) or self._has_vote(membership)
+        # If there is only one voter, nobody else can know more. But a new directory that is copying
+        # the log may only have reached the time when its predecessor was the only voter.
+        has_joined_empty = self.is_new and self._knows_cluster
+        is_alone = membership.voters == (self.node_id,) and not has_joined_empty
+        return is_alone or self._has_vote(membership)
 
     def _has_vote(self, membership: Membership) -> bool:
         """Whether ``membership`` gives the vote to this directory. It must name a new directory,

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import dataclass
 from random import Random
 
@@ -46,7 +47,13 @@ def _newest_membership(found: Recovered) -> Membership:
     return known.newest
 
 
-def continue_alone(log: WriteAheadLog, found: Recovered, node_id: int, random: Random) -> None:
+def continue_alone(
+    log: WriteAheadLog,
+    found: Recovered,
+    node_id: int,
+    random: Random,
+    commands: Sequence[bytes] = (),
+) -> None:
     """Make ``node_id`` the only voter of its log, and everything in the log committed.
 
     This breaks Raft's promise on purpose: entries that only the lost voters had are given up. The
@@ -54,15 +61,19 @@ def continue_alone(log: WriteAheadLog, found: Recovered, node_id: int, random: R
 
     Args:
         found: what ``log`` has just recovered; not empty.
+        commands: appended first, so that a crash cannot leave the new voter set without them.
     """
     end, hard = log_end(found), found.hard_state
     assert end is not None
     directory = hard.directory or new_directory(random)
     alone = Membership((node_id,), (), (directory,), _newest_membership(found).log_id)
-    term, index = max(hard.term, end.term) + 1, end.index + 1
+    term, index = max(hard.term, end.term) + 1, end.index + len(commands) + 1
+    entries = [
+        Entry(at, term, EntryKind.COMMAND, data) for at, data in enumerate(commands, end.index + 1)
+    ]
     log.append(
         None,
-        [Entry(index, term, EntryKind.MEMBERSHIP, alone.encode())],
+        [*entries, Entry(index, term, EntryKind.MEMBERSHIP, alone.encode())],
         HardState(term, node_id, index, directory, is_new=False),
         sync=True,
     )

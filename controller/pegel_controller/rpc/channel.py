@@ -69,7 +69,8 @@ class ControllerChannel:
     example).
 
     ``log_id`` returns the id of the metadata log that this node's data belongs to. Controllers of
-    another log are passed over, and the search goes on.
+    another log are passed over, and the search goes on. So is an active controller if
+    ``may_follow`` returns false for its ``HelloResponse.recovery``.
     """
 
     def __init__(
@@ -83,6 +84,7 @@ class ControllerChannel:
         on_refused_hello: Callable[[RpcRefusedError], None] | None = None,
         secrets: NodeSecrets | None = None,
         log_id: Callable[[], str] = str,
+        may_follow: Callable[[str], bool] = lambda _recovery: True,
     ) -> None:
         if not controllers:
             raise ValueError("a broker needs the address of at least one controller")
@@ -96,6 +98,7 @@ class ControllerChannel:
         self._first = dict(controllers)
         self._controllers = dict(sorted(controllers.items()))
         self._cluster_id = cluster_id
+        self._may_follow = may_follow
         self._on_connected = on_connected
         self._on_refused_hello = on_refused_hello
         self._secrets = secrets
@@ -270,7 +273,12 @@ class ControllerChannel:
     async def _try(self, target: int, address: tuple[str, int], timeout: float) -> bool:
         """Whether ``target``, expected at ``address``, is active and now connected."""
         hello = HelloRequest(
-            self._node_id, ROLE_BROKER, self._cluster_id(), version=current_version()
+            self._node_id,
+            ROLE_BROKER,
+            self._cluster_id(),
+            version=current_version(),
+            log_id=self.log_id(),
+            called_id=target,
         )
         try:
             connection, response = await open_rpc(
@@ -300,6 +308,9 @@ class ControllerChannel:
                 self._hint = response.leader_id
                 address = (response.leader_host, response.leader_port)
                 self._hinted_addresses = {response.leader_id: address} if address[1] >= 0 else {}
+            return False
+        if not self._may_follow(response.recovery):
+            connection.drop("it has another history")
             return False
         self._connection, self.controller_id, self.foreign = connection, target, None
         self._served, self._remembers = False, response.remembers

@@ -9,6 +9,7 @@ from __future__ import annotations
 import asyncio
 import struct
 from enum import IntEnum
+from functools import cached_property
 from typing import NamedTuple, Protocol
 
 import msgpack
@@ -134,6 +135,12 @@ class RpcConnection(FrameProtocol):
         self._reason = "the peer closed the connection"
 
     # -- sending requests
+
+    @cached_property
+    def peer_host(self) -> str:
+        """The IP address of the other end, for people."""
+        address = self.transport.get_extra_info("peername") if self.transport else None
+        return str(address[0]) if address else "an unknown host"
 
     def call(
         self, method: str, body: object, *, once: bool = False

@@ -38,6 +38,10 @@ class HelloRequest(Wire):
     ``nonce``: the caller knows a secret, and wants the other end to prove that it does too
     (``proof``). ``version``: of the caller's release; empty from an earlier one. ``features``: the
     highest levels that a controller supports; brokers report theirs when they register.
+
+    The remaining fields tell a controller that has lost its disk about its cluster. ``log_id``: of
+    the metadata log that the caller belongs to, if any. ``called_id``: the controller that the
+    caller expects at this address. ``controllers``: id, host and port of each, from a controller.
     """
 
     node_id: int
@@ -46,6 +50,9 @@ class HelloRequest(Wire):
     nonce: bytes = b""
     version: str = ""
     features: tuple[tuple[str, int], ...] = ()
+    log_id: str = ""
+    called_id: int = -1
+    controllers: tuple[tuple[int, str, int], ...] = ()
 
 
 @immutable
@@ -55,6 +62,7 @@ class HelloResponse(Wire):
     ``leader_id`` is the leader that it knows of, or -1; ``leader_host`` and ``leader_port`` are its
     address, for callers that were down when it joined. ``remembers``: it recognises repeated
     requests by id. ``log_id``: of its metadata log; empty if it does not know it.
+    ``recovery``: identifies the last recovery of the quorum, if there was one.
 
     With a ``nonce``, this is not the final response but a challenge, with ``proofs`` made with the
     responder's own secrets; the final response follows after ``prove``.
@@ -70,6 +78,7 @@ class HelloResponse(Wire):
     nonce: bytes = b""
     proofs: tuple[bytes, ...] = ()
     log_id: str = ""
+    recovery: str = ""
 
 
 async def _greet(

@@ -84,7 +84,7 @@ class RaftLinks:
     (``incoming``): it may not know the peer's address until it has received that peer's entries.
     Messages that come back on its own connections go to ``on_message``.
 
-    Each message carries ``log_id()``. The handshake could not: a connection may be older than the
+    Each message carries ``log_id()``, not only the handshake: a connection may be older than the
     metadata log of either end. ``features``: what this controller supports, for the handshake.
     """
 
@@ -106,6 +106,7 @@ class RaftLinks:
         self._world = world
         self._node_id = node_id
         self._peers = {peer: address for peer, address in peers.items() if peer != node_id}
+        self._controllers = dict(peers)  # including this one, and without former ones
         self._cluster_id = cluster_id
         self._log_id = log_id
         self._features = features
@@ -130,10 +131,18 @@ class RaftLinks:
         self._lost[peer] = asyncio.Event()
         self._tasks[peer] = asyncio.create_task(self._keep(peer), name=f"raft-link-{peer}")
 
-    def set_peers(self, peers: Mapping[int, tuple[str, int]]) -> None:
-        """Controllers have joined, left, or moved to another address."""
-        before = self._peers
-        self._peers = {peer: address for peer, address in peers.items() if peer != self._node_id}
+    def set_peers(
+        self,
+        peers: Mapping[int, tuple[str, int]],
+        former: Mapping[int, tuple[str, int]] | None = None,
+    ) -> None:
+        """Controllers have joined, left, or moved to another address.
+
+        ``former`` controllers are still called, but never reported as unreachable.
+        """
+        before, called = self._peers, {**(former or {}), **peers}
+        self._controllers = dict(peers)
+        self._peers = {peer: address for peer, address in called.items() if peer != self._node_id}
         if not self._started:
             return
         for peer in sorted(set(before) | set(self._peers)):
@@ -187,7 +196,8 @@ class RaftLinks:
     def unreachable(self) -> list[int]:
         """Peers that do not respond."""
         now = self._world.clock.monotonic()
-        links = ((peer, self._links.get(peer)) for peer in sorted(self._peers))
+        peers = sorted(self._peers.keys() & self._controllers.keys())
+        links = ((peer, self._links.get(peer)) for peer in peers)
         return [peer for peer, link in links if link is None or link.is_silent(now)]
 
     def connected(self, peer_id: int) -> bool:
@@ -217,6 +227,9 @@ class RaftLinks:
                 self._cluster_id(),
                 version=current_version(),
                 features=self._features,
+                log_id=self._log_id(),
+                called_id=peer,
+                controllers=tuple((i, *address) for i, address in self._controllers.items()),
             )
             try:
                 connection, _ = await open_rpc(

@@ -21,7 +21,7 @@ from pegel_controller.rpc.feature_messages import (
     UpdateFeaturesRequest,
     UpdateFeaturesResponse,
 )
-from pegel_controller.rpc.node_messages import NodesRequest, NodesResponse
+from pegel_controller.rpc.node_messages import AddressCheck, NodesRequest, NodesResponse, SetAside
 from pegel_controller.rpc.quorum_messages import (
     AddVoterRequest,
     ChangeVoterResponse,
@@ -68,14 +68,18 @@ class RegisterBrokerRequest(Wire):
     encrypted: bool = False
     listeners: tuple[tuple[str, str, int], ...] = ()
     known_incarnations: tuple[UUID, ...] = ()
+    address_check: AddressCheck = AddressCheck.NOT_NEEDED
 
 
 @immutable
 class RegisterBrokerResponse(Wire):
+    """`has_rival`: the registered process with this id is alive, so this is not its restart."""
+
     error: int = 0
     message: str = ""
     broker_epoch: int = -1
     cluster_id: str = ""
+    has_rival: bool = False
 
 
 @immutable
@@ -99,6 +103,7 @@ class HeartbeatRequest(Wire):
     clock_ahead_ms: int = 0
     unreachable: tuple[int, ...] = ()
     loading: tuple[tuple[UUID, int], ...] = ()
+    set_aside: SetAside | None = None
 
 
 @immutable
@@ -108,7 +113,8 @@ class HeartbeatResponse(Wire):
     `hand_over`: (topic id, partition, leader epoch) that another replica should lead. The broker
     stops accepting writes for them and confirms with `resign`. `ends_wanted`: partitions that have
     no leader in that leader epoch; the broker reports their log ends with `report_log_ends`.
-    `wall_ms`: the controller's wall clock; -1 from an earlier release.
+    `wall_ms`: the controller's wall clock; -1 from an earlier release. `has_rival`: another process
+    with this id has found that this broker's advertised address leads to that process.
     """
 
     error: int = 0
@@ -120,6 +126,7 @@ class HeartbeatResponse(Wire):
     hand_over: tuple[HandOver, ...] = ()
     ends_wanted: tuple[Wanted, ...] = ()
     wall_ms: int = -1
+    has_rival: bool = False
 
 
 @immutable

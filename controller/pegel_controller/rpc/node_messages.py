@@ -1,10 +1,33 @@
 """RPC messages about links and clocks between nodes; conventions as in `rpc.messages`."""
 
+from enum import IntEnum
+
 from pegel.protocol.immutable import immutable
 from pegel_controller.metadata.wire import Wire
 
 # Nodes that one node lists. If it cannot reach this many, the problem is its own.
 UNREACHABLE_MAX = 64
+# Folders that a broker names; it counts the others.
+SET_ASIDE_NAMED_MAX = 5
+
+
+class AddressCheck(IntEnum):
+    """Whether a broker's advertised address leads to its own process.
+
+    A broker only checks that when another process has the same id.
+    """
+
+    NOT_NEEDED = 0
+    PASSED = 1
+    NOT_PASSED = 2
+
+
+@immutable
+class SetAside(Wire):
+    """How many folders with records a broker has set aside, and the paths of the first ones."""
+
+    count: int
+    paths: tuple[str, ...]
 
 
 @immutable
@@ -13,13 +36,15 @@ class NodeStatus(Wire):
 
     `clock_ahead_ms`: how far its wall clock is at least ahead of the active controller's (negative:
     behind); 0 for a node that is not a broker. `version`: of its release; empty for releases before
-    0.2.0.
+    0.2.0. `second_process`: the host from which another process tries to register with its id.
     """
 
     node_id: int
     clock_ahead_ms: int = 0
     unreachable: tuple[int, ...] = ()
     version: str = ""
+    set_aside: SetAside | None = None
+    second_process: str = ""
 
 
 @immutable

@@ -1,14 +1,17 @@
 """Forms one cluster of brokers that were configured for ZooKeeper, and know nothing of each other.
 
 All that they have in common is the address of ZooKeeper, so they meet there. The first one claims
-the role of controller with an ephemeral node, and the others join it as brokers. Nothing else is
-kept in ZooKeeper: a data directory shows which role its node had, and that role never changes.
+the role of controller with an ephemeral node, and the others join it as brokers. These keep a
+second ephemeral node, which says that the cluster exists: then a broker that has lost its data does
+not begin another one. Nothing else is kept in ZooKeeper: a data directory shows which role its node
+had, and that role never changes.
 """
 
 from __future__ import annotations
 
 import logging
 from collections.abc import Callable, Iterator
+from contextlib import suppress
 from dataclasses import dataclass
 from typing import Protocol
 
@@ -22,6 +25,11 @@ FIRST_GENERATED_ID = 1001
 # a cluster that exists.
 HEAD_START = 3.0
 _REPORT_INTERVAL = 10.0
+_WAITING = "waiting for the broker that is the controller of this cluster to start"
+_LEFT_OVER = (
+    f"{_WAITING}: this broker is empty, but others have data. If this one was the controller, give "
+    'it its volume back, or see docs/operations/recovery.md, "The only controller is lost"'
+)
 
 
 class UnreachableError(Exception):
@@ -45,6 +53,12 @@ class MeetingPoint(Protocol):
     def claim(self, claim: Claim) -> bool:
         """Returns False if there is a claim already. It lasts as long as this process."""
 
+    def is_marked(self) -> bool:
+        """Whether a running broker belongs to a cluster."""
+
+    def mark(self) -> None:
+        """Says that this broker belongs to a cluster, for as long as this process lives."""
+
     def next_number(self) -> int:
         """0, then 1, and so on."""
 
@@ -65,6 +79,10 @@ class Candidate:
     was_controller: bool = False
     was_broker: bool = False
     expects_others: bool = False
+
+    @property
+    def is_empty(self) -> bool:
+        return not (self.was_controller or self.was_broker)
 
     @property
     def is_likely_first(self) -> bool:
@@ -96,9 +114,14 @@ def take_place(
     """
     reported = 0.0
     for waited in ticks:
+        is_left_over = False
         try:
+            if own.was_broker:
+                point.mark()
             held = point.read()
-            if held is None and _may_claim(own, waited) and point.claim(own.claim):
+            is_left_over = held is None and own.is_empty and point.is_marked()
+            is_free = held is None and not is_left_over
+            if is_free and _may_claim(own, waited) and point.claim(own.claim):
                 return Place(own.claim.node_id, own.claim)
             # The claim of a node that was killed stays for some seconds, also that of this one.
             if held is not None and is_alive(held):
@@ -107,7 +130,7 @@ def take_place(
             pass
         if waited >= reported + _REPORT_INTERVAL:
             reported = waited
-            _log.warning("waiting for the broker that is the controller of this cluster to start")
+            _log.warning("%s", _LEFT_OVER if is_left_over else _WAITING)
     raise ContainerError("the broker that is the controller of this cluster has not started")
 
 
@@ -161,6 +184,12 @@ def keep_claim(own: Candidate, point: MeetingPoint, is_alive: Callable[[Claim], 
             raise separate_clusters(own, held)
     except UnreachableError:
         pass
+
+
+def keep_mark(point: MeetingPoint) -> None:
+    """Marks the cluster again, if the broker that had done so has ended."""
+    with suppress(UnreachableError):
+        point.mark()
 
 
 def separate_clusters(own: Candidate, other: Claim) -> ContainerError:

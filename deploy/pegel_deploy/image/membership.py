@@ -9,15 +9,16 @@ import signal
 import socket
 import threading
 import time
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import closing, contextmanager
+from functools import partial
 from ipaddress import ip_address
 
 from pegel.runtime.parsing.addresses import parse_address, write_address
 from pegel_deploy.image import forming
 from pegel_deploy.image.conventions import ContainerError
 from pegel_deploy.image.environment import spare_port
-from pegel_deploy.image.forming import FIRST_GENERATED_ID, Candidate, Claim
+from pegel_deploy.image.forming import FIRST_GENERATED_ID, Candidate, Claim, Place
 from pegel_deploy.image.volumes import EarlierRun
 from pegel_deploy.image.zookeeper import ZooKeeper, accepts_connections, addresses, resolve
 
@@ -55,15 +56,21 @@ def membership(
         else:
             place = forming.place_without_zookeeper(own, connect)
         if place.is_controller:
-            with _guarding(own, zookeeper):
+            with _guarding(partial(forming.keep_claim, own, zookeeper, _is_alive)):
                 yield _as_controller(str(place.node_id), place.claim.controller)
-            return
+        else:
+            forming.keep_mark(zookeeper)
+            with _guarding(partial(forming.keep_mark, zookeeper)):
+                yield _as_broker(place)
+
+
+def _as_broker(place: Place) -> dict[str, str]:
     _log.warning(
         "broker %d is the only controller, and the cluster stops while it is down; to tolerate "
         "that, begin a new cluster with three brokers in KAFKA_CONTROLLER_QUORUM_VOTERS",
         place.claim.node_id,
     )
-    yield {
+    return {
         "node.id": str(place.node_id),
         "process.roles": "broker",
         "controllers": f"{place.claim.node_id}@{place.claim.controller}",
@@ -127,14 +134,15 @@ def _ticks() -> Iterator[float]:
 
 
 @contextmanager
-def _guarding(own: Candidate, zookeeper: ZooKeeper) -> Iterator[None]:
+def _guarding(check: Callable[[], None]) -> Iterator[None]:
+    """Calls ``check`` regularly; if it raises ContainerError, the node is stopped."""
     done = threading.Event()
     errors: list[ContainerError] = []
 
     def guard() -> None:
         try:
             while not done.wait(_CHECK_INTERVAL):
-                forming.keep_claim(own, zookeeper, _is_alive)
+                check()
         except ContainerError as error:
             errors.append(error)
             os.kill(os.getpid(), signal.SIGTERM)

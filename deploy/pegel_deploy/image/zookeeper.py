@@ -7,7 +7,7 @@ import logging
 import socket
 import time
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from dataclasses import asdict
 
 from pegel.runtime.parsing.addresses import parse_address
@@ -76,19 +76,40 @@ class ZooKeeper:
                 return False
         return True
 
+    def is_marked(self) -> bool:
+        from kazoo.exceptions import NoNodeError
+
+        with self._asking():
+            try:
+                self._client.get_async(self._mark_path).get(timeout=_REQUEST_TIMEOUT)
+            except NoNodeError:
+                return False
+        return True
+
+    def mark(self) -> None:
+        from kazoo.exceptions import NodeExistsError
+
+        if not self.is_marked():  # ZooKeeper logs each creation that fails
+            with self._asking(), suppress(NodeExistsError):
+                self._create(self._mark_path, "", ephemeral=True)
+
     def next_number(self) -> int:
         with self._asking():
             path = self._create(f"{self._folder}/ids/id-", "", ephemeral=True, sequence=True)
         return int(path.rpartition("-")[2])
 
     def close(self) -> None:
-        """Ends the session, and its claim."""
+        """Ends the session, and its claim or mark."""
         self._client.stop()
         self._client.close()
 
     @property
     def _claim_path(self) -> str:
         return f"{self._folder}/controller"
+
+    @property
+    def _mark_path(self) -> str:
+        return f"{self._folder}/formed"
 
     def _create(self, path: str, text: str, **kind: bool) -> str:
         created = self._client.create_async(path, text.encode(), makepath=True, **kind)

@@ -108,8 +108,9 @@ class NodeMachine(Machine):
         config: NodeConfig,
         seed: int,
         on_event: Callable[[str], None],
+        name: str = "",
     ) -> None:
-        super().__init__(scheduler, network, f"n{config.node_id}", seed)
+        super().__init__(scheduler, network, name or f"n{config.node_id}", seed)
         self.config = config
         self.node: Node | None = None
         self.stopping = False

@@ -28,7 +28,28 @@ _CUTS = "tests/system/simulation/test_links.py"
 _STORIES = "tests/system/simulation/test_scripted.py"
 _SHARED_STATE = "tests/controller/addons/locks/test_control.py"
 _SESSION = "test_a_session_ends_with_its_keys_unless_it_is_renewed"
+_DISASTER = "tests/system/simulation/test_disasters.py::test_a_disaster_breaks_no_promise"
 BY_TESTS = {
+    "an empty controller that its cluster calls does not form another one": (
+        f"{_DISASTER}[former-founder]"
+    ),
+    "an empty sole voter listens before it forms a cluster": (f"{_DISASTER}[founder]"),
+    "a founder that no longer votes is still called": (f"{_DISASTER}[former-founder]"),
+    "a sole voter stops when an older cluster calls": (f"{_DISASTER}[only-controller-first]"),
+    "a node that formed a second cluster does not serve after a restart": (
+        f"{_DISASTER}[only-controller-first]"
+    ),
+    "a founder that has copied only the start of the log does not lead": (
+        "tests/controller/raft/test_founder.py::"
+        "test_a_founder_that_has_copied_only_the_start_of_the_log_does_not_lead"
+    ),
+    "after a recovery, a replica that the metadata does not assign is set aside": (
+        f"{_DISASTER}[lost-move]"
+    ),
+    "after a recovery, a follower sets aside what it truncates": (f"{_DISASTER}[lost-isr]"),
+    "after a recovery, a broker with lost metadata stops": (f"{_DISASTER}[lost-history]"),
+    "a second process that nobody can reach is not registered": (f"{_DISASTER}[clone]"),
+    "a broker whose address leads to its rival stops": (f"{_DISASTER}[clone-first]"),
     "an empty replica is not mistaken for the one that was there before": (
         f"{_MOVES}::test_a_replica_that_returns_empty_does_not_count_as_its_predecessor"
     ),

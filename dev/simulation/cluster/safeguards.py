@@ -874,6 +874,73 @@ _TABLE: list[tuple[str, str, str, str]] = [
         "self.next_sequence = self.written_to = 0",
         "self.written_to = 0",
     ),
+    # -- lost disks, recoveries and clones
+    (
+        "an empty controller that its cluster calls does not form another one",
+        "pegel_controller.node.formation:Formation.on_hello",
+        "self._raft.on_cluster_exists()",
+        "pass",
+    ),
+    (
+        "an empty sole voter listens before it forms a cluster",
+        "pegel_controller.raft.node:RaftNode.__init__",
+        "if server.is_empty and options.forming_wait:",
+        "if False:",
+    ),
+    (
+        "a founder that no longer votes is still called",
+        "pegel_controller.node.controller_addresses:ControllerAddresses.former",
+        "and i in brokers",
+        "and False",
+    ),
+    (
+        "a sole voter stops when an older cluster calls",
+        "pegel_controller.node.formation:Formation.on_other_node",
+        "if status.is_voter and",
+        "if False and",
+    ),
+    (
+        "a node that formed a second cluster does not serve after a restart",
+        "pegel_broker.node.data_directory:DataDirectory._refuse_if_formed_again",
+        "if disk.exists(path):",
+        "if False:",
+    ),
+    (
+        "a founder that has copied only the start of the log does not lead",
+        "pegel_controller.raft.server_state:ServerState.is_voter",
+        " and not has_joined_empty",
+        "",
+    ),
+    (
+        "after a recovery, a replica that the metadata does not assign is set aside",
+        "pegel_broker.replication.metadata.open_replica:drop_log",
+        "may_be_last_copy or ",
+        "",
+    ),
+    (
+        "after a recovery, a follower sets aside what it truncates",
+        "pegel_broker.log.write.truncating:LogTruncation._keep_copy",
+        "if not truncation.keeps_copy or",
+        "if True or",
+    ),
+    (
+        "after a recovery, a broker with lost metadata stops",
+        "pegel_broker.node.node:Node._may_follow",
+        "if self.session is None or",
+        "if True or",
+    ),
+    (
+        "a second process that nobody can reach is not registered",
+        "pegel_controller.node.requests:ControllerRequests._register",
+        "if request.address_check == AddressCheck.NOT_PASSED:",
+        "if False:",
+    ),
+    (
+        "a broker whose address leads to its rival stops",
+        "pegel_broker.node.broker_part:BrokerPart._on_address_checked",
+        "if problem and",
+        "if False and",
+    ),
 ]
 
 # Detected by the cluster simulation within a few seeds from this one on. Every ``make test`` checks

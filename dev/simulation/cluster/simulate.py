@@ -14,6 +14,7 @@ from dev.simulation.cluster.checks import INTERVAL, Checker, Observer
 from dev.simulation.cluster.cluster import Cluster
 from dev.simulation.cluster.controller_faults import ChangeVoters, keep_voters
 from dev.simulation.cluster.device_faults import LostDisk, RestoredDisk
+from dev.simulation.cluster.disasters import disaster_of, run_disaster
 from dev.simulation.cluster.epochs import Group, has_epochs
 from dev.simulation.cluster.faults import Fault
 from dev.simulation.cluster.health import compare_files, out_of_reach, unhealthy
@@ -314,6 +315,8 @@ def simulate(
     began = time.process_time()
     with _collected_at_the_end():
         report = _simulate(seed, only, Trace(keep=keep_trace, hashed=digest))
+        if (disaster := disaster_of(seed)) is not None:
+            report.violations += run_disaster(disaster, seed)
     report.took = time.process_time() - began
     return report
 

@@ -21,8 +21,9 @@ from dev.simulation.cluster.faults import (
 )
 from dev.simulation.cluster.machine import DATA, NodeMachine
 from pegel.errors import PegelError
+from pegel_broker.node.installed import ADDONS
+from pegel_controller.node import quorum_recovery
 from pegel_controller.raft.options import RaftOptions
-from pegel_controller.raft.sole_voter import continue_alone
 from pegel_controller.raft.wal import WriteAheadLog
 
 
@@ -117,7 +118,14 @@ def _with_all_metadata(cluster: Cluster) -> NodeMachine | None:
 def recover_quorum(machine: NodeMachine) -> None:
     """What ``pegel cluster quorum recover --apply`` does on a stopped node."""
     log = WriteAheadLog(machine.disk, f"{DATA}/raft", RaftOptions().segment_bytes)
-    continue_alone(log, log.recover(), machine.config.node_id, machine.random)
+    quorum_recovery.recover_quorum(
+        log,
+        log.recover(),
+        machine.config.node_id,
+        random=machine.random,
+        wall_ms=machine.clock.wall_ms(),
+        extension=next((addon.controller.metadata for addon in ADDONS if addon.controller), None),
+    )
     log.close()
 
 

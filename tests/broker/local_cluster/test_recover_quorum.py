@@ -35,3 +35,21 @@ def test_an_invalid_line_in_the_properties_file_is_reported(tmp_path: Path) -> N
     done = CliRunner().invoke(recover, ["--config", str(config)])
     assert done.exit_code == 2
     assert "line 2: 'nonsense' is not key=value" in done.output
+
+
+def test_a_container_has_no_properties_file_and_names_its_data_directory(tmp_path: Path) -> None:
+    log = WriteAheadLog(RealDisk(), str(tmp_path / "raft"), 1 << 20)
+    log.recover()
+    voters = Membership((1, 2, 3)).encode()
+    log.append(None, [Entry(1, 1, EntryKind.MEMBERSHIP, voters)], None, sync=False)
+    log.close()
+    (tmp_path / "log").mkdir()
+    (tmp_path / "log" / "meta.properties").write_text("version=1\nnode.id=3\n")
+
+    def run(*words: str) -> str:
+        return CliRunner().invoke(recover, ["--data-dir", str(tmp_path), *words]).output
+
+    assert "or --data-dir and --node-id" in run("--apply")
+    assert "belongs to node 3, not 2" in run("--node-id", "2", "--apply")
+    assert "node 3 is the only voter now" in run("--node-id", "3", "--apply")
+    assert "node 3 is the only voter already" in run("--node-id", "3")

@@ -158,7 +158,9 @@ def test_a_broker_with_data_does_not_join_controllers_that_were_all_replaced(sta
         records = _segments(broker)
         _kill(*controllers, *([] if state == "running" else [broker]))
         copies = [machine.copy_disk() for machine in controllers]
+        broker.pause()  # otherwise, it would tell them of its cluster
         _form_again(told, controllers)
+        broker.resume()
         if state == "stopped":
             broker.release()
         _wait(told, 3.0)
@@ -172,6 +174,36 @@ def test_a_broker_with_data_does_not_join_controllers_that_were_all_replaced(sta
             machine.start()
         _wait(told, 5.0)
         assert _why_not_ready(broker) == "", "it joins its own cluster as soon as that is back"
+
+
+def test_controllers_that_were_all_replaced_form_no_cluster_while_a_broker_calls() -> None:
+    with _unchecked(nodes=4) as told:
+        _start_with_records(told)
+        *controllers, _broker = told.cluster.nodes.values()
+        _kill(*controllers)
+        for machine in controllers:
+            machine.replace_disk()
+            machine.release()
+        _wait(told, 3.0)
+        assert told.cluster.active_controller() is None
+        assert _why_not_ready(controllers[0]).startswith("the cluster exists, but")
+
+
+@pytest.mark.parametrize("cluster_id", ["", "MkU3OEVBNTcwNTJENDM2Qg"])
+def test_a_broker_with_the_address_of_a_younger_cluster_does_not_stop_it(cluster_id: str) -> None:
+    with _unchecked(nodes=2) as told:
+        controller, broker = told.cluster.nodes.values()
+        only = {1: controller.config.controllers[1]}
+        controller.config = replace(controller.config, controllers=only)
+        broker.config = replace(broker.config, controllers=only, roles=frozenset({"broker"}))
+        told.cluster.controllers = (1,)
+        _start_with_records(told)
+        _kill(controller, broker)
+        controller.config = replace(controller.config, cluster_id=cluster_id)
+        _form_again(told, [controller])
+        broker.release()
+        _wait(told, 3.0)
+        assert _why_not_ready(controller) == ""
 
 
 def test_the_log_of_an_earlier_release_gets_the_id_that_its_voter_set_has(

@@ -406,6 +406,8 @@ def test_brokers_without_any_metadata_log_do_not_form_a_new_cluster() -> None:
         copy = told.cluster.nodes[1].copy_disk()
         for machine in nodes:
             machine.disk.remove_tree(f"{DATA}/raft")
+            # As after 0.1.0. With this file, each broker's call would tell the controllers as well.
+            machine.disk.remove(f"{DATA}/log/metadata-log-id")
             machine.release()
         told.pass_time(5.0)
         assert told.cluster.active_controller() is None

@@ -30,6 +30,7 @@ CAUSES: Mapping[str, str] = {
     "unregistered": "it was removed from the cluster",
     "fenced": "it was already fenced when another controller took over",
     "disk stalled": "its disk did not respond, so it could not acknowledge writes",
+    "quorum recovered": "the quorum was recovered after the loss of most controllers",
     "page cache lost": "its host restarted or a disk was replaced, so it may have lost records",
     "log directory failed": "its log directory failed",
     "replica failed": "its files are damaged",

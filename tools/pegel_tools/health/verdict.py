@@ -35,6 +35,7 @@ from pegel_tools.health.health import (
 )
 from pegel_tools.health.local_nodes import NOWHERE, LocalNodes
 from pegel_tools.health.losses import Loss, among_live, foresee
+from pegel_tools.health.node_findings import second_process_problems, set_aside_problems
 from pegel_tools.health.problem import Health, Problem, document, worst
 from pegel_tools.health.racks import shared_rack_problems
 from pegel_tools.health.writes import Brokers, Writes, count, name_brokers
@@ -153,6 +154,7 @@ def judge(facts: ClusterFacts) -> HealthVerdict:
         known = {broker.node_id for broker in cluster.brokers}  # others do not report clocks
         # Otherwise, the disk explains it.
         suspected = [pair for pair in facts.stalled if brokers.why_missing(pair[1]) == "stalled"]
+        found += [*second_process_problems(facts.nodes), *set_aside_problems(facts.nodes)]
         found += link_problems(facts.live_nodes, suspected)
         found += clock_problems([node for node in facts.nodes if node.node_id in known])
         found += [*shared_rack_problems(cluster, topics), *settings_problems(facts.settings)]

@@ -29,6 +29,7 @@ from pegel_broker.log.checkpoint_files import (
 from pegel_broker.log.directory.flush_timer import FlushTimer
 from pegel_broker.log.directory.log_directory import LogDirectory
 from pegel_broker.log.directory.save_turns import SaveTurns
+from pegel_broker.log.directory.set_aside import SetAsideFolders
 from pegel_broker.log.segments.segment import write_tail
 from pegel_broker.log.state import LogState
 
@@ -62,6 +63,7 @@ class DirectoryCheckpoints:
         self.directory = directory
         self.syncs = FlushTimer()
         self.saves = SaveTurns(directory)
+        self.set_aside = SetAsideFolders(directory)
         self._random = random
         self.logs: dict[tuple[str, int], LogState] = {}
         # Checkpoint lines, by file, of logs that could not be loaded. They are preserved.

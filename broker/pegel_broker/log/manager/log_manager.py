@@ -135,6 +135,8 @@ class LogManager:
                 opened.checkpointed - checkpoints.logs.keys() - checkpoints.refused.keys()
             )
             checkpoints.on_loaded()
+            for path in opened.set_aside:
+                checkpoints.set_aside.add(path)
             for path in opened.to_remove:
                 remove = partial(checkpoints.directory.disk.remove_tree, path)
                 checkpoints.directory.run("background", remove, makes_room=True)
@@ -182,6 +184,13 @@ class LogManager:
     def directories(self) -> list[LogDirectory]:
         """All log directories, including offline ones."""
         return [checkpoints.directory for checkpoints in self._checkpoints]
+
+    def set_aside(self) -> list[str]:
+        """The paths of the folders with records that no replica uses."""
+        paths = []
+        for checkpoints in self._checkpoints:
+            paths += checkpoints.set_aside.paths()
+        return paths
 
     def stalled_seconds(self) -> float:
         """How long the slowest directory has not responded to any request."""

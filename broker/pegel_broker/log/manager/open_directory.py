@@ -20,6 +20,7 @@ from pegel_broker.log.checkpoint_files import (
     LOG_START_FILE,
     META_PROPERTIES_FILE,
     RECOVERY_POINT_FILE,
+    STRAY_DIRECTORY_SUFFIX,
     UNCHECKED_FILE,
     CheckpointError,
     decode_clean_shutdown,
@@ -96,6 +97,7 @@ class OpenedDirectory:
     broker_epoch: int = -1
     logs: list[FoundLog] = field(default_factory=list)
     to_remove: list[str] = field(default_factory=list)
+    set_aside: list[str] = field(default_factory=list)
     checkpointed: set[tuple[str, int]] = field(default_factory=set)  # logs in the checkpoint files
 
 
@@ -154,6 +156,8 @@ def _open_locked(disk: Disk, path: str, options: OpenOptions, lock: Lock) -> Ope
         if name.endswith(DELETED_DIRECTORY_SUFFIX):
             opened.to_remove.append(folder)
             continue
+        if name.endswith(STRAY_DIRECTORY_SUFFIX):
+            opened.set_aside.append(folder)
         parsed = parse_directory_name(name)
         if parsed is None:
             continue

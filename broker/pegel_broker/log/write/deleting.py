@@ -43,7 +43,9 @@ def remove_directory(
         checkpoints.rename_away(state.folder, target, renamed)
 
     def renamed(there: bool) -> None:
-        if there and not keeps_files:
+        if there and keeps_files:
+            checkpoints.set_aside.add(target)
+        elif there:
             directory.run("background", lambda: disk.remove_tree(target), makes_room=True)
         if not done.done():
             done.set_result(None)

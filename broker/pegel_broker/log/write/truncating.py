@@ -9,13 +9,17 @@ from functools import partial
 
 from pegel_broker.log.checkpoint_files import (
     CLEANER_FILE,
+    DELETED_DIRECTORY_SUFFIX,
     HIGH_WATERMARK_FILE,
     LOG_START_FILE,
     RECOVERY_POINT_FILE,
+    STRAY_DIRECTORY_SUFFIX,
+    renamed_directory_name,
 )
 from pegel_broker.log.directory.checkpointing import DirectoryCheckpoints
 from pegel_broker.log.loading.load import Contents, start_empty
 from pegel_broker.log.state import LogState, Truncation
+from pegel_broker.log.write.copying_aside import copy_aside
 from pegel_broker.log.write.cutting import Cut
 from pegel_broker.log.write.writing import LogWriter
 
@@ -45,9 +49,33 @@ class LogTruncation:
         """Do not truncate files while compaction is replacing them."""
         replacement = self._state.replacement
         if replacement is None:
-            self._lower_checkpoints()
+            self._keep_copy()
         else:
-            replacement.add_done_callback(lambda _done: self._lower_checkpoints())
+            replacement.add_done_callback(lambda _done: self._keep_copy())
+
+    def _keep_copy(self) -> None:
+        """If a copy is wanted, nothing is truncated until it is complete."""
+        state, truncation, directory = self._state, self._truncation, self._directory
+        if not truncation.keeps_copy or state.truncation is not truncation:
+            self._lower_checkpoints()
+            return
+        unique = f"{self._checkpoints.next_unique():032x}"
+        # If the process ends meanwhile, the next start removes the folder with the first name.
+        incomplete, target = (
+            f"{directory.path}/{renamed_directory_name(state.topic, state.partition, unique, end)}"
+            for end in (DELETED_DIRECTORY_SUFFIX, STRAY_DIRECTORY_SUFFIX)
+        )
+        segments = state.segments.all[state.segments.number_of(truncation.offset) :]
+
+        def copy() -> None:
+            if not state.deleted:
+                copy_aside(directory.disk, segments, truncation.offset, incomplete, target)
+
+        def copied(_result: None) -> None:
+            self._checkpoints.set_aside.add(target)
+            self._lower_checkpoints()
+
+        directory.run("background", copy, copied, self._writer)
 
     def _lower_checkpoints(self) -> None:
         """Lower the checkpoints before the files are truncated.

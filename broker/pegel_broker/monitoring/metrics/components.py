@@ -48,6 +48,7 @@ class NodeComponents:
     group_lag: GroupLag | None
     certificate: Certificate | None  # the node's certificate
     authenticator: HttpAuthenticator | None  # if its pages require authentication
+    broker_obstacle: str = ""  # why this process must not be the broker
 
     @property
     def is_out_of_touch(self) -> bool:
@@ -74,4 +75,6 @@ class NodeComponents:
         """What keeps the node from its cluster until an operator acts; empty if nothing does."""
         has_joined = self.session is not None and self.session.caught_up.is_set()
         is_answered = has_joined and not self.is_out_of_touch
-        return obstacle(self.controller, self.channel, is_answered=is_answered)
+        return self.broker_obstacle or obstacle(
+            self.controller, self.channel, is_answered=is_answered
+        )

@@ -44,6 +44,7 @@ from pegel_broker.replication.partition.throttle import (
     ResponseDelays,
 )
 from pegel_broker.security.sasl.sasl import BrokerCredentials
+from pegel_controller.metadata.quorum_recovery import predates_recovery
 
 _log = logging.getLogger("pegel.broker")
 
@@ -672,7 +673,12 @@ class ReplicaFetcher:
         self._followed.leave_out(key)
         self._touch(key)
         before = log.log_end_offset
-        done = log.truncate_fully_and_start_at(offset) if restart else log.truncate_to(offset)
+        if restart:
+            done = log.truncate_fully_and_start_at(offset)
+        else:
+            # After a recovery of the quorum, the leader may have been elected from an outdated ISR.
+            keeps_copy = predates_recovery(log.epochs.epoch_for(offset), core.state.epoch)
+            done = log.truncate_to(offset, keeps_copy=keeps_copy)
 
         def finished(future: asyncio.Future[None]) -> None:
             self._on_truncated(key, following)

@@ -242,7 +242,7 @@ class MetadataApplier:
         self._partitions.remove(replica)
         replica.log.on_stable = replica.log.on_log_start = None
         self._roles.end(replica)
-        drop_log(self._logs, self._metadata.image, replica.log)
+        drop_log(self._logs, self._metadata.image, replica.log, was_in_sync=replica.in_sync)
 
     def _find_strays(self) -> None:
         """Delete logs of topics that were deleted while this broker was down.

@@ -2,7 +2,8 @@
 
 Files are deleted only if the metadata says that their topic was deleted or that the partition moved
 to other brokers. Files of an unknown topic are set aside: the metadata may be older than the files,
-or belong to a cluster that was formed anew.
+or belong to a cluster that was formed anew. So are records from before a recovery of the quorum:
+the metadata that gave them to this broker may be lost, and no other broker may have them.
 """
 
 from __future__ import annotations
@@ -14,25 +15,34 @@ from pegel_broker.log.config import LogConfig
 from pegel_broker.log.manager.log_manager import LogManager
 from pegel_broker.log.partition_log import PartitionLog
 from pegel_controller.metadata.image import MetadataImage, PartitionState
+from pegel_controller.metadata.quorum_recovery import predates_recovery
 
 _log = logging.getLogger("pegel.broker")
 
 _TORN = UUID(int=0)  # ``partition.metadata`` was torn when it was written
 
 
-def drop_log(logs: LogManager, image: MetadataImage, log: PartitionLog) -> None:
-    """Remove a log that the metadata does not assign to this broker."""
+def drop_log(
+    logs: LogManager, image: MetadataImage, log: PartitionLog, *, was_in_sync: bool = False
+) -> None:
+    """Remove a log that the metadata does not assign to this broker.
+
+    ``was_in_sync``: it was in the ISR until now, so the other replicas have all of its records.
+    """
     topic = image.topics_by_id.get(log.topic_id)
     if topic is None or log.partition >= len(topic.partitions):
         keeps_files = log.topic_id not in image.removed_topics
     else:
-        keeps_files = log.latest_epoch > topic.partitions[log.partition].leader_epoch
+        leader_epoch = topic.partitions[log.partition].leader_epoch
+        last_epoch = log.epochs.epoch_for(log.log_end_offset - 1)
+        may_be_last_copy = not was_in_sync and predates_recovery(last_epoch, leader_epoch)
+        keeps_files = may_be_last_copy or log.latest_epoch > leader_epoch
     if log.offline is None and log.log_start_offset == log.log_end_offset:
         keeps_files = False  # it is empty
     if keeps_files:
         _log.error(
-            "%s is set aside as %s-%d.ID-stray: the metadata do not know its topic. Are they older "
-            "than these files? `pegel backup salvage` brings the records back",
+            "%s is set aside as %s-%d.ID-stray: the metadata may be older than these files. "
+            "`pegel backup salvage` brings the records back",
             log.folder,
             log.topic,
             log.partition,

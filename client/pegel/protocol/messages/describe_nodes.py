@@ -20,6 +20,11 @@ class DescribedNode(Struct):
     unreachable: list[int] = array("int32", "0+")
     # Its release; missing from releases before 0.2.0.
     version: str = string("0+", tag=0)
+    # How many folders with records it has set aside, and the paths of the first ones.
+    set_aside_count: int = int32("0+", tag=1)
+    set_aside: list[str] = array("string", "0+", tag=2)
+    # The host from which another process tries to register with its id.
+    second_process: str = string("0+", tag=3)
 
 
 class DescribeNodesResponse(Message):

@@ -129,6 +129,8 @@ export const zh = {
   "problem.link cut": ({ one, other }) => `節點 ${one} 與 ${other} 彼此連不到`,
   "problem.link suspected": ({ leader, follower }) => `broker ${follower} 有回應，但沒有從 broker ${leader} 複製任何紀錄`,
   "problem.clock off": ({ node, seconds }) => `節點 ${node} 的時鐘${seconds > 0 ? "快" : "慢"}了 ${Math.round(Math.abs(seconds))} 秒`,
+  "problem.second process": ({ node, host }) => `${host} 上有第二個行程使用節點 ${node} 的 id`,
+  "problem.set aside": ({ broker, partitions, n }) => `broker ${broker} 把 ${partitions.join("、")} 的紀錄移到一旁（${n3(n)} 個資料夾）：這可能是最後一份`,
   "problem.hanging transactions": ({ topic, n }) => `${topic} 有 ${n3(n)} 個沒有人會結束的交易：只讀已提交紀錄的人在等`,
   "problem.group behind": ({ group, topics, minutes, members }) => `群組 ${group} 跟不上 ${topics[0]}：最舊的未讀紀錄已有 ${n3(minutes)} 分鐘（${members ? `${members} 個成員，卡住或太慢` : "沒有消費者在執行"}）`,
   "problem.group rebalancing": ({ group }) => `群組 ${group} 卡在重新平衡：消費者在等一個沒有重新加入的成員`,
@@ -157,9 +159,12 @@ export const zh = {
   "next.controller without vote": "稍候：取得 metadata 日誌後就有投票權（pegel cluster quorum）",
   "next.link cut": "檢查兩台主機之間的網路：broker 與 controller 的連接埠，雙向都要",
   "next.link suspected": "檢查兩台主機之間的網路：broker 與 controller 的連接埠，雙向都要",
+  "next.second process": "停止複製出來的那一個，或給它自己的 node.id 與空的資料目錄",
+  "next.set aside": "在它的主機上執行 pegel backup salvage，還原需要的紀錄，再移除結尾為 -stray 的資料夾",
   "next.clock off": "在它的主機上執行 timedatectl",
 
   // What the controller gives as a cause.
+  "cause.quorum recovered": "controller 的多數遺失後，quorum 已復原",
   "cause.killed": "行程消失：連線中斷，連接埠拒絕連線",
   "cause.hung": "沉默超過了時限",
   "cause.restarted": "以新的行程回來",

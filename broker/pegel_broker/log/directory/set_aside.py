@@ -1,0 +1,34 @@
+"""Keeps track of the folders in a log directory whose records were set aside."""
+
+from __future__ import annotations
+
+from pegel_broker.log.directory.log_directory import LogDirectory
+
+# Seconds between checks whether the operator has taken them away.
+CHECK_INTERVAL = 1.0
+
+
+class SetAsideFolders:
+    """Their paths, for the broker's heartbeats."""
+
+    def __init__(self, directory: LogDirectory) -> None:
+        self._directory = directory
+        self._paths: dict[str, None] = {}
+        self._check_at = 0.0
+
+    def add(self, path: str) -> None:
+        self._paths[path] = None
+
+    def paths(self) -> list[str]:
+        """Oldest first. Starts a check in the background, so that later calls omit removed ones."""
+        paths, directory = list(self._paths), self._directory
+        if paths and directory.clock.monotonic() >= self._check_at:
+            self._check_at = float("inf")
+            exists = directory.disk.exists
+            directory.run("background", lambda: [p for p in paths if not exists(p)], self._forget)
+        return paths
+
+    def _forget(self, gone: list[str]) -> None:
+        self._check_at = self._directory.clock.monotonic() + CHECK_INTERVAL
+        for path in gone:
+            del self._paths[path]

@@ -1,0 +1,82 @@
+"""Keeps a controller that has lost its disk from replacing its cluster with an empty one.
+
+Its configuration may name it as the only voter, as when the cluster began with it, so it has nobody
+to ask. But the other nodes keep calling its address. If they call before it has formed a cluster,
+it waits for theirs. If they call later, it has to stop: it would acknowledge writes that the real
+cluster never gets.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+
+from pegel_controller.metadata.log_id import is_older
+from pegel_controller.node.obstacles import formed_again
+from pegel_controller.raft.runner import RaftRunner
+from pegel_controller.rpc.hello import ROLE_CONTROLLER, HelloRequest
+
+
+class Formation:
+    """Compares the metadata logs of callers with this controller's.
+
+    Args:
+        new_log_id: the id of a log that this process begins.
+        is_cluster_id_chosen: whether the operator has configured the cluster id. Nodes with another
+            one then belong to a cluster that this one is not meant to be.
+        on_formed_again: called with the reason if this node must stop serving.
+    """
+
+    def __init__(
+        self,
+        raft: RaftRunner,
+        *,
+        cluster_id: Callable[[], str],
+        log_id: Callable[[], str],
+        new_log_id: str,
+        is_cluster_id_chosen: bool,
+        on_formed_again: Callable[[str], None],
+    ) -> None:
+        self._raft = raft
+        self._cluster_id = cluster_id
+        self._log_id = log_id
+        self._new_log_id = new_log_id
+        self._is_cluster_id_chosen = is_cluster_id_chosen
+        self._on_formed_again = on_formed_again
+        self._began_empty = False
+        self.has_formed_again = False
+
+    def on_started(self) -> None:
+        self._began_empty = self._is_empty
+
+    @property
+    def _is_empty(self) -> bool:
+        return not self._raft.running or self._raft.status().last_index == 0
+
+    def on_hello(self, hello: HelloRequest) -> bool:
+        """Returns whether this controller is empty, and the caller belongs to its cluster."""
+        if not hello.log_id or hello.called_id != self._raft.node_id:
+            return False
+        is_other_cluster = hello.cluster_id != self._cluster_id()
+        if is_other_cluster and self._is_cluster_id_chosen:
+            return False
+        if self._is_empty:
+            self._raft.on_cluster_exists()
+            return True
+        # A broker that was given the address of the wrong cluster must not stop that cluster.
+        if not is_other_cluster or hello.role == ROLE_CONTROLLER:
+            self.on_other_node(hello.node_id, hello.log_id)
+        return False
+
+    def on_other_node(self, node_id: int, log_id: str) -> None:
+        """Stop if this controller alone keeps a log that is younger than the one of ``node_id``.
+
+        Several voters go on: they have all lost their disks, or were meant to start anew.
+        """
+        # In its first milliseconds, a new log does not contain its id yet.
+        ours = self._log_id() or (self._new_log_id if self._began_empty else "")
+        if self.has_formed_again or not is_older(log_id, ours) or self._is_empty:
+            return
+        status = self._raft.status()
+        if status.is_voter and status.voters == (status.node_id,):
+            self.has_formed_again = True
+            self._on_formed_again(formed_again(ours, node_id, log_id))

@@ -1,0 +1,177 @@
+"""Histories that the faults of a seed must not produce, because its invariants forbid them.
+
+Those invariants assume one process for each node id, one metadata log, and that committed metadata
+stays. Here, disks are lost with the only copy of some metadata, and machines are cloned. So some
+seeds also run one of these histories, on a small cluster of its own (``disaster_site``).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import replace
+from functools import partial
+
+from dev.simulation.cluster.cluster import CLIENT_PORT, CONTROLLER_PORT
+from dev.simulation.cluster.disaster_site import TOPIC, DisasterSite, is_ready
+from dev.simulation.cluster.kernel import SpinningError, running_loops_are_known
+from dev.simulation.cluster.logged_exceptions import logged_exceptions
+from dev.simulation.cluster.machine import NodeMachine
+from dev.simulation.cluster.site_faults import give_votes_back, recover_quorum
+from pegel import TopicPartition
+
+# Of so many seeds in a row, one runs each disaster.
+PERIOD = 50
+# Seconds within which a node is called after the network is repaired.
+CALLED_WITHIN = 3.0
+
+
+def _founder_loses_its_disk(site: DisasterSite, *, still_votes: bool) -> None:
+    """One controller has grown to three, but the settings of the first name only itself."""
+    site.configure_founder(others_vote=True)
+    if site.random.random() < 0.5:  # the first leader chooses one
+        for machine in site.nodes.values():
+            machine.config = replace(machine.config, cluster_id="")
+    site.start({0: [1, 2, 3]})
+    if not still_votes:
+        site.do(site.client.admin.remove_controller(1))
+        site.cluster.controllers = (2, 3)
+    site.switch_off(1)
+    site.nodes[1].replace_disk()
+    site.wait(0.1 + 3.0 * site.random.random())
+    site.switch_on(1)
+    site.wait(2.0, site.check_one_cluster)
+    site.until_healthy()
+    site.write()
+    site.check_records()
+
+
+def _only_controller_loses_its_disk(site: DisasterSite, *, is_called: bool) -> None:
+    """As in a Compose file with ZooKeeper. Later, the operator finds a copy of the disk."""
+    site.configure_founder(others_vote=False)
+    site.start({0: [1, 2, 3]})
+    controller = site.nodes[1]
+    site.switch_off(1, *(() if is_called else (2, 3)))
+    copy = controller.copy_disk()
+    controller.replace_disk()
+    site.wait(0.1 + 2.0 * site.random.random())
+    site.switch_on(1)
+    if not is_called:
+        site.until("forming a cluster", partial(is_ready, controller))
+        site.switch_on(2, 3)
+        site.wait(CALLED_WITHIN)
+        site.switch_off(2, 3)  # from now on, the node has to remember
+    site.wait(2.0, site.check_one_cluster)
+    controller.restore_disk(copy)
+    controller.start_if_wanted()
+    if not is_called:
+        site.switch_on(2, 3)
+    site.until_healthy()
+    site.check_records()
+
+
+def _survivor_lacks_metadata(site: DisasterSite, *, is_moved: bool, stays_up: bool) -> None:
+    """Broker 4 gets records while controller 3 is off; then controllers 1 and 2 are lost.
+
+    ``is_moved``: broker 4 only gets its replica then. Otherwise, the recovered metadata has broker
+    3 in the ISR, which leads without those records.
+    """
+    site.start({0: [1, 2, 3] if is_moved else [1, 3, 4]})
+    site.switch_off(3)
+    if is_moved:
+        site.do(site.client.admin.alter_reassignments({TopicPartition(TOPIC, 0): [1, 2, 4]}))
+    site.until("leaving the ISR", lambda: 3 not in site.partition.isr and 4 in site.partition.isr)
+    site.write()
+    site.wait(0.5)
+    site.switch_off(1, 2, *(() if stays_up else (4,)))
+    for n in (1, 2):
+        site.nodes[n].replace_disk()
+    recover_quorum(site.nodes[3])
+    if stays_up:  # the recovered log becomes longer than the lost one before the broker sees it
+        site.nodes[4].pause()
+    site.switch_on(3, 1, 2)
+    site.do(give_votes_back(site.cluster, site.client))
+    site.until("an election", lambda: site.partition.leader == 3)
+    site.write()
+    if stays_up:
+        site.nodes[4].resume()
+    else:
+        site.switch_on(4)
+    site.wait(2.0)
+    site.until_healthy()
+    site.wait(1.0)
+    site.check_one_history()
+    site.check_records()
+
+
+def _machine_is_cloned(site: DisasterSite, *, boots_first: bool) -> None:
+    """The clone listens at another address. ``boots_first``: while the original is down."""
+    cluster, original = site.cluster, site.nodes[3]
+    site.start({0: [3, 1, 2]})
+    config = replace(
+        original.config,
+        listen=("clone", CLIENT_PORT),
+        advertise=original.config.listen,
+        controller_listen=("clone", CONTROLLER_PORT),
+    )
+    clone = NodeMachine(
+        cluster.scheduler, cluster.network, config, cluster.seed, cluster.note, "clone"
+    )
+    cluster.clients[clone.name] = clone
+    clone.restore_disk(original.copy_disk())
+
+    def check_clone_is_out() -> None:
+        if is_ready(clone):
+            cluster.fail("a clone that nobody can reach is the broker")
+
+    if boots_first:
+        site.switch_off(3)
+        clone.start()
+        site.until("the clone's start", partial(is_ready, clone))
+    else:
+        clone.start()
+        site.wait(4.0)
+        site.switch_off(3)
+        site.wait(3.0 + site.random.random(), check_clone_is_out)
+    site.switch_on(3)
+    site.until("the original's return", partial(is_ready, original))
+    site.until_healthy()
+    site.write()
+    site.wait(4.0, check_clone_is_out)
+    if {node.node_id: node.second_process for node in site.reports()}.get(3) != clone.name:
+        cluster.fail("health does not name a second process")
+    site.check_records()
+
+
+# By name: the number of nodes, and what happens to them.
+DISASTERS: dict[str, tuple[int, Callable[[DisasterSite], None]]] = {
+    "founder": (3, partial(_founder_loses_its_disk, still_votes=True)),
+    "former-founder": (3, partial(_founder_loses_its_disk, still_votes=False)),
+    "only-controller": (3, partial(_only_controller_loses_its_disk, is_called=True)),
+    "only-controller-first": (3, partial(_only_controller_loses_its_disk, is_called=False)),
+    "lost-move": (4, partial(_survivor_lacks_metadata, is_moved=True, stays_up=False)),
+    "lost-isr": (4, partial(_survivor_lacks_metadata, is_moved=False, stays_up=False)),
+    "lost-history": (4, partial(_survivor_lacks_metadata, is_moved=True, stays_up=True)),
+    "clone": (3, partial(_machine_is_cloned, boots_first=False)),
+    "clone-first": (3, partial(_machine_is_cloned, boots_first=True)),
+}
+
+
+def disaster_of(seed: int) -> str | None:
+    """The name of the disaster that this seed also runs, if any."""
+    return dict(enumerate(DISASTERS)).get(seed % PERIOD)
+
+
+def run_disaster(name: str, seed: int) -> list[str]:
+    """Returns the violations."""
+    nodes, happen = DISASTERS[name]
+    site = DisasterSite(seed, nodes)
+    cluster = site.cluster
+    with running_loops_are_known():
+        try:
+            with logged_exceptions(cluster.fail):
+                happen(site)
+        except (SpinningError, TimeoutError) as error:
+            cluster.fail(f"no progress: {error}")
+        found = [*cluster.violations, *(f"unhandled: {one}" for one in cluster.problems())]
+        cluster.close()
+    return [f"{violation} (disaster {name})" for violation in found]

@@ -1,0 +1,69 @@
+"""Histories are told apart: logs by their age, and a recovered history from the lost one."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from random import Random
+from uuid import UUID
+
+import pytest
+
+from pegel_controller.metadata import MetadataImage
+from pegel_controller.metadata import records as r
+from pegel_controller.metadata.log_id import is_older, new_log_id
+from pegel_controller.metadata.quorum_recovery import (
+    is_part_of,
+    predates_recovery,
+    recovery_of,
+    recovery_records,
+)
+
+TOPIC_ID = UUID(int=1)
+
+
+def _image(leader_epoch: int = 0) -> MetadataImage:
+    partition = r.PartitionRecord(TOPIC_ID, 0, (1, 2), (2,), 2, leader_epoch)
+    return MetadataImage().apply([r.TopicRecord("t", TOPIC_ID), partition], 10)
+
+
+def _recovered(image: MetadataImage) -> MetadataImage:
+    return image.apply(recovery_records(image, image.index), image.index + 1)
+
+
+def test_logs_are_ordered_by_age_and_those_of_earlier_releases_come_first() -> None:
+    first, second = (new_log_id(at_ms, Random(at_ms)) for at_ms in (1_000, 1_001))
+    undated = "f" * 32
+    assert len(bytes.fromhex(first)) == 16
+    assert is_older(first, second)
+    assert is_older(undated, first)
+    for theirs, ours in [
+        (second, first),
+        (first, first),
+        (first, undated),
+        ("", first),
+        (first, ""),
+    ]:
+        assert not is_older(theirs, ours)
+
+
+@pytest.mark.parametrize("epoch", [0, 7, 999_999, 1_000_000, 1_000_007])
+def test_a_recovery_leaves_room_for_the_epochs_and_producers_that_were_lost(epoch: int) -> None:
+    before = _image(epoch)
+    after = _recovered(before)
+    old, new = before.partition("t", 0), after.partition("t", 0)
+    assert (new.replicas, new.isr, new.leader) == (old.replicas, old.isr, old.leader)
+    assert predates_recovery(epoch + 100_000, new.leader_epoch)
+    assert not predates_recovery(new.leader_epoch, new.leader_epoch + 100_000)
+    assert after.next_producer_id >= before.next_producer_id + 1_000_000
+
+
+def test_a_broker_goes_on_only_with_metadata_that_the_survivor_had() -> None:
+    survivor = _image()
+    once = _recovered(survivor)
+    ahead = replace(survivor, index=11)
+    assert is_part_of(survivor, recovery_of(once))
+    assert is_part_of(once, recovery_of(once))
+    assert is_part_of(MetadataImage(), recovery_of(_recovered(once)))
+    assert is_part_of(once, ""), "a controller of an earlier release says nothing"
+    assert not is_part_of(ahead, recovery_of(once))
+    assert not is_part_of(ahead, recovery_of(_recovered(once)))
