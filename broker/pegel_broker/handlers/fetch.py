@@ -66,13 +66,10 @@ def fetch(request: Request) -> Answer:
     if broker.authorizer is not None and not follower:
         items, refused = _readable(request, broker.authorizer, items)
     max_bytes = min(message.max_bytes, replicas.options.answer_max_bytes)
-    # A follower without room asks for no bytes. Its fetch must still wait, or it would ask again
-    # at once.
-    min_bytes = min(message.min_bytes, max(max_bytes, 1) if follower else max_bytes)
     plan = FetchPlan(
         items=items,
         max_wait_ms=message.max_wait_ms,
-        min_bytes=min_bytes,
+        min_bytes=_min_bytes(message.min_bytes, max_bytes, follower=follower),
         max_bytes=max_bytes,
         replica_id=replica_id,
         replica_epoch=message.replica_state.replica_epoch,
@@ -94,6 +91,14 @@ def fetch(request: Request) -> Answer:
         return build(found)
 
     return replicas.fetch(plan, respond)
+
+
+def _min_bytes(requested: int, max_bytes: int, *, follower: bool) -> int:
+    """A fetch does not wait for more than it may return.
+
+    But a follower without room asks for no bytes, and would ask again at once if it did not wait.
+    """
+    return min(requested, max(max_bytes, 1) if follower else max_bytes)
 
 
 def _readable(

@@ -48,6 +48,7 @@ class Network:
         self.listeners: dict[tuple[str, int], SimListener] = {}
         self.connections: dict[int, tuple[SimTransport, SimTransport]] = {}
         self.made = 0
+        self.messages = 0  # writes to all connections
 
     # -- paths
 

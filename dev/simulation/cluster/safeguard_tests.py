@@ -53,6 +53,38 @@ BY_TESTS = {
     "an empty replica is not mistaken for the one that was there before": (
         f"{_MOVES}::test_a_replica_that_returns_empty_does_not_count_as_its_predecessor"
     ),
+    "a standby remembers every member's claim to a partition (KIP-848)": (
+        "tests/broker/coordinator/runtime/test_any_reading.py::"
+        "test_a_member_that_changes_its_subscription_takes_no_partition_from_its_successor"
+    ),
+    "a standby does not drop a group that was deleted and is back": (
+        "tests/broker/coordinator/runtime/test_any_reading.py::"
+        "test_a_standby_keeps_the_members_of_a_group_that_was_deleted_and_is_back"
+    ),
+    "a standby skips no deletion of an offset in an open transaction": (
+        "tests/broker/coordinator/runtime/test_any_reading.py::"
+        "test_a_deletion_of_an_offset_in_an_open_transaction_is_not_skipped"
+    ),
+    "a read in a gap finds batches that are not written yet": (
+        "tests/broker/log/test_any_place.py::"
+        "test_a_read_in_a_gap_finds_the_next_batch_before_it_is_written[empty]"
+    ),
+    "a full follower learns the log start offset": (
+        "tests/broker/replication/test_full_follower.py::"
+        "test_a_full_follower_deletes_records_too[neither]"
+    ),
+    "the fetch of a full follower waits at its leader": (
+        "tests/broker/replication/test_full_follower.py::"
+        "test_a_full_follower_of_an_idle_leader_is_quiet[follower]"
+    ),
+    "a full follower pauses if its leader answers at once": (
+        "tests/broker/replication/test_full_follower.py::"
+        "test_a_full_follower_of_an_idle_leader_is_quiet[leader]"
+    ),
+    "a follower that has discarded a response is told the offsets again": (
+        "tests/broker/replication/test_fetch_sessions.py::"
+        "test_a_follower_that_asks_again_without_progress_is_told_the_offsets_again"
+    ),
     "a delayed fetch of a follower does not hold back the high watermark": (
         f"{_STANDING}::test_a_delayed_request_does_not_hold_back_the_high_watermark"
     ),

@@ -12,16 +12,24 @@ from unittest.mock import patch
 
 from dev.simulation.cluster.checks import INTERVAL, Checker, Observer
 from dev.simulation.cluster.cluster import Cluster
+from dev.simulation.cluster.compacted_table import (
+    Table,
+    check_healthy_replicas,
+    few_batches_in_memory,
+    has_table,
+)
 from dev.simulation.cluster.controller_faults import ChangeVoters, keep_voters
 from dev.simulation.cluster.device_faults import LostDisk, RestoredDisk
 from dev.simulation.cluster.disasters import disaster_of, run_disaster
 from dev.simulation.cluster.epochs import Group, has_epochs
 from dev.simulation.cluster.faults import Fault
 from dev.simulation.cluster.health import compare_files, out_of_reach, unhealthy
+from dev.simulation.cluster.idle import check_full_follower, check_quiet, has_full_follower
 from dev.simulation.cluster.jobs import LETTERS, Jobs, has_jobs
 from dev.simulation.cluster.kernel import SpinningError, Trace, running_loops_are_known
 from dev.simulation.cluster.locks import Locks, has_locks
 from dev.simulation.cluster.logged_exceptions import logged_exceptions
+from dev.simulation.cluster.owners import check_owners, restless_members
 from dev.simulation.cluster.plan import (
     BREAKAGES,
     FAULTS_FOR,
@@ -113,6 +121,7 @@ class _Run:
         self.epochs = Group(cluster) if has_epochs(seed) else None
         self.jobs = Jobs(cluster, self.checker.committed) if has_jobs(seed) else None
         self.locks = Locks(cluster) if has_locks(seed) else None
+        self.table = Table(cluster) if has_table(seed) else None
 
     def advance(self, until: float) -> None:
         """Advance the time, checking the invariants after each step and at short intervals."""
@@ -120,6 +129,8 @@ class _Run:
         while cluster.now < until:
             cluster.scheduler.run_until(min(until, cluster.now + INTERVAL), step)
             self.checker.look()
+            check_owners(cluster)
+            check_healthy_replicas(cluster)
 
     def run(self) -> None:
         cluster = self.cluster
@@ -144,6 +155,8 @@ class _Run:
             loop, client, _ = cluster.client("setup")
             cluster.complete(loop, self.epochs.prepare(client), READY_WITHIN)
             tasks += self.epochs.start()
+            loop, client, r = cluster.client("work-1")
+            tasks.append(loop.start(restless_members(cluster, client, r)))
         if self.jobs is not None:
             loop, client, _ = cluster.client("setup")
             cluster.complete(loop, self.jobs.prepare(client), READY_WITHIN)
@@ -152,6 +165,10 @@ class _Run:
             loop, client, _ = cluster.client("setup")
             cluster.complete(loop, self.locks.prepare(client), READY_WITHIN)
             tasks += self.locks.start()
+        if self.table is not None:
+            loop, client, _ = cluster.client("setup")
+            cluster.complete(loop, self.table.prepare(client), READY_WITHIN)
+            tasks += self.table.start()
         schedule(cluster, self.chosen)
         self.advance(FAULTS_FROM + FAULTS_FOR)
         heal(cluster)
@@ -274,6 +291,8 @@ class _Run:
                 self.locks.judge()
             if self.jobs is not None:
                 self.jobs.judge()
+            if self.table is not None:
+                self.table.judge()
         except TimeoutError as error:
             cluster.fail(f"no progress: {error}")
             return
@@ -284,6 +303,10 @@ class _Run:
         if self.broken is None:
             self._become_healthy()
             compare_files(cluster)
+            check_quiet(cluster, self.advance)
+            if has_full_follower(cluster.seed):
+                check_full_follower(cluster, self.advance)
+                self._become_healthy()
         if any(fault.kind in LOSE_COMMITS for fault in self.chosen):
             cluster.history.group_commits.clear()
         for line in judge(cluster.history).lines:
@@ -348,7 +371,7 @@ def _simulate(seed: int, only: Sequence[int] | None, trace: Trace) -> Report:
     full_round = patch.object(follower_fetch, "FULL_ROUND_SECONDS", 1.0 if seed % 2 else 1e9)
     with running_loops_are_known(), run.observer.installed(), full_round, small_thresholds(seed):
         try:
-            with logged_exceptions(cluster.fail):
+            with logged_exceptions(cluster.fail), few_batches_in_memory(seed):
                 run.run()
         except (SpinningError, TimeoutError) as error:
             cluster.fail(f"{type(error).__name__}: {error}")

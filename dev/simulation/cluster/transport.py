@@ -41,6 +41,7 @@ class Pipe:
 
     def send(self, what: Any) -> None:
         network, segments = self._network, self.segments
+        network.messages += 1
         scheduler = network.scheduler
         now = scheduler.now
         if type(what) is bytes:

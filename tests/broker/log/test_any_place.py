@@ -58,9 +58,9 @@ def test_a_write_during_a_read_does_not_make_it_skip_batches() -> None:
     async def main() -> None:
         harness = Harness()
         log = await _follower(harness)
-        log.append_as_follower(_batch(0, b"a") + _batch(3, b"lost"))
-        await log.truncate_to(3)  # the log now ends in a gap, or just before it
+        log.append_as_follower(_batch(0, b"a"))
         await drain()
+        log._tail.clear()
         writes, reads = harness.queues.named("log-write"), harness.queues.named("log-read")
         writes.hold()
         reads.hold()

@@ -4,28 +4,16 @@ from __future__ import annotations
 
 import asyncio
 import time
+from unittest.mock import patch
 
 import pytest
 
+from dev.support.former_peers import FORMER, former
 from dev.support.replicas import TOPIC, Replicas, turns, until
 from pegel.protocol.errors import ErrorCode
-from pegel_broker.handlers import fetch
 from pegel_broker.replication.follower import fetcher
-from pegel_broker.replication.leader import reading
 from pegel_broker.replication.leader.fetch_session import SessionError
-from pegel_broker.replication.results import DeleteRecordsResult, FetchPlan
-
-
-@pytest.fixture(params=["leader of this release", "leader of 0.2.0"])
-def _either_leader(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> None:
-    """A leader of 0.2.0 answers a fetch for no bytes at once, and always sends one batch."""
-
-    def plan(**fields) -> FetchPlan:
-        return FetchPlan(**fields | {"min_bytes": min(fields["min_bytes"], fields["max_bytes"])})
-
-    if request.param == "leader of 0.2.0":
-        monkeypatch.setattr(fetch, "FetchPlan", plan)
-        monkeypatch.setattr(reading, "NO_ROOM_BYTES", -1)
+from pegel_broker.replication.results import DeleteRecordsResult
 
 
 async def _with_full_follower(replicas: Replicas, *, behind: int) -> None:
@@ -53,41 +41,35 @@ async def _fetches_beyond_a_few_a_second(replicas: Replicas) -> float:
     return len(asked) - 3 - 5 * (time.monotonic() - began)
 
 
-@pytest.mark.usefixtures("_either_leader")
-@pytest.mark.parametrize("offset", [2, 5], ids=["within its log", "beyond its log"])
-def test_a_full_follower_deletes_records_too(offset: int, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(fetcher, "NO_ROOM_BACK_OFF", 0.01)
-    monkeypatch.setattr(fetcher, "NO_ROOM_FETCH_INTERVAL", 0.01)
-
+@pytest.mark.parametrize("former_side", ["neither", "leader"])
+def test_a_full_follower_deletes_records_too(former_side: str) -> None:
     async def main() -> None:
         async with Replicas(2) as replicas:
             await _with_full_follower(replicas, behind=3)
-            deleted = await replicas.members[1].manager.delete_records(TOPIC, 0, offset, 10_000)
-            assert deleted == DeleteRecordsResult(ErrorCode.NONE, offset)
-            assert replicas.members[2].log.log_start_offset == offset
+            leader, follower = replicas.members.values()
+            for offset in (2, 5):  # within the follower's log, and beyond it
+                deletion = leader.manager.delete_records(TOPIC, 0, offset, 60_000)
+                await until(deletion.done)
+                assert deletion.result() == DeleteRecordsResult(ErrorCode.NONE, offset)
+                assert follower.log.log_start_offset == offset
             _set_room(replicas, 1 << 39)
             await replicas.until_identical()
 
-    asyncio.run(main())
+    quickly = patch.multiple(fetcher, NO_ROOM_BACK_OFF=0.01, NO_ROOM_FETCH_INTERVAL=0.01)
+    with former(former_side), quickly:
+        asyncio.run(main())
 
 
-@pytest.mark.usefixtures("_either_leader")
-def test_a_full_follower_of_an_idle_leader_is_quiet() -> None:
+@pytest.mark.parametrize("former_side", FORMER)
+def test_a_full_follower_of_an_idle_leader_is_quiet(former_side: str) -> None:
     async def main() -> None:
         async with Replicas(2, fetch_wait_max_ms=300) as replicas:
             await _with_full_follower(replicas, behind=0)
             await until(lambda: 2 in replicas.members[1].manager._isr._links.full)
             assert await _fetches_beyond_a_few_a_second(replicas) <= 0
 
-    asyncio.run(main())
-
-
-def test_a_leader_delays_a_full_follower_that_does_not_pause(
-    monkeypatch: pytest.MonkeyPatch,
-) -> None:
-    """Followers of 0.2.0 do not."""
-    monkeypatch.setattr(fetcher, "NO_ROOM_FETCH_INTERVAL", 0.0)
-    test_a_full_follower_of_an_idle_leader_is_quiet()
+    with former(former_side):
+        asyncio.run(main())
 
 
 def test_a_full_follower_is_not_sent_the_same_records_again(

@@ -81,7 +81,7 @@ class FileReader:
         """
         segments = self._state.segments
         number = segments.number_of(offset)
-        # Compaction leaves empty segments, and the file of a new segment may not exist yet.
+        # A segment may be empty, and the file of a new one may not exist yet.
         while not segments.all[number].size and number + 1 < len(segments.all):
             number += 1
         segment = segments.all[number]

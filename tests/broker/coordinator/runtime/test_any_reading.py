@@ -177,10 +177,12 @@ def test_a_standby_keeps_the_members_of_a_group_that_was_deleted_and_is_back() -
     a = Consumer(cluster, "A")
     a.beat()
     a.leave()
-    cluster.join()  # a classic group takes over the offsets
-    cluster.advance(100)
     standby, replayed = _standby_of(cluster), len(cluster.log)
     replay_at_once(standby.shard, cluster.log)
+    cluster.join()  # a classic group takes over the offsets; compaction removes its record
+    replay_at_once(standby.shard, cluster.log[:-1], start=replayed)
+    replayed = len(cluster.log)
+    cluster.advance(100)
     cluster.join_with("B", subscribed_topic_names=["other"])
     cluster.perform(cluster.shard.delete_offsets(GROUP, [("topic", 0)], Call()))
     cluster.join_with("C")
