@@ -352,3 +352,24 @@ def test_a_truncation_waits_until_the_files_of_deleted_records_are_gone() -> Non
         assert len(await read_all(log)) == (9 - start) * len(batch())
 
     run(main)
+
+
+@pytest.mark.parametrize("offset", [0, 1, 14, 29])
+def test_a_truncation_can_set_aside_exactly_what_it_removes(offset: int) -> None:
+    async def main() -> None:
+        harness = Harness()
+        log = await _log(harness, 30, segment_bytes=1024)
+        assert len(log.segments) > 1
+
+        def batches_in(folder: str) -> bytes:
+            paths = sorted(p for p in harness.disk.files if p.startswith(f"{folder}/"))
+            return b"".join(harness.disk.read_file(p) for p in paths if p.endswith(".log"))
+
+        before = batches_in(log.folder)
+        await log.truncate_to(offset, keeps_copy=True)
+        (folder,) = log.checkpoints.set_aside.paths()
+        assert log.log_end_offset == offset
+        assert batches_in(log.folder) + batches_in(folder) == before
+        assert harness.disk.exists(f"{folder}/partition.metadata")
+
+    run(main)
