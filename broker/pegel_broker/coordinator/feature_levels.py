@@ -17,7 +17,7 @@ Abilities = tuple[tuple[str, int], ...]
 
 
 def supported_features(*, has_extension: bool = False) -> Abilities:
-    """Those of this broker. ``has_extension``: it has the add-on that extends the metadata."""
+    """Return this broker's features. ``has_extension``: an add-on extends the metadata."""
     groups = ((name, SUPPORTED[name].highest) for name in (GROUPS, SHARE_GROUPS))
     return (*transactions.abilities(), *groups, *extension_abilities(has_extension=has_extension))
 

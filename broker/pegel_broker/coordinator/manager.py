@@ -167,7 +167,7 @@ class CoordinatorManager:
                     self._forget_topics[runtime.topic](partition, deleted)
 
     def _drop_partitions(self, runtime: CoordinatorRuntime[Any]) -> None:
-        """Those that this broker no longer leads, and standbys whose replica is gone."""
+        """Unload partitions that this broker no longer leads, and standbys without a replica."""
         for partition in runtime.partitions():
             shard = runtime.shard(partition)
             assert shard is not None

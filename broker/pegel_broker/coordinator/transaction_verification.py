@@ -98,7 +98,7 @@ class TransactionVerification:
     async def enter(
         self, replica: LocalReplica, producer: TransactionalProducer, now_ms: int
     ) -> ErrorCode:
-        """For a coordinator that is about to write for a producer: whether it may."""
+        """Return an error unless a coordinator may write for this producer's transaction."""
         answer: asyncio.Future[ErrorCode] = asyncio.get_running_loop().create_future()
 
         def on_answer(error: ErrorCode) -> None:

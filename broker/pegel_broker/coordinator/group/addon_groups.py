@@ -39,7 +39,7 @@ class AddOnGroups(Protocol):
     def group_class(self) -> type[ModernGroup[Any]]: ...
 
     def replay(self, record: Record) -> bool:
-        """Returns whether it is a record of such a group. Raises RecordError."""
+        """Apply a record of this kind of group; return False for others. Raises RecordError."""
         ...
 
     def on_loaded(self, now: Moment, group: Any) -> None:

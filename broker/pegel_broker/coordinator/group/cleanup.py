@@ -98,7 +98,7 @@ class Cleanup:
             self._committing[record.key] = self._committing.get(record.key, 0) + 1
 
     def on_commit_ended(self, record: Record) -> None:
-        """The record is replayed, or the log has refused it."""
+        """Note that the commit's record was replayed, or that the log has refused it."""
         count = self._committing.pop(record.key, 0)
         if count > 1:
             self._committing[record.key] = count - 1
@@ -126,7 +126,7 @@ class Cleanup:
     # -- deleted topics
 
     def is_of_deleted_topic(self, topic: str, offset: CommittedOffset) -> bool:
-        """If so, the offset does not count, although its tombstone is not committed yet."""
+        """Whether the topic is deleted, in which case the offset no longer counts."""
         index = self._index
         return index.has_leftovers and index.is_deleted(_Topic(topic, offset.topic_id))
 
@@ -167,7 +167,7 @@ class Cleanup:
                 step.is_done_with_some = True
 
     def _remove_leftovers_of(self, group: Group, topic: str, step: CleanupStep) -> bool:
-        """Returns whether the group has any."""
+        """Add tombstones for offsets of a deleted topic; return whether the group has any."""
         has_any = False
         for partition in group.offsets.partitions_of(topic):
             step.checks += 1
@@ -184,7 +184,7 @@ class Cleanup:
     # -- expiration
 
     def schedule_retention(self, now: Moment) -> None:
-        """Only if there is something that may expire."""
+        """Schedule the next check for expired offsets, if there are any groups."""
         if self._groups and _RETENTION not in self._timers:
             interval = self._options.offsets_retention_check_interval
             self._timers.set(_RETENTION, now.seconds + interval)
@@ -210,7 +210,7 @@ class Cleanup:
         self._unchecked += reversed(again)
 
     def _expire_offsets(self, now: Moment, group: Group, step: CleanupStep) -> bool:
-        """Returns whether it has added tombstones."""
+        """Add tombstones for the group's expired offsets; return whether there were any."""
         before = len(step.tombstones)
         step.checks += len(group.offsets)
         for topic, partition in _expired(now, group, self._options.offsets_retention_ms):

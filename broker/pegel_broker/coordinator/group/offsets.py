@@ -94,7 +94,7 @@ class _TopicOffsets:
         return self._read(row, partition) if is_there else None
 
     def put(self, partition: int, new: CommittedOffset) -> bool:
-        """Returns whether the partition had no offset."""
+        """Store the offset; return whether the partition had none before."""
         offset, epoch, metadata, committed, expires, topic_id, reached = new
         row, is_there = self._find(partition)
         start = end = row * _ROW.size
@@ -115,7 +115,7 @@ class _TopicOffsets:
         return not is_there
 
     def remove(self, partition: int) -> bool:
-        """Returns whether the partition had an offset."""
+        """Remove the partition's offset; return whether there was one."""
         row, is_there = self._find(partition)
         if is_there:
             del self.partitions[row]
@@ -156,11 +156,11 @@ class OffsetTable:
 
     @property
     def topics(self) -> Collection[str]:
-        """Those with an offset that counts."""
+        """The topics that have a committed offset."""
         return self._by_topic.keys()
 
     def of_topic(self, topic: str) -> list[tuple[int, CommittedOffset]]:
-        """Sorted by partition."""
+        """Return the topic's committed offsets, sorted by partition."""
         return list(self._by_topic.get(topic, ()))
 
     def put(self, topic: str, partition: int, offset: CommittedOffset) -> None:
@@ -177,7 +177,7 @@ class OffsetTable:
         self._count += of_topic.put(partition, offset)
 
     def remove(self, topic: str, partition: int) -> bool:
-        """Returns whether there was an offset that counted.
+        """Remove the partition's offset; return whether a committed one existed.
 
         Those in open transactions are removed too.
         """
@@ -207,7 +207,7 @@ class OffsetTable:
         return [(topic, partition) for topic in topics for partition in self.partitions_of(topic)]
 
     def partitions_of(self, topic: str) -> list[int]:
-        """Those that ``known`` has of this topic, sorted."""
+        """Return the partitions of this topic that ``known`` includes, sorted."""
         of_topic = self._by_topic.get(topic)
         found = [] if of_topic is None else of_topic.partitions.tolist()
         if self._open:

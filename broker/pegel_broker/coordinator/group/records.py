@@ -114,7 +114,7 @@ def group_record(group: str, value: GroupMetadataValue | None) -> Record:
 
 
 def read_record(record: Record) -> OffsetRecord | GroupRecord | None:
-    """None for a type of record that this release does not know.
+    """Decode the record, or return None if this release does not know its type.
 
     Raises:
         RecordError: the data is invalid.
@@ -133,12 +133,12 @@ def read_record(record: Record) -> OffsetRecord | GroupRecord | None:
 
 
 def is_offset(record: Record) -> bool:
-    """Whether it is an offset commit, or the tombstone of one. Raises RecordError."""
+    """Whether the record is an offset commit or its tombstone. Raises RecordError."""
     return version_of(record.key) in OFFSET_COMMIT_KEYS
 
 
 def group_id_of(record: Record) -> str | None:
-    """The keys of all known types begin with it. None if this one does not."""
+    """Return the group id with which all known keys begin, or None if this key has none."""
     as_group = _GROUP_METADATA_PREFIX + record.key[len(_GROUP_METADATA_PREFIX) :]
     try:
         key: GroupMetadataKey = _key(GroupMetadataKey, as_group)

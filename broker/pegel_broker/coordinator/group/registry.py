@@ -36,12 +36,12 @@ def exists(group: Group | None) -> bool:
 
 
 def is_of_addon(group: Group | None) -> bool:
-    """Whether it exists, and is of a kind that an add-on brings (``addon_groups.py``)."""
+    """Whether the group exists, and its kind comes from an add-on (``addon_groups.py``)."""
     return isinstance(group, ModernGroup) and not group.is_deleted and group.group_type != CONSUMER
 
 
 def is_empty(group: Group) -> bool:
-    """Whether it has no members."""
+    """Whether the group has no members."""
     return not group.members if isinstance(group, ModernGroup) else group.state is State.EMPTY
 
 
@@ -64,7 +64,7 @@ class Groups(dict[str, Group]):
         return len(self) >= self._max_groups
 
     def replace(self, group_id: str, group: Group | None) -> Group | None:
-        """Put ``group`` in the place of the one with its name, or (None) only remove that.
+        """Store ``group`` under this id in place of the current group; None only removes.
 
         Returns what was there.
         """
@@ -78,7 +78,7 @@ class Groups(dict[str, Group]):
         return old
 
     def replay(self, record: Record, kind: type[ModernGroup[Any]], order: CommitOrder) -> bool:
-        """Returns whether it is a record of such a group. Raises RecordError."""
+        """Apply a record of this kind of group; return False for others. Raises RecordError."""
         found = decode_record(record, kind.formats)
         if found is None:
             return False

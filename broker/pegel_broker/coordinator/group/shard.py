@@ -152,8 +152,8 @@ class GroupShard:
         """The groups that an add-on has in this partition, for its request handlers."""
         return next(found for found in self._addons.values() if isinstance(found, kind))
 
-    def _make(self, group_id: str) -> Group:
-        """The group with this name; a new classic one if there is none."""
+    def _get_or_create(self, group_id: str) -> Group:
+        """Return the group with this id, creating a classic group if there is none."""
         return self.groups.get(group_id) or self._make_classic(group_id)
 
     def _new_classic(self, group_id: str) -> ClassicGroup:
@@ -167,7 +167,7 @@ class GroupShard:
         )
 
     def _make_classic(self, group_id: str) -> ClassicGroup:
-        """An empty group, which takes over the offsets of the one with its name."""
+        """Create an empty classic group, which takes over the offsets of the group it replaces."""
         group = self._new_classic(group_id)
         old = self.groups.replace(group_id, group)
         if old is not None:
@@ -193,7 +193,7 @@ class GroupShard:
     # -- StateMachine
 
     def replay(self, record: Record) -> None:
-        """Raises RecordError."""
+        """Apply a committed record. Raises RecordError."""
         found = read_record(record)
         if found is None:
             if not self.consumers.replay(record):
@@ -209,7 +209,7 @@ class GroupShard:
             self._drop_if_vacant(group_id_of(record))
 
     def _drop_if_vacant(self, group_id: str | None) -> None:
-        """A standby has no timers that would do this, and may follow the log for years."""
+        """Forget an empty group at once: a standby has no timers, and may run for years."""
         group = None if group_id is None else self.groups.get(group_id)
         if group is None or len(group.offsets) or group.offsets.has_open:
             return
@@ -229,7 +229,7 @@ class GroupShard:
         key, value = record.key, record.value
         if value is not None:
             offset = CommittedOffset.from_value(value)
-            self._make(key.group).offsets.put(key.topic, key.partition, offset)
+            self._get_or_create(key.group).offsets.put(key.topic, key.partition, offset)
             self._cleanup.on_offset_added(key.group, key.topic, offset.topic_id)
         elif (group := self.groups.get(key.group)) is not None:
             removed = group.offsets.all_of(key.topic, key.partition)
@@ -247,7 +247,9 @@ class GroupShard:
             return
         key = found.key
         offset = CommittedOffset.from_value(found.value)
-        self._make(key.group).offsets.put_open(producer_id, key.topic, key.partition, offset)
+        self._get_or_create(key.group).offsets.put_open(
+            producer_id, key.topic, key.partition, offset
+        )
         self._cleanup.on_commit_ended(record)
         self._cleanup.on_offset_added(key.group, key.topic, offset.topic_id)
         self._open.setdefault(producer_id, {})[key.group] = None
@@ -500,7 +502,7 @@ class GroupShard:
         return effects
 
     def sessions(self, now: float, group: Group) -> dict[str, Session]:
-        """By member id; ``now`` in seconds."""
+        """Return the members' sessions by member id; ``now`` is in seconds."""
         if isinstance(group, ClassicGroup):
             timing = {m.member_id: (m.session_timeout_ms, 0) for m in group.members.values()}
         elif isinstance(group, ConsumerGroup):
@@ -620,7 +622,7 @@ class GroupShard:
         return effects
 
     def offset(self, group_id: str, topic: str, partition: int) -> CommittedOffset | None:
-        """None also for an offset of a deleted topic, even if its name is in use again."""
+        """Return the committed offset; None for a deleted topic, even if its name is reused."""
         group = self.groups.get(group_id)
         found = None if group is None else group.offsets.get(topic, partition)
         return None if found is None or self._cleanup.is_of_deleted_topic(topic, found) else found
@@ -631,7 +633,7 @@ class GroupShard:
         return group is not None and group.offsets.is_open(topic, partition)
 
     def all_offsets(self, group_id: str) -> list[tuple[str, int, CommittedOffset]]:
-        """Sorted by topic and partition, without those of deleted topics."""
+        """Return the offsets of existing topics, sorted by topic and partition."""
         group = self.groups.get(group_id)
         return [
             (topic, partition, offset)

@@ -37,7 +37,7 @@ TRANSACTIONS = CoordinatorKind(
     "transaction.state.log.min.isr",
     (("compression.type", "uncompressed"), ("unclean.leader.election.enable", "false")),
 )
-# Its records build on each other, so they are deleted and not compacted.
+# Share state records build on each other, so they are deleted and not compacted.
 SHARE_STATES = CoordinatorKind(
     2,
     "__share_group_state",
@@ -48,5 +48,5 @@ SHARE_STATES = CoordinatorKind(
     (("cleanup.policy", "delete"), ("retention.ms", "-1"), ("compression.type", "producer")),
 )
 BY_TOPIC = {kind.topic: kind for kind in (GROUPS, TRANSACTIONS, SHARE_STATES)}
-# Those that clients look up with FindCoordinator; only brokers use the others.
+# The kinds that clients look up with FindCoordinator; only brokers use the others.
 FOR_CLIENTS = {kind.key_type: kind for kind in (GROUPS, TRANSACTIONS)}

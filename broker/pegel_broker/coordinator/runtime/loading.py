@@ -70,7 +70,7 @@ class Stretch:
                     plain[key] = placed
 
     def left(self) -> list[tuple[int, Record]]:
-        """In log order: records that count, and those of transactions that are still open."""
+        """Return the records that count and the records of open transactions, in log order."""
         found = [
             (place, producer_id, Record(key, value))
             for producer_id, newest in ((NO_TRANSACTION, self._plain), *self._open.items())

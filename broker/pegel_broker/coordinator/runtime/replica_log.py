@@ -69,7 +69,7 @@ class LocalReplicaLog:
         return log.cleaned_offset > offset and 1000 * seconds >= log.config.delete_retention_ms
 
     def roll_if_large(self, now_ms: int) -> None:
-        """When it is larger than all others together, whatever ``segment.bytes`` says.
+        """Close the active segment if it is larger than all others together.
 
         The log is then due for compaction, which leaves about half of it at most. So the log stays
         within a few times the size of the state, and each record is rewritten only a few times.

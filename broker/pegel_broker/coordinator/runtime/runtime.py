@@ -234,7 +234,7 @@ class CoordinatorRuntime(Generic[S]):
 
     @cached_property
     def loop(self) -> asyncio.AbstractEventLoop:
-        """In Python 3.11, asking asyncio for it is a system call."""
+        """The event loop, cached because asking asyncio for it is a system call in Python 3.11."""
         return asyncio.get_running_loop()
 
     def _now(self) -> Moment:
@@ -269,7 +269,7 @@ class CoordinatorRuntime(Generic[S]):
         self._replaying += 1
         try:
             while offset < end:
-                # For each chunk, so that a short log does not wait for long ones.
+                # The lock is taken for each chunk, so that a short log does not wait for long ones.
                 async with self._loading:
                     pieces, offset = await log.read(offset, replaying.LOAD_CHUNK_BYTES)
                     count += await replaying.replay_batches(shard.machine, pieces)
@@ -351,7 +351,7 @@ class CoordinatorRuntime(Generic[S]):
         return error
 
     def notify(self, partition: int, operation: Callable[[S, Moment], Effects]) -> None:
-        """Like ``call``, for news that the state machine must not miss for want of a lease.
+        """Like ``call``, for events that must reach the state machine even without a lease.
 
         Without a lease its writes are refused. Nothing happens unless the partition is loaded.
         """
@@ -464,9 +464,9 @@ class CoordinatorRuntime(Generic[S]):
                 self._perform(shard, now, shard.machine.on_time(now))
             else:
                 self._arm(shard)
-            self._give_up(shard, now)
+            self._time_out_writes(shard, now)
 
-    def _give_up(self, shard: LoadedShard[S], now: Moment) -> None:
+    def _time_out_writes(self, shard: LoadedShard[S], now: Moment) -> None:
         """Report a timeout for writes that take too long.
 
         The writes remain, and count once they are committed.

@@ -86,7 +86,7 @@ class Standby(Generic[S]):
 
     @property
     def is_loading(self) -> bool:
-        """Whether it has yet to catch up, and has much to replay until then or has failed to."""
+        """Whether the standby has not caught up yet, and either has much to replay or failed."""
         if self.is_taken or self._caught_up_at is not None:
             return False
         return self.retry_at is not None or self.log.high_watermark - self.offset > FEW_RECORDS
@@ -129,7 +129,7 @@ class Standby(Generic[S]):
                 raise
 
     async def _replay_chunk(self) -> bool:
-        """False if the log was truncated during the read."""
+        """Replay the next chunk; return False if the log was truncated during the read."""
         pieces, offset = await self.log.read(self.offset, replaying.LOAD_CHUNK_BYTES)
         epoch = self.log.epoch_at(offset - 1)
         if epoch is None or self._is_outdated():

@@ -20,7 +20,7 @@ class TopicIndex(Generic[T, K]):
 
     def __init__(self) -> None:
         self._keys: dict[T, dict[K, None]] = {}
-        # Those of ``_keys`` that are deleted.
+        # The topics in ``_keys`` that are deleted.
         self._deleted: dict[T, None] = {}
 
     @property
@@ -28,7 +28,7 @@ class TopicIndex(Generic[T, K]):
         return self._keys.keys()
 
     def add(self, topic: T, key: K) -> bool:
-        """Returns whether the topic had no key."""
+        """Add a key of the topic; return whether it is the first."""
         keys = self._keys.get(topic)
         if keys is None:
             self._keys[topic] = {key: None}

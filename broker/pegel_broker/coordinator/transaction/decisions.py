@@ -48,7 +48,7 @@ def may_go_on(known: TransactionMetadata, expected: ProducerIdAndEpoch) -> bool:
     """
     if expected.producer_id == known.producer_id:
         return known.state is not State.ONGOING or expected.producer_epoch == known.producer_epoch
-    # It may not have received the new id that was assigned after its last epoch.
+    # The producer may not have received the new id that was assigned after its last epoch.
     return expected.producer_id == known.previous_id and is_used_up(expected.producer_epoch)
 
 
@@ -61,7 +61,7 @@ def next_identity(known: TransactionMetadata, version: int) -> ProducerIdResult:
 def old_end_decision(
     known: TransactionMetadata, producer: ProducerIdAndEpoch, *, commit: bool
 ) -> ErrorCode | None:
-    """None: end the transaction. NONE: it has already ended this way."""
+    """Return None to end the transaction, NONE if it has ended this way, or else an error."""
     if error := check_producer(known, producer):
         return error
     if known.state is State.ONGOING:

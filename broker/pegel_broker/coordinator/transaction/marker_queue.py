@@ -136,7 +136,7 @@ def request_of(markers: Markers) -> WriteTxnMarkersRequest:
 
 
 def done(markers: Markers, response: WriteTxnMarkersResponse) -> Markers:
-    """The markers that are written or no longer needed. The others have to be sent again."""
+    """Return the markers that are written or no longer needed; the others are sent again."""
     marked = {
         (result.producer_id, topic.name, partition.partition_index)
         for result in response.markers

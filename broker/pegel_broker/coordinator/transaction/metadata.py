@@ -80,7 +80,7 @@ class TransactionMetadata(NamedTuple):
     def initialized(
         self, timeout_ms: int, expected_epoch: int | None, fresh_id: int | None, now_ms: int
     ) -> TransactionMetadata | None:
-        """For a producer that starts, or continues after an error (KIP-360). None if it is fenced.
+        """Return the state for a producer that starts or recovers (KIP-360); None if fenced.
 
         ``fresh_id``: an unused producer id, if ``needs_id``. ``expected_epoch`` is None for a new
         producer.
@@ -88,7 +88,7 @@ class TransactionMetadata(NamedTuple):
         assert self.state in IDLE
         is_new = expected_epoch is None or self.producer_epoch == NO_EPOCH
         if not is_new and expected_epoch != self.producer_epoch:
-            # It is fenced, unless it did not get the response with its current epoch.
+            # The producer is fenced, unless it did not get the response with its current epoch.
             return self._began(timeout_ms, now_ms) if expected_epoch == self.last_epoch else None
         last_epoch = NO_EPOCH if expected_epoch is None else self.producer_epoch
         if not self.needs_id:
@@ -124,7 +124,7 @@ class TransactionMetadata(NamedTuple):
     def prepared(
         self, state: State, version: int, fresh_id: int | None, now_ms: int, *, fence: bool = False
     ) -> TransactionMetadata:
-        """The outcome of the transaction is decided. ``fence``: its producer is fenced, too."""
+        """Return the state once the outcome is decided. ``fence``: also fence the producer."""
         assert state in PREPARED
         changes: dict[str, object] = {}
         if version < EPOCH_PER_TRANSACTION:

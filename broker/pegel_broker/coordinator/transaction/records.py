@@ -60,7 +60,7 @@ def key_of(transactional_id: str) -> bytes:
 
 
 def by_topic(partitions: Iterable[TopicPartition]) -> dict[str, list[int]]:
-    """Sorted."""
+    """Group partition numbers by topic, both sorted."""
     found: dict[str, list[int]] = {}
     for topic, partition in sorted(partitions):
         found.setdefault(topic, []).append(partition)
@@ -101,7 +101,7 @@ def write_record(
 
 
 def read_record(record: Record) -> TransactionRecord | None:
-    """None for a type of record that this release does not know.
+    """Decode the record, or return None if this release does not know its type.
 
     Raises:
         RecordError: the data is invalid.

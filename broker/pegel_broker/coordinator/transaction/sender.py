@@ -75,7 +75,7 @@ class MarkerSender:
         self._sort_in(0.0)
 
     def on_metadata(self) -> None:
-        """There may be new leaders for partitions that had none."""
+        """Retry the markers of partitions that had no leader."""
         if self._outbox.is_unsorted:
             self._sort_in(0.0)
 

@@ -157,7 +157,7 @@ class TransactionShard:
     # -- StateMachine
 
     def replay(self, record: Record) -> None:
-        """Raises RecordError."""
+        """Apply a committed record. Raises RecordError."""
         found = read_record(record)
         if found is None:  # this release does not know it
             return
@@ -201,23 +201,23 @@ class TransactionShard:
             for handle in context.handles:
                 effects.reply(handle, refusal)
             if self._state(transactional_id) in PREPARED:
-                # It stays in ``_writing``, so nothing else can be done with this id.
+                # The id stays in ``_writing``, so nothing else can be done with it.
                 timer = _TimerKey(_TimerKind.COMPLETE, transactional_id)
                 self._timers.set(timer, now.seconds + RETRY)
             else:
-                self._give_way(now, (transactional_id,), error, effects)
+                self._release_after_failure(now, (transactional_id,), error, effects)
         elif isinstance(context, _Expired):
-            self._give_way(now, context.transactional_ids, error, effects)
+            self._release_after_failure(now, context.transactional_ids, error, effects)
             self._unchecked += context.transactional_ids
             self._schedule_expiry_step(now.seconds + steps.STEP_RETRY)
         return effects
 
-    def _give_way(
+    def _release_after_failure(
         self, now: Moment, transactional_ids: Iterable[str], error: ErrorCode, effects: Effects
     ) -> None:
         """Like ``_release``, but waiting requests fail first if another broker may coordinate.
 
-        Or this broker just has no lease at the moment, and continues with these ids.
+        This broker may only lack its lease for a moment, so it continues with these ids.
         """
         if error is ErrorCode.NOT_COORDINATOR:
             for transactional_id in transactional_ids:
@@ -527,7 +527,7 @@ class TransactionShard:
             effects.reply(asked.handle, asked.refuse(error))
 
     def _release(self, now: Moment, transactional_ids: Iterable[str], effects: Effects) -> None:
-        """No write is in progress for these ids any more.
+        """Note that no write is in progress for these ids any more.
 
         Do what their state requires, then let waiting requests proceed.
         """
@@ -537,12 +537,12 @@ class TransactionShard:
             self._follow_up(now, transactional_id, effects)
             waiting = self._waiting.get(transactional_id)
             while waiting and not self._is_busy(transactional_id):
-                self._let_in(now, transactional_id, waiting, effects)
+                self._handle_next_waiting(now, transactional_id, waiting, effects)
             if not waiting:
                 self._waiting.pop(transactional_id, None)
                 self._timers.cancel(_TimerKey(_TimerKind.WAIT_TIMEOUT, transactional_id))
 
-    def _let_in(
+    def _handle_next_waiting(
         self, now: Moment, transactional_id: str, waiting: list[_Waiting], effects: Effects
     ) -> None:
         """Handle the next request. Consecutive requests that add partitions share one record."""

@@ -36,7 +36,7 @@ def trade_for_racks(
 def trade_with_spares(
     members: Sequence[Subscriber], target: Mapping[str, Numbered], racks: Racks
 ) -> dict[str, Numbered]:
-    """For members that may all have any of the partitions.
+    """Trade partitions between members that may each have any of them.
 
     If there are more of them than partitions, those that would have nothing join the trade, with a
     partition that does not exist.
@@ -101,7 +101,7 @@ def _is_far(place: _Place, owner: Subscriber, racks: Racks) -> bool:
 
 
 def _trade(owners: dict[_Place, Subscriber], racks: Racks) -> bool:
-    """One round; returns whether anything was traded. Each trade brings one partition nearer."""
+    """Run one round of trades, each of which brings a partition nearer; return whether any."""
     far = [place for place, owner in owners.items() if _is_far(place, owner, racks)]
     offers: _Offers = {}
     nowhere = [place for place in owners if not racks[place[0]][place[1]]]
@@ -123,7 +123,7 @@ def _trade(owners: dict[_Place, Subscriber], racks: Racks) -> bool:
             *((near, None) for near in where),
         ]
         for key in choice:
-            other = _offered(place, owner, key[0], offers.get(key), owners)
+            other = _find_exchange(place, owner, key[0], offers.get(key), owners)
             if other is not None:
                 owners[place], owners[other] = owners[other], owner
                 traded = True
@@ -131,14 +131,14 @@ def _trade(owners: dict[_Place, Subscriber], racks: Racks) -> bool:
     return traded
 
 
-def _offered(
+def _find_exchange(
     place: _Place,
     owner: Subscriber,
     rack: str | None,
     offers: deque[_Place] | None,
     owners: Mapping[_Place, Subscriber],
 ) -> _Place | None:
-    """What somebody in that rack gives for it."""
+    """Return a partition that a member in ``rack`` would give in exchange for ``place``."""
     looks = 0
     while offers and looks < _MOST_LOOKS:
         other = offers.popleft()

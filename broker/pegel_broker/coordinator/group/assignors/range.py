@@ -61,7 +61,7 @@ def trade_numbers_for_racks(
             member.member_id: {first: target[member.member_id].get(first, frozenset())}
             for member in alike.takers
         }
-        best = {first: [_best(counted, read_in) for counted in near]}
+        best = {first: [_nearest_racks(counted, read_in) for counted in near]}
         after = trade_with_spares(alike.takers, before, best)
         if _count(alike, after, near) <= _count(alike, before, near):
             continue
@@ -123,8 +123,8 @@ def _divide(
     return held
 
 
-def _best(near: Counter[str], read_in: set[str | None]) -> list[str]:
-    """The racks with a replica of most of the topics, if possible among those with a reader."""
+def _nearest_racks(near: Counter[str], read_in: set[str | None]) -> list[str]:
+    """Return the racks with replicas of the most topics, preferring racks that have a reader."""
     where = {rack: count for rack, count in near.items() if rack in read_in} or near
     most = max(where.values(), default=0)
     return sorted(rack for rack, count in where.items() if count == most)

@@ -70,7 +70,7 @@ def _share_equally(held: Mapping[str, _Held], free: Mapping[int, list[int]]) -> 
     left = [(topic, p) for topic, partitions in free.items() for p in partitions]
     sizes = {member_id: _size(own) for member_id, own in held.items()}
     least, extra = divmod(len(left) + sum(sizes.values()), len(held))
-    # Those that have more already keep it.
+    # Members that already have a larger share keep it.
     quotas = dict.fromkeys(held, least)
     for member_id in sorted(held, key=lambda m: sizes[m] <= least)[:extra]:
         quotas[member_id] += 1

@@ -105,7 +105,7 @@ class ClassicGroup:
 
     @property
     def joined(self) -> int:
-        """Members that are waiting for the rebalance to complete."""
+        """The number of members that are waiting for the rebalance to complete."""
         return self._joining
 
     # -- members
@@ -126,7 +126,7 @@ class ClassicGroup:
         self.keep_alive(now, member)
 
     def remove(self, member: Member, effects: Effects, error: ErrorCode) -> None:
-        """Remove a member; if it is waiting for a response, that is ``error``."""
+        """Remove a member, and answer its waiting request with ``error``."""
         self.answer_join(member, effects, error)
         self.answer_sync(member, effects, error)
         self.roster.remove(member)
@@ -176,7 +176,7 @@ class ClassicGroup:
     def wait_join(
         self, now: Moment, member: Member, waiting: PendingRequest, effects: Effects
     ) -> None:
-        """The member waits for the rebalance. Any earlier request of it fails."""
+        """Let the member wait for the rebalance, and fail its earlier request."""
         self.answer_join(member, effects, ErrorCode.REBALANCE_IN_PROGRESS)
         self.answer_sync(member, effects, ErrorCode.REBALANCE_IN_PROGRESS)
         member.joining = waiting
@@ -252,7 +252,7 @@ class ClassicGroup:
         self.state_since_ms = now.wall_ms
 
     def die(self, now: Moment) -> None:
-        """Marks the group as forgotten, in case somebody still refers to it."""
+        """Mark the group as forgotten, in case somebody still refers to it."""
         self._become(now, State.DEAD)
         for kind in (TimerKind.JOIN, TimerKind.SYNC):
             self.timers.cancel(TimerKey(kind, self.group_id))
@@ -371,7 +371,7 @@ class ClassicGroup:
         effects.write([record], GroupAssignment(self.group_id, self.generation))
 
     def assign(self, effects: Effects, assignments: dict[str, bytes]) -> None:
-        """The leader's assignment. Sending it again while it is being written has no effect."""
+        """Store the leader's assignment. A repetition has no effect while it is written."""
         if self._assigning != self.generation:
             self._assigning = self.generation
             self._write(effects, assignments)
@@ -406,7 +406,7 @@ class ClassicGroup:
         self.prepare_rebalance(now, effects)
 
     def synced(self, member: Member) -> None:
-        """The member has requested its assignment."""
+        """Note that the member has requested its assignment."""
         self.pending_sync.discard(member.member_id)
         if not self.pending_sync:
             self.timers.cancel(TimerKey(TimerKind.SYNC, self.group_id))

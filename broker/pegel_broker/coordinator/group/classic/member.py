@@ -41,7 +41,7 @@ class Member:
 
     @property
     def is_waiting(self) -> bool:
-        """Whether it waits for a response, as during a rebalance."""
+        """Whether the member waits for a response, as during a rebalance."""
         return self.joining is not None or self.syncing is not None
 
     def metadata(self, protocol: str | None) -> bytes:
@@ -53,7 +53,7 @@ class Member:
         return sum(len(data) for _, data in self.protocols)
 
     def vote(self, candidates: set[str]) -> str:
-        """Its preferred protocol among those that all members support."""
+        """Return the member's preferred protocol among the protocols that all members support."""
         return next(name for name, _ in self.protocols if name in candidates)
 
     def record(self, protocol: str | None, assignment: bytes) -> MemberMetadata:

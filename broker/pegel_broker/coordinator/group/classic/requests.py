@@ -132,7 +132,7 @@ def _member(request: JoinGroupRequest, caller: Caller, member_id: str) -> Member
 
 
 def _protocols(request: JoinGroupRequest) -> tuple[tuple[str, bytes], ...]:
-    """Each name once: a member has one vote per protocol."""
+    """Return the protocols without duplicates, because a member has one vote for each."""
     by_name: dict[str, bytes] = {}
     for protocol in request.protocols:
         by_name.setdefault(protocol.name, bytes(protocol.metadata))
@@ -205,7 +205,7 @@ def _join_static(
     waiting: PendingRequest,
     effects: Effects,
 ) -> None:
-    """A static member without a member id: a new one, or a process that was restarted."""
+    """Join a static member that has no member id, because it is new or was restarted."""
     instance_id = request.group_instance_id
     assert instance_id is not None
     member_id = new_member_id(group.random, instance_id)

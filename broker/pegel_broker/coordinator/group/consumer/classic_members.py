@@ -75,7 +75,7 @@ def check_join(
 def joining_member(
     work: GroupOperation, group: ConsumerGroup, request: JoinGroupRequest
 ) -> tuple[ConsumerMember, ConsumerMember]:
-    """The member as it was, and with what the request says. Raises GroupRequestError."""
+    """Return the member before and after the request's changes. Raises GroupRequestError."""
     assert work.caller is not None
     subscription = subscription_of(request.protocols[0].metadata)
     known = _known(work, group, request)
@@ -111,7 +111,7 @@ def _known(work: GroupOperation, group: ConsumerGroup, request: JoinGroupRequest
 
 
 def subscription_of(metadata: bytes) -> MemberSubscription:
-    """Raises GroupRequestError."""
+    """Decode the member's subscription. Raises GroupRequestError."""
     try:
         return decode_subscription(metadata)
     except GroupProtocolError as error:
@@ -125,7 +125,7 @@ def join(
     known: ConsumerMember,
     updated: ConsumerMember,
 ) -> JoinGroupResponse:
-    """The member moves one step, as with a heartbeat."""
+    """Move the member one step towards its target, as a heartbeat would."""
     owned = subscription_of(request.protocols[0].metadata).owned
     changed = subscribe(work, group, known, updated)
     update_target(work, group)
@@ -149,7 +149,7 @@ def joined(member: ConsumerMember, generation: int) -> JoinGroupResponse:
 
 
 def partitions_by_id(partitions: Iterable[TopicPartition], topics: TopicIndex) -> Partitions:
-    """Those of topics that exist."""
+    """Group the partitions by topic id, leaving out topics that do not exist."""
     found: dict[UUID, set[int]] = {}
     for name, partition in partitions:
         topic = topics.named(name)
@@ -177,7 +177,7 @@ def encode_partitions_of(
 def _classic_member(
     group: ConsumerGroup, member_id: str, instance_id: str | None, generation: int
 ) -> tuple[ConsumerMember, ClassicMemberMetadata]:
-    """Raises GroupRequestError."""
+    """Return the member, which must use the classic protocol. Raises GroupRequestError."""
     if instance_id is not None:
         member = check_static(group, member_id, instance_id)
     elif member_id in group.members:
@@ -192,7 +192,7 @@ def _classic_member(
 
 
 def _expect_join(work: GroupOperation, group: ConsumerGroup, member: ConsumerMember) -> None:
-    """The member has to join again, or it is removed."""
+    """Set the timer that removes the member unless it joins again."""
     key = TimerKey(TimerKind.CLASSIC_JOIN, group.group_id, member.member_id)
     if key not in work.timers:
         work.timers.set(key, work.now.seconds + member.rebalance_timeout_ms / 1000)
@@ -201,7 +201,7 @@ def _expect_join(work: GroupOperation, group: ConsumerGroup, member: ConsumerMem
 def sync(
     work: GroupOperation, group: ConsumerGroup, request: SyncGroupRequest
 ) -> SyncGroupResponse:
-    """Raises GroupRequestError."""
+    """Answer a SyncGroup request with the member's assignment. Raises GroupRequestError."""
     member, classic = _classic_member(
         group, request.member_id, request.group_instance_id, request.generation_id
     )
@@ -240,7 +240,7 @@ def heartbeat(work: GroupOperation, group: ConsumerGroup, request: HeartbeatRequ
         case _ if member.epoch < group.assignment_epoch:
             rejoins = True
         case MemberState.UNRELEASED_PARTITIONS:
-            rejoins = not _waits(group, member)
+            rejoins = not _waits_for_partitions(group, member)
         case state:
             rejoins = state is MemberState.UNREVOKED_PARTITIONS
     if rejoins:
@@ -248,8 +248,8 @@ def heartbeat(work: GroupOperation, group: ConsumerGroup, request: HeartbeatRequ
     return ErrorCode.REBALANCE_IN_PROGRESS if rejoins else ErrorCode.NONE
 
 
-def _waits(group: ConsumerGroup, member: ConsumerMember) -> bool:
-    """Whether others still have partitions that it is to get."""
+def _waits_for_partitions(group: ConsumerGroup, member: ConsumerMember) -> bool:
+    """Whether other members still own partitions that are assigned to this one."""
     return any(
         group.owners.get((topic_id, partition), member.member_id) != member.member_id
         for topic_id, partitions in group.target_of(member.member_id).items()

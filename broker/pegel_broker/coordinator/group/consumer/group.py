@@ -126,7 +126,7 @@ class ConsumerGroup(ModernGroup[ConsumerMember]):
         return "Reconciling"
 
     def is_reconciled(self, member: ConsumerMember) -> bool:
-        """Whether it has its part of the target."""
+        """Whether the member has its part of the target."""
         return member.state is MemberState.STABLE and member.epoch == self.assignment_epoch
 
     @property
@@ -134,12 +134,12 @@ class ConsumerGroup(ModernGroup[ConsumerMember]):
         return set(self.subscribed).union(*(each.topics for each in self.resolved.values()))
 
     def topics_of(self, member: ConsumerMember) -> frozenset[str]:
-        """The names that it subscribes to, also by its regular expression."""
+        """Return the topics that the member subscribes to, by name or by regular expression."""
         resolved = self.resolved.get(member.regex)
         return member.topics if resolved is None else member.topics | resolved.topics
 
     def has_room_for(self, member_id: str, instance_id: str | None, limit: int) -> bool:
-        """A static member that is back with a new id takes the place that it had."""
+        """Whether the member may join. A static member that returns keeps its former place."""
         return (
             len(self.members) < limit or member_id in self.members or instance_id in self.static_ids
         )

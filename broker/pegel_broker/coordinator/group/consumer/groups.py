@@ -101,7 +101,7 @@ class ConsumerGroups:
     # -- the log
 
     def replay(self, record: Record) -> bool:
-        """Returns whether it is a record of such a group. Raises RecordError."""
+        """Apply a record of a consumer group; return False for others. Raises RecordError."""
         return self._groups.replay(record, ConsumerGroup, self._order)
 
     def on_loaded(self, now: Moment, group: ConsumerGroup) -> None:
@@ -115,7 +115,7 @@ class ConsumerGroups:
                 work.set_timer(TimerKind.REVOCATION, group.group_id, member_id, timeout_ms)
 
     def timing(self, group: ConsumerGroup) -> dict[str, tuple[int, int]]:
-        """By member id: its session timeout and heartbeat interval, in ms.
+        """Return each member's session timeout and heartbeat interval in ms, by member id.
 
         Members with the classic protocol choose both, and the interval is not known (0).
         """
@@ -147,7 +147,7 @@ class ConsumerGroups:
                 if request.member_epoch < JOINS:
                     answer = self._leave(work, request, effects)
                 else:
-                    answer = heartbeat(work, self._joined(work, request, effects), request)
+                    answer = heartbeat(work, self._group_to_join(work, request, effects), request)
         except GroupRequestError as refusal:
             answer = ConsumerGroupHeartbeatResponse(
                 error_code=refusal.code, error_message=refusal.message
@@ -175,10 +175,10 @@ class ConsumerGroups:
             may_describe=may_describe,
         )
 
-    def _joined(
+    def _group_to_join(
         self, work: GroupOperation, request: ConsumerGroupHeartbeatRequest, effects: Effects
     ) -> ConsumerGroup:
-        """The member's group, created or migrated if it joins. Raises GroupRequestError."""
+        """Return the group, created or migrated if the member joins. Raises GroupRequestError."""
         group_id = request.group_id
         group = self.get(group_id)
         if group is not None:
@@ -335,7 +335,7 @@ class ConsumerGroups:
         return effects
 
     def give_up_empty(self, group_id: str, effects: Effects) -> None:
-        """A classic member joins, and nobody is here: the group may be a classic one again.
+        """Turn an empty consumer group into a classic group, because a classic member joins.
 
         Nothing has to be undone if these records are refused. The classic group's next one counts.
         """

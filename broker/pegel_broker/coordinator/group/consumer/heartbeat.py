@@ -96,7 +96,7 @@ def new_member_id(random: Random) -> str:
 def heartbeat(
     work: GroupOperation, group: ConsumerGroup, request: ConsumerGroupHeartbeatRequest
 ) -> ConsumerGroupHeartbeatResponse:
-    """A member joins, or tells that it is still there. Raises GroupRequestError."""
+    """Let a member join, or renew its session. Raises GroupRequestError."""
     assert work.caller is not None
     limit = work.options.max_size
     if not group.has_room_for(request.member_id, request.instance_id, limit):
@@ -109,7 +109,7 @@ def heartbeat(
         None if listed is None else {t.topic_id: frozenset(t.partitions) for t in listed}
     )
     known = _member(work, group, request, reported)
-    updated = _updated(known, request, work.caller.client_id, work.caller.host)
+    updated = _with_request(known, request, work.caller.client_id, work.caller.host)
     changed = subscribe(work, group, known, updated)
     update_target(work, group)
     member = advance(work, group, updated.member_id, reported, resubscribed=changed)
@@ -141,10 +141,10 @@ def _interval_ms(work: GroupOperation, group: ConsumerGroup, member: ConsumerMem
     return interval_ms if settled else min(interval_ms, SOON_MS)
 
 
-def _updated(
+def _with_request(
     member: ConsumerMember, request: ConsumerGroupHeartbeatRequest, client_id: str, host: str
 ) -> ConsumerMember:
-    """With what the request says; fields that it leaves out stay as they are."""
+    """Return the member with the request's fields; omitted fields stay as they are."""
     names, timeout_ms = request.subscribed_topic_names, request.rebalance_timeout_ms
     regex, assignor = request.subscribed_topic_regex, request.server_assignor
     said: dict[str, Any] = {
@@ -171,7 +171,7 @@ def _member(
     request: ConsumerGroupHeartbeatRequest,
     reported: ReportedPartitions,
 ) -> ConsumerMember:
-    """The member that sent this; a new one if it joins. Raises GroupRequestError."""
+    """Return the request's sender, as a new member if it joins. Raises GroupRequestError."""
     joins = request.member_epoch == JOINS
     member_id = request.member_id or new_member_id(work.random)
     if request.instance_id is None:
@@ -204,7 +204,7 @@ def unknown_member(group: ConsumerGroup, member_id: str) -> GroupRequestError:
 
 
 def check_static(group: ConsumerGroup, member_id: str, instance_id: str) -> ConsumerMember:
-    """The static member, if ``member_id`` is its present one. Raises GroupRequestError."""
+    """Return the static member if ``member_id`` is its current id. Raises GroupRequestError."""
     member = group.static_member(instance_id)
     if member is None:
         raise GroupRequestError(
@@ -237,7 +237,7 @@ def _check_epoch(member: ConsumerMember, epoch: int, reported: ReportedPartition
 def take_over(
     work: GroupOperation, group: ConsumerGroup, old: ConsumerMember, member_id: str
 ) -> ConsumerMember:
-    """A static member is back with a new id, and gets everything that the old one had."""
+    """Give a static member that is back with a new id everything that its former id had."""
     member = replace(old, member_id=member_id, epoch=0, previous_epoch=0)
     target = group.target_of(old.member_id)
     drop_member(work, group, old.member_id)
@@ -261,7 +261,7 @@ def leaving_member(group: ConsumerGroup, request: ConsumerGroupHeartbeatRequest)
 
 
 def leave_temporarily(work: GroupOperation, group: ConsumerGroup, member: ConsumerMember) -> None:
-    """A static member will be back before its session times out. It keeps its place."""
+    """Keep the place of a static member that will be back before its session times out."""
     kept = {t: dict.fromkeys(partitions, 0) for t, partitions in member.assigned.items()}
     away = replace(member, epoch=AWAY, state=MemberState.STABLE, assigned=kept, revoking=NOTHING)
     work.timers.cancel(TimerKey(TimerKind.REVOCATION, group.group_id, member.member_id))

@@ -71,7 +71,7 @@ class ConsumerMember(ModernMember):
         )
 
     def with_assignment(self, value: CurrentAssignmentValue | None) -> ConsumerMember:
-        """After a tombstone, it has nothing and is about to be removed."""
+        """Return the member with this assignment; a tombstone (None) leaves it no partitions."""
         if value is None:
             return replace(
                 self, epoch=NO_EPOCH, previous_epoch=NO_EPOCH, assigned=NOTHING, revoking=NOTHING
@@ -98,20 +98,20 @@ class ConsumerMember(ModernMember):
     # -- questions
 
     def holds(self) -> Iterator[tuple[UUID, int]]:
-        """Partitions that it may be reading."""
+        """Yield the partitions that the member may be reading."""
         for owned in (self.assigned, self.revoking):
             for topic_id, partitions in owned.items():
                 for partition in partitions:
                     yield topic_id, partition
 
     def epoch_of(self, topic_id: UUID, partition: int) -> int | None:
-        """In which epoch it got the partition; None if it does not have it."""
+        """Return the epoch in which the member got the partition; None if it is not the owner."""
         epoch = self.assigned.get(topic_id, {}).get(partition)
         return self.revoking.get(topic_id, {}).get(partition) if epoch is None else epoch
 
 
 def _owned(listed: Iterable[OwnedPartitions], epoch: int) -> Owned:
-    """``epoch``: for records without one for each partition."""
+    """Convert a record's partitions. ``epoch`` is used if the record has no epoch for each."""
     owned = {}
     for each in listed:
         epochs = each.assignment_epochs

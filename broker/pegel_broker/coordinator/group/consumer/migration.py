@@ -32,7 +32,7 @@ from pegel_broker.coordinator.runtime.effects import Effects
 
 
 def check_upgrade(work: GroupOperation, group: ClassicGroup) -> None:
-    """Whether the running group may change its protocol. Raises GroupRequestError."""
+    """Check that the running group may change its protocol. Raises GroupRequestError."""
     problem = None
     if not work.options.may_upgrade:
         problem = "online upgrade is disabled"
@@ -115,7 +115,7 @@ def _migrated(work: GroupOperation, group: ClassicGroup, member: Member) -> Cons
 
 
 def may_downgrade(work: GroupOperation, group: ConsumerGroup, leaving: Iterable[str]) -> bool:
-    """Whether only classic members are left without these."""
+    """Whether only classic members remain once the ``leaving`` members are gone."""
     gone = set(leaving)
     left = [member for member_id, member in group.members.items() if member_id not in gone]
     return (
@@ -132,7 +132,7 @@ def to_classic(
     leaving: Iterable[str],
     effects: Effects,
 ) -> None:
-    """``new`` gets the members of ``group`` without these, with their part of the target."""
+    """Move the remaining members of ``group`` to ``new``, each with its part of the target."""
     gone = set(leaving)
     members = [
         _member(member) for member_id, member in group.members.items() if member_id not in gone

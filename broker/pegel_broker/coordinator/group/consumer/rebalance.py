@@ -69,7 +69,7 @@ _MEMBER_TIMERS = (
 
 
 def forget_timers(work: GroupOperation, group_id: str, member_id: str) -> None:
-    """The member is gone. If the log refuses that, its session begins again."""
+    """Cancel a removed member's timers. If the log refuses the removal, its session restarts."""
     for kind in _MEMBER_TIMERS:
         work.timers.cancel(TimerKey(kind, group_id, member_id))
     session_ms = work.options.session_timeout_ms
@@ -167,7 +167,7 @@ def update_target(work: GroupOperation, group: ConsumerGroup) -> None:
 
 
 def preferred_assignor(group: ConsumerGroup, offered: Sequence[str]) -> str:
-    """The one that most members ask for, and otherwise the first."""
+    """Return the assignor that most members ask for, or else the first."""
     return max(offered, key=lambda name: (group.assignors[name], -offered.index(name)))
 
 
@@ -211,7 +211,7 @@ def drop_member(work: GroupOperation, group: ConsumerGroup, member_id: str) -> N
 
 
 def remove_members(work: GroupOperation, group: ConsumerGroup, member_ids: Iterable[str]) -> None:
-    """The members are gone, and what they had is free."""
+    """Remove the members, which frees their partitions."""
     for member_id in member_ids:
         drop_member(work, group, member_id)
         forget_timers(work, group.group_id, member_id)

@@ -25,7 +25,7 @@ class ReportedPartitions(NamedTuple):
     partitions: Partitions | None
 
     def has_any(self, owned: Owned) -> bool:
-        """Whether it may still be reading one of these."""
+        """Whether the member may still be reading one of these partitions."""
         if self.partitions is None:
             return True
         return any(
@@ -60,7 +60,7 @@ class MemberTarget(NamedTuple):
 def reconcile(
     member: ConsumerMember, aim: MemberTarget, reported: ReportedPartitions, *, resubscribed: bool
 ) -> ConsumerMember:
-    """The member after its next step; the same one if there is none.
+    """Return the member after its next step, or unchanged if there is no step to take.
 
     ``resubscribed``: its subscription has just changed.
 
@@ -87,7 +87,7 @@ _NO_EPOCHS: Mapping[int, int] = {}
 
 
 def _split(owned: Owned, keep: Callable[[UUID, int], bool]) -> tuple[Owned, Owned]:
-    """Those to keep, and the others."""
+    """Split the partitions into the kept and the lost ones."""
     kept: dict[UUID, dict[int, int]] = {}
     lost: dict[UUID, dict[int, int]] = {}
     for topic_id, partitions in owned.items():
@@ -104,7 +104,7 @@ def _joined(one: Owned, other: Owned) -> Owned:
 def _unsubscribe(
     member: ConsumerMember, aim: MemberTarget, reported: ReportedPartitions
 ) -> ConsumerMember:
-    """Give up the topics that it no longer subscribes to, without waiting for the next target."""
+    """Revoke topics that the member has unsubscribed from, without waiting for a target."""
     kept, lost = _split(member.assigned, lambda topic_id, _: topic_id in aim.topic_ids)
     if not lost:
         return member

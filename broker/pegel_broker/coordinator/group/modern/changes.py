@@ -45,7 +45,7 @@ class Changes:
         group.apply(record)
 
     def add(self, record: Record, undo: Undo | None = None) -> None:
-        """Another record, and how to undo what the caller does for it."""
+        """Add a record of another kind, with the function that undoes the caller's change."""
         self.records.append(record)
         if undo is not None:
             self._undo.append(undo)
@@ -61,7 +61,7 @@ class Changes:
 
 
 def deletion(group: ModernGroup[Any], first: Iterable[Record]) -> Changes:
-    """Tombstones for everything that the group has in the log, after these of its offsets."""
+    """Return tombstones for all of the group's records, preceded by the records ``first``."""
     changes = Changes()
     for record in first:
         changes.add(record)
@@ -122,7 +122,7 @@ class CommitOrder:
                 waiting[-1].replies.append(Reply(handle, answer, failed))
 
     def replayed(self, group_id: str) -> bool:
-        """A record of the group is committed. False if it was not written here, so it is news."""
+        """Count a committed record of the group. Return False if another coordinator wrote it."""
         waiting = self._writes.get(group_id)
         if waiting is None:
             return False
@@ -138,7 +138,7 @@ class CommitOrder:
             effects.reply(handle, answer)
 
     def refused(self, effects: Effects, write: GroupWrite, error: ErrorCode) -> None:
-        """It is not in the log: nothing has changed."""
+        """Undo a write that the log has refused, and fail its requests."""
         write.changes.undo()
         waiting = self._writes[write.group_id]
         waiting.remove(write)
@@ -147,7 +147,7 @@ class CommitOrder:
         self.delayed(effects, write, error)
 
     def delayed(self, effects: Effects, write: GroupWrite, error: ErrorCode) -> None:
-        """It is in the log, but its requesters do not wait any longer."""
+        """Fail the requests that wait for a write, which may still be committed."""
         write.late = True
         for handle, _, failed in write.replies:
             effects.reply(handle, failed(error))

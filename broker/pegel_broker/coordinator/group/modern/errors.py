@@ -15,7 +15,7 @@ class GroupRequestError(Exception):
 
 
 def missing_group(group_id: str, kind: str, *, exists: bool) -> GroupRequestError:
-    """``exists``: there is one with this name, but of another kind."""
+    """Return the error for a missing group. ``exists``: another kind of group has the name."""
     why = f"{kind.capitalize()} group {group_id} not found."
     if exists:
         why = f"Group {group_id} is not a {kind} group."
@@ -23,7 +23,7 @@ def missing_group(group_id: str, kind: str, *, exists: bool) -> GroupRequestErro
 
 
 def why_not_committed(error: ErrorCode) -> str:
-    """For members whose request has changed the group, but the log does not take it."""
+    """Return the message for a member whose change of the group the log did not commit."""
     if error is ErrorCode.GROUP_MAX_SIZE_REACHED:
         return (
             "The group has too many members or partitions: its new assignment does not fit into a "

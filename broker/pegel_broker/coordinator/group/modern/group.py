@@ -68,11 +68,11 @@ class ModernMember(ABC):
 
     @abstractmethod
     def with_metadata(self, value: Any) -> Self:
-        """As its record says."""
+        """Return the member with the metadata of this record."""
 
     @abstractmethod
     def with_assignment(self, value: Any) -> Self:
-        """As the record of its assignment says; after a tombstone (None), it has nothing."""
+        """Return the member with this assignment; a tombstone (None) leaves it no partitions."""
 
 
 M = TypeVar("M", bound=ModernMember)
@@ -145,7 +145,7 @@ class ModernGroup(ABC, Generic[M]):
             self._apply_own(record)
 
     def undo(self, record: ModernRecord) -> Undo:
-        """What restores the present state of everything that this record would change."""
+        """Return a function that restores everything that this record would change."""
         kind, part = record.kind, record.part
         if kind in (self.kinds.member, self.kinds.current_assignment):
             return partial(self._put_member, part, self.members.get(part))
@@ -155,7 +155,7 @@ class ModernGroup(ABC, Generic[M]):
 
     @abstractmethod
     def _apply_own(self, record: ModernRecord) -> None:
-        """A record that only groups of this kind have."""
+        """Apply a record of a type that only this kind of group has."""
 
     @abstractmethod
     def _new_member(self, member_id: str) -> M: ...
@@ -220,7 +220,7 @@ class ModernGroup(ABC, Generic[M]):
 
 
 def add_up(counts: Counter[str], names: Iterable[str], sign: int) -> None:
-    """Count names, without those that are down to 0."""
+    """Add ``sign`` to the count of each name, and drop counts that reach 0."""
     for name in names:
         counts[name] += sign
         if not counts[name]:

@@ -79,7 +79,7 @@ def encode_record(record: ModernRecord, formats: Mapping[int, RecordFormat]) -> 
 
 
 def decode_record(record: Record, formats: Mapping[int, RecordFormat]) -> ModernRecord | None:
-    """None if it is of another kind of group.
+    """Decode the record, or return None if it belongs to another kind of group.
 
     Raises:
         RecordError: the data is invalid.

@@ -31,7 +31,7 @@ def next_target(
     assignor: Assignor,
     topic_names: Callable[[M], frozenset[str]],
 ) -> dict[str, Partitions]:
-    """By member id. ``topic_names`` returns what a member subscribes to."""
+    """Compute each member's partitions. ``topic_names`` returns a member's subscription."""
     names = {member_id: topic_names(member) for member_id, member in sorted(group.members.items())}
     found = topics.sorted(frozenset[str]().union(*names.values()))
     by_name = {topic.name: number for number, topic in enumerate(found)}

@@ -66,12 +66,12 @@ class TopicIndex:
         return self._image.topics_by_id.get(topic_id)
 
     def ids(self, names: Iterable[str]) -> frozenset[UUID]:
-        """The ids of those topics that exist."""
+        """Return the ids of the named topics that exist."""
         known = self._image.topics_by_name
         return frozenset([known[name].topic_id for name in names if name in known])
 
     def sorted(self, names: Iterable[str]) -> list[TopicState]:
-        """Those that exist, in the order of their ids."""
+        """Return the named topics that exist, sorted by id."""
         found = filter(None, map(self.named, names))
         return sorted(found, key=lambda topic: topic.topic_id)
 
@@ -93,7 +93,7 @@ class TopicIndex:
     # -- changes
 
     def hash_of(self, names: Iterable[str]) -> int:
-        """It changes with the ids, partitions and racks of these topics.
+        """Return a hash of the ids, partitions and racks of these topics.
 
         Topics that do not exist do not count. All brokers compute the same number, though not
         Kafka's: groups only compare it with their last one.
