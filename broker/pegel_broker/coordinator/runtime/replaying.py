@@ -21,6 +21,9 @@ LOAD_CHUNK_BYTES = 256 * 1024
 # Records decoded or replayed before other work of the event loop gets a turn: a millisecond or two.
 # A chunk has thousands, and the broker has to keep its session with the controller meanwhile.
 LOAD_SLICE = 128
+# Turns of the event loop between two slices. A replicated write needs about so many on each broker.
+# With a slice of every loading partition in each of them, it would take tenths of a second.
+TURNS_BETWEEN_SLICES = 8
 
 
 async def replay_batches(machine: StateMachine, pieces: Sequence[memoryview]) -> int:
@@ -50,12 +53,17 @@ async def replay_batches(machine: StateMachine, pieces: Sequence[memoryview]) ->
             open_to.replay_end(producer_id, committed=committed)
     for number, (producer_id, record) in enumerate(stretch.left(), 1):
         if number % LOAD_SLICE == 0:
-            await asyncio.sleep(0)
+            await _give_way()
         if producer_id == NO_TRANSACTION or open_to is None:
             machine.replay(record)
         else:
             open_to.replay_open(producer_id, record)
     return stretch.count
+
+
+async def _give_way() -> None:
+    for _ in range(TURNS_BETWEEN_SLICES):
+        await asyncio.sleep(0)
 
 
 async def _replay_all(machine: Cumulative, pieces: Sequence[memoryview]) -> int:
@@ -66,7 +74,7 @@ async def _replay_all(machine: Cumulative, pieces: Sequence[memoryview]) -> int:
         for offset, key, value in zip(columns.offsets, columns.keys, columns.values, strict=True):
             count += 1
             if count % LOAD_SLICE == 0:
-                await asyncio.sleep(0)
+                await _give_way()
             if key is not None:
                 machine.replay_at(offset, Record(key, value))
     return count
@@ -79,7 +87,7 @@ async def _decoded(pieces: Sequence[memoryview]) -> AsyncIterator[RecordColumns]
     while position < len(data):
         if in_slice >= LOAD_SLICE:
             in_slice = 0
-            await asyncio.sleep(0)
+            await _give_way()
         columns = decode_batch(data, position)
         header = columns.header
         position += header.size

@@ -10,12 +10,16 @@ Compaction calls it for every record, so it is one of the modules that mypyc com
 from __future__ import annotations
 
 import mmap
+from contextlib import suppress
 from struct import Struct
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 from pegel.protocol.mypyc_support import let_other_threads_run
 from pegel.protocol.record_batch.retain import Keep
 from pegel.protocol.record_batch.varint import VARINTS
+
+if TYPE_CHECKING:  # an ``int`` for Python; compiled, it is a machine word
+    from mypy_extensions import i64
 
 # Positions and offsets have 32 bits.
 BYTES_MAX: Final = 0xFFFFFFFF
@@ -28,10 +32,17 @@ _OFFSET_BYTES: Final = 4
 # Allowed for the length of a key, when it is checked whether keys fit.
 _LENGTH_BYTES_MAX: Final = 5
 _KEYS_BETWEEN_PAUSES: Final = 512
+# From this number of slots on, finding the page of a random one takes longer than the rest of a
+# look-up. Linux then uses huge pages if it is asked to.
+_MANY_SLOTS: Final = 1 << 18
+_HUGE_PAGES: Final[int] = getattr(mmap, "MADV_HUGEPAGE", 0)
 
 
 class KeyTable:
     """Open addressing: each slot holds the position of an entry, or 0 if it is free.
+
+    The bits of a slot that no position needs have some of the key's hash. So a search rarely has to
+    read the entries of other keys, each of which would be a cache miss.
 
     An entry is an offset (relative to ``base_offset``), the length of the key, and the key. The
     memory is mapped, so only the pages in use count, and they return to the system with the table.
@@ -44,7 +55,7 @@ class KeyTable:
         OSError: there is not enough memory.
     """
 
-    __slots__ = ("_base_offset", "_count", "_end", "_mask", "_memory", "_slots")
+    __slots__ = ("_base_offset", "_count", "_end", "_mask", "_memory", "_position_mask", "_slots")
 
     def __init__(self, size: int, keys_max: int, base_offset: int) -> None:
         size = min(size, BYTES_MAX)
@@ -52,8 +63,12 @@ class KeyTable:
         slots = min(1 << (size // (3 * _SLOT_BYTES)).bit_length() - 1, _slots_for(keys_max))
         self._base_offset = base_offset
         self._memory = mmap.mmap(-1, size, flags=mmap.MAP_PRIVATE)
+        if slots >= _MANY_SLOTS and _HUGE_PAGES:
+            with suppress(OSError):  # the kernel was built without them
+                self._memory.madvise(_HUGE_PAGES)
         self._slots = memoryview(self._memory)[: slots * _SLOT_BYTES].cast("I")
         self._mask = slots - 1
+        self._position_mask = (1 << size.bit_length()) - 1
         self._count = 0
         self._end = slots * _SLOT_BYTES  # of the entries, which follow the slots
 
@@ -80,12 +95,12 @@ class KeyTable:
         for key, offset in offsets.items():
             name = VARINTS[len(key)] + key
             packed: bytes = _pack_offset(offset - self._base_offset)
-            slot, at = self._slot_of(name)
+            slot, tag, at = self._slot_of(name)
             if at:
                 memory[at - _OFFSET_BYTES : at] = packed
             else:
                 start = self._end
-                slots[slot] = start + _OFFSET_BYTES
+                slots[slot] = tag + start + _OFFSET_BYTES
                 self._end = start + _OFFSET_BYTES + len(name)
                 memory[start : self._end] = packed + name
                 self._count += 1
@@ -96,24 +111,32 @@ class KeyTable:
 
     def get(self, key: bytes) -> int:
         """The offset of the key; -1 if it is not there."""
-        _, at = self._slot_of(VARINTS[len(key)] + key)
+        _, _, at = self._slot_of(VARINTS[len(key)] + key)
         if not at:
             return -1
         delta: int = _unpack_offset(self._memory, at - _OFFSET_BYTES)[0]
         return self._base_offset + delta
 
-    def _slot_of(self, name: bytes) -> tuple[int, int]:
-        """The slot with this length and key, or the free one in which it belongs, and its content.
+    def _slot_of(self, name: bytes) -> tuple[int, int, int]:
+        """Find the slot with this length and key, or the free one in which it belongs.
+
+        Returns its number, the key's bits of the hash for it, and the key's position or 0.
 
         Python seeds its hash at random, so clients cannot choose keys that collide. Only the slot
         depends on it: what fits and what is found is the same in every run.
         """
-        slots, memory, mask, size = self._slots, self._memory, self._mask, len(name)
-        slot, stride = hash(name) & mask, 0
-        while (at := slots[slot]) and memory[at : at + size] != name:
+        slots, mask, position_mask = self._slots, self._mask, self._position_mask
+        hashed: i64 = hash(name)
+        slot: i64 = hashed & mask
+        tag: i64 = (hashed >> 32) & (BYTES_MAX - position_mask)
+        stride: i64 = 0
+        while True:
+            content: i64 = slots[slot]
+            at = content & position_mask
+            if not at or (content - at == tag and self._memory[at : at + len(name)] == name):
+                return slot, tag, at
             stride += 1
             slot = (slot + stride) & mask
-        return slot, at
 
 
 def survivors(table: KeyTable | None, *, keep_tombstones: bool) -> Keep:

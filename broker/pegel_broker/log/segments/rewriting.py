@@ -32,8 +32,8 @@ from pegel_broker.log.segments.segment import (
 )
 
 # Read, filtered and written at a time. Each of these steps waits for a turn of the event loop, so
-# small chunks would make compaction slow on a busy broker.
-CHUNK_BYTES = 1024 * 1024
+# small chunks make compaction slow. But the event loop is slower while a step runs.
+CHUNK_BYTES = 512 * 1024
 # File systems make the syncs of other files wait while they write or free a file, which takes
 # seconds for a whole segment. So no more than this is written or freed where other logs notice it.
 BURST_BYTES = 16 * 1024 * 1024
