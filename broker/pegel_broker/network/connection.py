@@ -325,8 +325,14 @@ class ClientConnection(FrameProtocol):
         return self.session
 
     def _await_room(self) -> None:
-        """Stop reading from a producer if the disk cannot keep up."""
-        if not self._crowded and self._broker.replicas.logs.await_room(self._on_room):
+        """Stop reading from a producer if the disk or the checks of batches cannot keep up."""
+        if self._crowded:
+            return
+        replicas = self._broker.replicas
+        unchecked = replicas.compression_queue
+        if replicas.logs.await_room(self._on_room) or (
+            unchecked.lines and unchecked.await_room(self._on_room)
+        ):
             self._crowded = True
             self._hold()
 

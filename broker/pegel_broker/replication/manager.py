@@ -123,9 +123,9 @@ class ReplicaManager:
             check=self.append_check,
             stats=self.stats,
         )
-        self._compression_queue = CompressionQueue(world, purgatory, appender, retried_batches)
+        self.compression_queue = CompressionQueue(world, purgatory, appender, retried_batches)
         self._producing = ProduceRequests(
-            clock, metadata, partitions, appender, self._compression_queue, retried_batches
+            clock, metadata, partitions, appender, self.compression_queue, retried_batches
         )
         self._record_deletion = RecordDeletion(clock, metadata, partitions, lease)
         self._source = ReadContext(
@@ -294,7 +294,7 @@ class ReplicaManager:
 
     def is_checking(self, replica: LocalReplica) -> bool:
         """Whether a thread checks a batch for this partition, which will be appended later."""
-        return replica in self._compression_queue.lines
+        return replica in self.compression_queue.lines
 
     def end_transaction(
         self,
@@ -399,7 +399,7 @@ class ReplicaManager:
         for replica in self.all_replicas():
             replica.fail_waiting(ErrorCode.NOT_LEADER_OR_FOLLOWER)
         self.follower_fetches.close()
-        self._compression_queue.close()
+        self.compression_queue.close()
         await self._isr.close()
         await self._fetchers.close()
         self.purgatory.close()

@@ -6,9 +6,11 @@ import asyncio
 
 import pytest
 
+from dev.support.node import produce_request, running_node
 from dev.support.replicas import Replicas, turns
 from pegel.protocol.errors import ErrorCode
-from pegel.protocol.record_batch import Codec, decode_batch, iter_batches
+from pegel.protocol.messages.produce import ProduceResponse
+from pegel.protocol.record_batch import Codec, decode_batch, encode_batch, iter_batches
 from pegel_broker.replication.leader import compression_queue
 
 LARGE = b"many bytes " * 3000
@@ -35,7 +37,7 @@ def test_a_producers_batches_keep_their_order() -> None:
             data = await replicas.until_identical(1, 2)
             stored = [(decode_batch(data, at).values, h.codec) for at, h in iter_batches(data)]
             assert stored == [([value], Codec.GZIP) for value in values]
-            assert not replicas.members[1].manager._compression_queue.lines
+            assert not replicas.members[1].manager.compression_queue.lines
 
     asyncio.run(main())
 
@@ -69,6 +71,24 @@ def test_the_queue_has_a_size_limit(monkeypatch: pytest.MonkeyPatch) -> None:
             answers = await asyncio.gather(*(replicas.produce(1, LARGE) for _ in range(3)))
             assert [a.error for a in answers] == [0, 0, ErrorCode.REQUEST_TIMED_OUT]
             assert not (await replicas.produce(1, LARGE)).error
+
+    asyncio.run(main())
+
+
+def test_a_producer_that_waits_for_nothing_is_slowed_down(monkeypatch: pytest.MonkeyPatch) -> None:
+    """With acks=0, a full queue would drop its batches."""
+    batch = encode_batch([bytes(1 << 20)], timestamps=1, codec=Codec.ZSTD)
+    monkeypatch.setattr(compression_queue, "CROWDED_BYTES", 2 * len(batch))
+    monkeypatch.setattr(compression_queue, "WAITING_BYTES_MAX", 8 * len(batch))
+
+    async def main() -> None:
+        async with running_node() as node:
+            await node.create("t")
+            client = await node.connect()
+            for _ in range(50):
+                await client.send(produce_request("t", batch, acks=0), 9)
+            last = await client.ask(produce_request("t", batch), 9, ProduceResponse)
+            assert last.responses[0].partition_responses[0].base_offset == 50
 
     asyncio.run(main())
 

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import logging
 from collections import deque
+from collections.abc import Callable
 from functools import partial
 from typing import NamedTuple
 
@@ -36,6 +37,9 @@ _log = logging.getLogger("pegel.broker")
 # For all partitions together. Beyond this, producers get a retriable error, as when the disk falls
 # behind.
 WAITING_BYTES_MAX = 64 << 20
+# From here on, the broker stops reading from producers, until half of it is left. Those with acks=0
+# would never learn of an error.
+CROWDED_BYTES = 16 << 20
 _NOT_APPENDED = 2**63 - 1
 
 
@@ -69,6 +73,7 @@ class CompressionQueue:
         self._retried_batches = retried_batches
         self.lines: dict[LocalReplica, deque[_Waiting]] = {}
         self._bytes = 0
+        self._awaiting_room: list[Callable[[], None]] = []
         self._queue: DiskQueue | None = None
         self._closed = False
 
@@ -99,6 +104,16 @@ class CompressionQueue:
         if len(line) == 1:
             self._go_on(replica)
         return operation
+
+    def await_room(self, resume: Callable[[], None]) -> bool:
+        """Whether so much is waiting that the caller should stop reading from clients.
+
+        If so, ``resume`` is called once, when the thread has caught up.
+        """
+        if self._bytes <= CROWDED_BYTES:
+            return False
+        self._awaiting_room.append(resume)
+        return True
 
     async def check_restored(self, records: memoryview) -> None:
         """Check the records of batches from a backup. Raises as ``check_restored_records``."""
@@ -137,6 +152,10 @@ class CompressionQueue:
         else:
             self._append(replica, outcome.result())
         self._go_on(replica)
+        if self._bytes <= CROWDED_BYTES // 2:
+            waiting_for_room, self._awaiting_room = self._awaiting_room, []
+            for resume in waiting_for_room:
+                resume()
 
     def _leave(self, replica: LocalReplica) -> _Waiting:
         waiting = self.lines[replica].popleft()
