@@ -231,6 +231,7 @@ class Replicas:
             self._alter_partition,
             lambda: member.epoch,
             lambda: None,
+            ask_broker=lambda *asked: peers.ask(*asked),  # noqa: PLW0108 (it is made below)
         )
         member.manager.on_lease(float("inf"))
         peers = InterBrokerClient(world, member.node_id, lambda: member.image, _nobody)

@@ -54,6 +54,18 @@ TOPICS = Dashboard(
             "runbook: PegelIsrFlapping.",
         ),
         Panel(
+            "Slow brokers",
+            (
+                q(
+                    f"max by (slow_broker) (pegel_slow_broker_held_up_seconds{{{N}}}) or vector(0)",
+                    "broker {{slow_broker}}",
+                ),
+            ),
+            "s",
+            "0: no broker keeps holding up writes.",
+            "runbook: PegelSlowBroker.",
+        ),
+        Panel(
             "Replication bytes",
             (
                 q(

@@ -11,6 +11,7 @@ import time
 from pegel.testing.network import OUTSIDE, Kind
 from pegel_bench.chaos import disks
 from pegel_bench.chaos.scene import FAULTS, InjectedFault, Scene, fault
+from pegel_bench.chaos.stutter import stuttering
 
 __all__ = ["FAULTS", "InjectedFault", "Scene", "disks"]
 
@@ -87,6 +88,34 @@ def stop_leader(scene: Scene) -> None:
 def stop_controller(scene: Scene) -> None:
     """SIGSTOP to the active controller."""
     _stop(scene, scene.controller(), "controller")
+
+
+@fault()
+def slow_broker(scene: Scene) -> None:
+    """A broker is stopped for 0.4 s of every 0.5 s."""
+    slow = scene.random.choice(sorted(scene.cluster.nodes))
+    scene.now(f"broker {slow} stutters")
+    with stuttering(scene.cluster, slow):
+        scene.wait(4, 8)
+
+
+@fault()
+def slow_broker_and_leader(scene: Scene) -> None:
+    """A follower stutters until it has left the ISR, and then the leader is cut off or killed."""
+    leader, slow, is_killed = scene.leader(), scene.follower(), scene.random.random() < 0.5
+    scene.now(
+        f"broker {slow} stutters, then leader {leader} {'killed' if is_killed else 'cut off'}"
+    )
+    with stuttering(scene.cluster, slow):
+        scene.wait(4, 6)
+        if is_killed:
+            scene.cluster.kill(leader)
+        else:
+            scene.cluster.network.separate([leader], scene.others(leader))
+        scene.wait(1, 4)
+    scene.cluster.network.heal()
+    if is_killed:
+        scene.cluster.restart(leader)
 
 
 @fault()
@@ -187,6 +216,40 @@ def _only(scene: Scene, kind: Kind, text: str) -> None:
 def cut_controllers_only(scene: Scene) -> None:
     """The leader loses the controllers of the other nodes; replication goes on."""
     _only(scene, "controller", "cut off from the controllers")
+
+
+def _without_majority(scene: Scene) -> None:
+    nodes = scene.cluster.nodes
+    scene.proxies.network.separate(nodes, nodes, ["controller"])
+
+
+@fault()
+def no_majority(scene: Scene) -> None:
+    """No node reaches the controller of another; replication goes on."""
+    scene.now("the controllers have no majority")
+    _without_majority(scene)
+    scene.wait(3, 8)
+    scene.cluster.network.heal()
+
+
+@fault()
+def no_majority_and_leader(scene: Scene) -> None:
+    """The controllers have no majority, and then the leader is cut off or killed."""
+    leader, is_killed = scene.leader(), scene.random.random() < 0.5
+    scene.now(f"no majority, then leader {leader} {'killed' if is_killed else 'cut off'}")
+    _without_majority(scene)
+    scene.wait(2, 4)
+    if is_killed:
+        scene.cluster.kill(leader)
+        scene.wait(0.2, 2)
+        scene.cluster.network.heal()
+        scene.cluster.restart(leader)
+        return
+    # The others regain their majority and replace a leader that has gone on without a lease.
+    scene.cluster.network.heal()
+    scene.cluster.network.separate([leader], scene.others(leader))
+    scene.wait(2, 5)
+    scene.cluster.network.heal()
 
 
 @fault()

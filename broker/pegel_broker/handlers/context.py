@@ -81,6 +81,8 @@ class Broker:
     creating: dict[str, asyncio.Future[None]] = field(default_factory=dict)
     # When active brokers were fenced, by this node's monotonic clock.
     fenced_at: dict[int, float] = field(default_factory=dict)
+    # The host:port of producers that were refused while this broker had no lease.
+    refused_writers: set[str] = field(default_factory=set)
     described: DescribedTopics = field(default_factory=DescribedTopics)
     # Set when the image changes.
     changed: asyncio.Event = field(default_factory=asyncio.Event)
@@ -124,6 +126,7 @@ class Broker:
         for service in self.services.values():
             service.on_disconnected(peer)
         self.member_connections.on_disconnected(peer)
+        self.refused_writers.discard(peer)
 
     def on_node_suspected(self) -> None:
         """This node's controller has lost its connection to another node."""

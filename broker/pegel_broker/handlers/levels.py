@@ -21,17 +21,20 @@ _SLICE = 250
 async def describe_levels(request: Request) -> DescribeLevelsResponse:
     assert isinstance(request.message, DescribeLevelsRequest)
     found = DescribeLevelsResponse()
-    local_replicas = request.broker.replicas.unsorted()
+    replicas = request.broker.replicas
+    local_replicas = replicas.unsorted()
     for begin in range(0, len(local_replicas), _SLICE):
         if begin:
             await asyncio.sleep(0)
         for topic, some in groupby(
             local_replicas[begin : begin + _SLICE], attrgetter("core.topic")
         ):
-            count = sum([_add(found, one) for one in some])
-            if count:
+            led = [one for one in some if _add(found, one)]
+            if led:
                 found.topics.append(topic)
-                found.partition_counts.append(count)
+                found.partition_counts.append(len(led))
+            if request.message.with_writable:
+                found.writable += [int(replicas.accepts_writes(one)) for one in led]
     return found
 
 

@@ -41,6 +41,7 @@ async def describe_nodes(request: Request) -> DescribeNodesResponse:
                 set_aside_count=node.set_aside.count if node.set_aside else 0,
                 set_aside=list(node.set_aside.paths) if node.set_aside else [],
                 second_process=node.second_process,
+                slow=node.slow,
             )
             for node in found.nodes
         ]

@@ -8,6 +8,7 @@ from pegel.protocol.api_keys import APIS, ApiInfo, ApiKey
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.schema import Message
 from pegel_broker.config.principal import BROKER
+from pegel_broker.handlers.confirmed import COORDINATOR_APIS, confirmed
 from pegel_broker.handlers.context import Broker, Handler, Request
 
 # Deletes the group with this id; returns None if the group is not of its kind.
@@ -23,7 +24,7 @@ def handles(api_key: ApiKey) -> Callable[[Handler], Handler]:
 
     def register(handler: Handler) -> Handler:
         assert api_key not in _handlers, f"{api_key.name} has two handlers"
-        _handlers[api_key] = handler
+        _handlers[api_key] = confirmed(handler) if api_key in COORDINATOR_APIS else handler
         _advertised[api_key] = APIS[api_key]
         return handler
 

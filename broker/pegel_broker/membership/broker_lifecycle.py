@@ -50,6 +50,10 @@ METADATA_TIMEOUT = 15.0
 # Seconds. A controller that follows the log may learn of a commit later than its broker.
 SETTLED_AFTER = 3.0
 KNOWN_MAX = 20
+# Seconds. A broker is punctual if none of its heartbeats in the last ``PUNCTUAL_FOR`` was sent more
+# than ``LATENESS_MAX`` after its time.
+LATENESS_MAX = 0.030
+PUNCTUAL_FOR = 5.0
 
 
 class BrokerSession:
@@ -95,6 +99,7 @@ class BrokerSession:
         # For recent heartbeats: when the response arrived, and the metadata index at that time.
         self._known: deque[tuple[float, int]] = deque(maxlen=KNOWN_MAX)
         self._answered_at = world.clock.monotonic()
+        self._late_at = float("-inf")  # when a heartbeat was last sent late
         self._first_index = -1  # when startup was complete
         self.disk_timeout = disk_timeout
         self._applied_index = self.image.index
@@ -209,8 +214,11 @@ class BrokerSession:
                 self._listener.on_silence()
                 interval = EAGER_INTERVAL * 5
             if not self._woken:
+                due = self._world.clock.monotonic() + interval
                 with suppress(TimeoutError):
                     await self._wakeup.wait(interval)
+                if (now := self._world.clock.monotonic()) > due + LATENESS_MAX:
+                    self._late_at = now
 
     async def _register(self) -> None:
         obstacle = ""
@@ -255,6 +263,8 @@ class BrokerSession:
             unreachable=self._status.unreachable(),
             loading=self._status.loading(),
             set_aside=self._status.set_aside(),
+            slow_brokers=self._status.slow_brokers(),
+            is_punctual=sent_at > self._late_at + PUNCTUAL_FOR,
         )
         self._expect_response()
         try:
@@ -295,6 +305,7 @@ class BrokerSession:
         if response.lease_ms > 0 and not wants_fence:
             # The call may have been repeated, so count from the first attempt to be safe.
             self._listener.on_lease(sent_at + response.lease_ms / 1000)
+        self._listener.on_slow_brokers(response.slow_brokers)
         resigned = self._listener.on_hand_over(response.hand_over)
         if resigned:
             if response.hand_over and self._listener.acknowledge is not None:

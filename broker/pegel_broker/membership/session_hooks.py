@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from uuid import UUID
 
 from pegel_controller.metadata import MetadataDelta, MetadataImage
-from pegel_controller.rpc.messages import HandOver
+from pegel_controller.rpc.messages import HandOver, SlowBroker
 from pegel_controller.rpc.node_messages import AddressCheck, SetAside
 from pegel_controller.rpc.recovery_messages import LogEnd, Wanted
 
@@ -18,12 +18,13 @@ class SessionListener:
 
     Attributes:
         on_metadata: called for every change, in order.
-        on_lease: until this time (monotonic seconds), the broker may act as a leader.
+        on_lease: until this time (monotonic seconds), no other broker leads in its place.
         on_lost: revokes the lease. The broker was fenced, is about to ask for that, or is no longer
             registered.
         on_hand_over: stops writes to these partitions, which will get another leader. Returns all
             that are waiting for one.
         acknowledge: waits briefly until earlier writes to these partitions are acknowledged.
+        on_slow_brokers: called with the brokers that hold up writes, as all leaders report them.
         on_silence: called again and again while no controller responds.
         on_rival: called again and again while another process runs with this broker's id.
         on_failed: called with the reason if the session cannot continue.
@@ -34,6 +35,7 @@ class SessionListener:
     on_lost: Callable[[], None] = lambda: None
     on_hand_over: Callable[[tuple[HandOver, ...]], tuple[HandOver, ...]] = lambda _partitions: ()
     acknowledge: Callable[[tuple[HandOver, ...]], Awaitable[None]] | None = None
+    on_slow_brokers: Callable[[tuple[SlowBroker, ...]], None] = lambda _slow: None
     on_silence: Callable[[], None] = lambda: None
     on_rival: Callable[[], None] = lambda: None
     on_failed: Callable[[str], None] = lambda _reason: None
@@ -51,6 +53,7 @@ class BrokerStatus:
         has_pending_replicas: whether some replicas have yet to apply the newest metadata.
         loading: (topic id, partition) whose standby coordinators are still replaying their logs.
         unreachable: the nodes that do not respond to this one.
+        slow_brokers: the brokers that keep holding up writes to the partitions led here.
         log_ends: the log ends of these leaderless partitions, as far as they no longer change.
         set_aside: the folders with records that no replica uses.
         address_check: whether its advertised address leads to this process.
@@ -62,6 +65,7 @@ class BrokerStatus:
     has_pending_replicas: Callable[[], bool] = lambda: False
     loading: Callable[[], tuple[tuple[UUID, int], ...]] = lambda: ()
     unreachable: Callable[[], tuple[int, ...]] = lambda: ()
+    slow_brokers: Callable[[], tuple[SlowBroker, ...]] = lambda: ()
     log_ends: Callable[[tuple[Wanted, ...]], tuple[LogEnd, ...]] = lambda _wanted: ()
     set_aside: Callable[[], SetAside | None] = lambda: None
     address_check: Callable[[], AddressCheck] = lambda: AddressCheck.NOT_NEEDED

@@ -29,6 +29,7 @@ from pegel.protocol.schema import Buffer, Message, Stored
 from pegel_broker.config.principal import ANONYMOUS
 from pegel_broker.handlers.api_versions import refused
 from pegel_broker.handlers.authorization.gate import answer as answer_within
+from pegel_broker.handlers.confirmed import UnconfirmedError
 from pegel_broker.handlers.context import Broker, Request
 from pegel_broker.handlers.registry import advertised, handlers
 from pegel_broker.network.accounting import Accounting, ResponseSlot
@@ -104,7 +105,6 @@ class ClientConnection(FrameProtocol):
         # The principal if there is no SASL session.
         self.principal = ANONYMOUS
         self.has_asked = False
-        self.has_written = False
         self._max_known_frame_bytes = max_frame_bytes
         self._raw_step: asyncio.Task[None] | None = None
         self._owner = owner
@@ -289,7 +289,6 @@ class ClientConnection(FrameProtocol):
             answer = handler(request)
         slot.returned = slot.ready = self._now()
         if header.api_key == ApiKey.PRODUCE:
-            self.has_written = True
             self._await_room()
         if answer is None:
             accounting.finished(slot, slot.ready)
@@ -407,6 +406,9 @@ class ClientConnection(FrameProtocol):
             message = future.result()
             if slot.message is None:
                 self._on_response(slot, message)
+        except UnconfirmedError as error:
+            _log.info("closing the connection of %s: %s", self.peer, error)
+            self.abort()
         except Exception:
             _log.exception("closing the connection of %s: a request failed", self.peer)
             self.abort()

@@ -317,14 +317,14 @@ class ClientListener:
                 connection.retire(within=LAST_ANSWERS)
 
     def send_writers_away(self, age: float) -> None:
-        """Close producers' connections that have been open for longer than ``age`` seconds."""
-        now = asyncio.get_running_loop().time()
-        writers = [c for c in self._connections if c.has_written and now - c.opened_at > age]
+        """Close the connections of refused producers, unless younger than ``age`` seconds."""
+        now, refused = asyncio.get_running_loop().time(), self.broker.refused_writers
+        writers = [c for c in self._connections if c.peer in refused and now - c.opened_at > age]
         for connection in writers:
             connection.abort()
         if writers:
             _log.warning(
-                "closed %s of producers: no controller answers, so other brokers lead by now",
+                "closed %s of producers: no controller answers, and other brokers may lead by now",
                 counted(len(writers), "connection"),
             )
 

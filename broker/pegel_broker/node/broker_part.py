@@ -162,6 +162,8 @@ class BrokerPart:
                 on_all_here=self.wake_session, on_failed=self._on_metadata_not_applied
             ),
             new_append_check=next((a.append_check for a in addons if a.append_check), None),
+            ask_broker=self._ask_broker,
+            on_slow_broker=self.wake_session,
         )
 
     def _new_broker(self, world: World) -> Broker:
@@ -230,6 +232,7 @@ class BrokerPart:
                 on_lease=replicas.on_lease,
                 on_lost=replicas.resign,
                 on_hand_over=replicas.hand_over,
+                on_slow_brokers=replicas.on_slow_brokers,
                 acknowledge=partial(replicas.acknowledge, timeout=HAND_OVER_TIMEOUT),
                 on_silence=self._on_silence,
                 on_rival=self._own_address.on_rival,
@@ -242,6 +245,7 @@ class BrokerPart:
                 has_pending_replicas=replicas.pending_replicas.pending,
                 loading=self.broker.coordinators.loading,
                 unreachable=self._unreachable,
+                slow_brokers=replicas.slow_brokers,
                 log_ends=replicas.log_ends,
                 set_aside=self._set_aside,
                 address_check=lambda: self._own_address.check,
@@ -415,11 +419,12 @@ class BrokerPart:
         self.session.on_metadata_not_applied(error)
 
     def _on_silence(self) -> None:
-        """No controller responds. Once others must be leading, disconnect the producers.
+        """No controller responds. Once others may be leading, disconnect refused producers.
 
         This broker cannot know who the new leaders are. Clients that only get errors would keep
         asking this broker, because they prefer existing connections.
         """
+        self.replicas.on_controllers_silent()
         number = self._config.number_at_start
         session_timeout = number("broker.session.timeout.ms") / 1000
         # The session started together with the lease, and the controller notices its end up to one
@@ -458,6 +463,9 @@ class BrokerPart:
         checked = {self._config.node_id, *controllers}
         brokers = self.replicas.image.brokers
         return [i for i, broker in brokers.items() if not broker.fenced and i not in checked]
+
+    async def _ask_broker(self, node_id: int, message: Message, timeout: float) -> Message:
+        return await self.peers.ask(node_id, message, timeout)
 
     async def _answer_here(self, message: Message) -> Message:
         return await answer_here(self.broker, message)

@@ -18,10 +18,11 @@ from pegel.runtime.clock import RealClock
 from pegel.runtime.disk import RealDisk, ThreadDiskQueue
 from pegel.runtime.log_events import Event, logs_to_file
 from pegel.runtime.network import RealNetwork
+from pegel.runtime.plurals import counted
 from pegel.runtime.version import current_version
 from pegel_broker.config.node_config import NodeConfig
 from pegel_broker.log.open_files import OpenFiles, largest_file, raise_limit
-from pegel_broker.monitoring.http.views import why_not_in_sync, why_not_ready
+from pegel_broker.monitoring.http.views import refusing_writes, why_not_in_sync, why_not_ready
 from pegel_broker.node import garbage
 from pegel_broker.node.errors import NodeError
 from pegel_broker.node.node import Node
@@ -40,7 +41,15 @@ PROGRESS_INTERVAL = 5.0
 def real_world() -> World:
     """The operating system's clock, network and disk. Needs a running event loop."""
     chance = random.SystemRandom()
-    return World(RealClock(), RealNetwork(), RealDisk(), ThreadDiskQueue, chance, time.thread_time)
+    return World(
+        RealClock(),
+        RealNetwork(),
+        RealDisk(),
+        ThreadDiskQueue,
+        chance,
+        time.thread_time,
+        time.process_time,
+    )
 
 
 async def _serve(
@@ -166,8 +175,10 @@ def service_status(node: Node) -> str:
     if missing := why_not_ready(components):
         return f"not ready: {missing}"
     missing = why_not_in_sync(components)
-    if components.is_out_of_touch:
-        return f"{'not voting' if node.broker is None else 'refusing writes'}: {missing}"
+    if components.is_out_of_touch and node.broker is None:
+        return f"not voting: {missing}"
+    if refusing := refusing_writes(components):
+        return f"refusing writes to {counted(refusing, 'partition')}: {missing}"
     doing = "voting" if node.broker is None else "serving clients"
     return f"{doing}, but {missing}" if missing else doing
 

@@ -8,7 +8,7 @@ metadata cache and the purgatory.
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Awaitable, Callable, Iterable
+from collections.abc import Awaitable, Callable, Iterable, Mapping
 from typing import Any, TypeVar
 from uuid import UUID
 
@@ -27,6 +27,7 @@ from pegel_broker.replication.leader.follower_fetch import FollowerFetches
 from pegel_broker.replication.leader.producing import ProduceRequests
 from pegel_broker.replication.leader.reading import ReadContext
 from pegel_broker.replication.leader.retried_batches import RetriedBatches
+from pegel_broker.replication.leader.without_lease import AskBroker, WithoutLease
 from pegel_broker.replication.metadata.apply_metadata import MetadataApplier
 from pegel_broker.replication.metadata.configs import TopicConfigs
 from pegel_broker.replication.metadata.leader_or_follower import ReplicaRoles
@@ -37,6 +38,7 @@ from pegel_broker.replication.partition.delayed_operations import DelayedProduce
 from pegel_broker.replication.partition.follower_links import NO_ROOM_BYTES, FollowerLinks
 from pegel_broker.replication.partition.lease import Lease
 from pegel_broker.replication.partition.metadata_cache import MetadataCache
+from pegel_broker.replication.partition.pace import ReplicaPace
 from pegel_broker.replication.partition.pending_replicas import PendingReplicas
 from pegel_broker.replication.partition.replica import (
     COUNTED_WITHIN,
@@ -57,7 +59,7 @@ from pegel_broker.replication.results import (
 )
 from pegel_broker.replication.send_memory import SendMemory
 from pegel_controller.metadata import MetadataDelta, MetadataImage
-from pegel_controller.rpc.messages import AlterPartitionRequest, AlterPartitionResponse
+from pegel_controller.rpc.messages import AlterPartitionRequest, AlterPartitionResponse, SlowBroker
 from pegel_controller.rpc.recovery_messages import LogEnd, Wanted
 
 __all__ = ["ReplicaManager", "ReplicationOptions"]
@@ -70,7 +72,8 @@ class ReplicaManager:
 
     ``alter_partition`` sends to the active controller. ``broker_epoch`` returns the epoch of the
     current registration. ``on_offline()`` is called each time the log of a replica fails.
-    ``new_append_check`` creates an add-on's rule for the batches of clients.
+    ``new_append_check`` creates an add-on's rule for the batches of clients. ``ask_broker`` sends
+    to another broker. ``on_slow_broker()`` is called when a broker is found to be slow.
     """
 
     def __init__(
@@ -84,6 +87,9 @@ class ReplicaManager:
         on_offline: Callable[[], None] | None = None,
         pending_replicas: PendingReplicas | None = None,
         new_append_check: Callable[[MetadataCache], AppendCheck[Any]] | None = None,
+        *,
+        ask_broker: AskBroker,
+        on_slow_broker: Callable[[], None] = lambda: None,
     ) -> None:
         clock = self.clock = world.clock
         self.node_id = node_id
@@ -101,23 +107,36 @@ class ReplicaManager:
         if pending_replicas is None:
             pending_replicas = PendingReplicas()
         self.pending_replicas = pending_replicas
+        links = FollowerLinks(min(options.silence_max, options.lag_time_max), options.lag_time_max)
+        self._on_slow_broker = on_slow_broker
+        self._pace = ReplicaPace(
+            clock=clock,
+            metadata=metadata,
+            process_time=world.process_time,
+            links=links,
+            round_trip=lambda follower: self.follower_fetches.round_trip(follower),  # noqa: PLW0108
+            on_found=self._on_found_slow,
+        )
         isr = self._isr = AlterPartitionManager(
             clock=clock,
             metadata=metadata,
             partitions=partitions,
             alter=alter_partition,
             lag_time_max=options.lag_time_max,
-            links=FollowerLinks(
-                min(options.silence_max, options.lag_time_max), options.lag_time_max
-            ),
+            links=links,
+            pace=self._pace,
             heard_at=lambda: self.follower_fetches.heard_at(),  # noqa: PLW0108 (it is made below)
         )
         # As a leader.
+        self._without_lease = WithoutLease(
+            clock=clock, lease=lease, metadata=metadata, partitions=partitions, ask=ask_broker
+        )
         retried_batches = self.retried_batches = RetriedBatches()
         self.append_check = new_append_check(metadata) if new_append_check else None
         appender = self._appender = Appender(
             clock=clock,
             lease=lease,
+            without_lease=self._without_lease,
             isr=isr,
             retried_batches=retried_batches,
             check=self.append_check,
@@ -193,14 +212,22 @@ class ReplicaManager:
     def on_lease(self, valid_until: float) -> None:
         """The controller acknowledged a heartbeat; ``valid_until`` is monotonic time in seconds."""
         self._lease.renew(valid_until)
+        if self._lease.holds(self.clock.monotonic()):
+            self._without_lease.stop_asking(has_lease=True)
+
+    def on_controllers_silent(self) -> None:
+        """No controller answers, so the lease is about to expire."""
+        self._without_lease.begin_asking()
 
     def resign(self) -> None:
         """Accept no writes until the next lease: this broker was fenced."""
         self._lease.resign()
+        self._without_lease.stop_asking(has_lease=False)
 
     def retire(self) -> None:
         """Accept no more writes, ever. Call this before asking the controller for new leaders."""
         self._lease.retire()
+        self._without_lease.stop_asking(has_lease=False)
 
     def hand_over(
         self, asked: Iterable[tuple[UUID, int, int]]
@@ -245,6 +272,33 @@ class ReplicaManager:
         """Whether no other broker can have been elected for the partitions led here."""
         return self._lease.holds(now)
 
+    def accepts_writes(self, replica: LocalReplica) -> bool:
+        """Whether this replica leads, and either has a lease or may go on without one."""
+        return self._appender.accepts_writes(replica, self.clock.monotonic())
+
+    def may_serve(self, replica: LocalReplica) -> bool:
+        """Whether this leader may serve requests; without a lease they need a ``confirmation``."""
+        has_lease = self._lease.may_write(replica.core.state, self.clock.monotonic())
+        return has_lease or self._without_lease.may_go_on(replica)
+
+    def may_act(self, replica: LocalReplica) -> bool:
+        """Whether this leader may act of its own accord, for example to expire a group's member.
+
+        That needs recent evidence that it still leads, and that this process has been running.
+        """
+        now = self.clock.monotonic()
+        has_lease = self._lease.may_write(replica.core.state, now)
+        return has_lease or self._without_lease.is_confirmed(replica, now)
+
+    def confirmation(self) -> asyncio.Future[bool] | None:
+        """Find out whether the leaders that may serve had no successor when this was called.
+
+        None if that is known already.
+        """
+        if self._lease.holds(self.clock.monotonic()):
+            return None
+        return self._without_lease.confirmation()
+
     def unanswered(self, now: float) -> set[int]:
         """Leaders that this broker follows and that do not respond."""
         return self._fetchers.unanswered(now)
@@ -252,6 +306,25 @@ class ReplicaManager:
     def lease_lapsed_for(self, now: float) -> float:
         """Seconds since the lease expired; 0 if it was revoked or resigned."""
         return self._lease.lapsed_for(now)
+
+    # -- slow brokers
+
+    def slow_brokers(self) -> tuple[SlowBroker, ...]:
+        """The brokers that keep holding up the writes to partitions led here."""
+        return tuple(self._pace.slow_brokers().items())
+
+    @property
+    def held_up_by(self) -> Mapping[int, float]:
+        """Seconds for which each slow broker has recently held up writes here; for any thread."""
+        return self._pace.held_up_by
+
+    def on_slow_brokers(self, slow: Iterable[SlowBroker]) -> None:
+        """The controller has named the brokers that are slow for any leader."""
+        self._pace.on_reported(dict(slow))
+
+    def _on_found_slow(self) -> None:
+        self._isr.on_slow_follower()
+        self._on_slow_broker()
 
     # -- metadata
 
@@ -271,6 +344,7 @@ class ReplicaManager:
             if broker.new is not None and broker.new.eligible:
                 self._isr.on_broker_eligible(broker_id)
         if delta.brokers_changed:
+            self._without_lease.on_brokers_changed()
             self._isr.on_brokers_changed()
             self._record_deletion.on_brokers_changed()
             self.follower_fetches.on_brokers_changed()
@@ -400,6 +474,8 @@ class ReplicaManager:
             replica.fail_waiting(ErrorCode.NOT_LEADER_OR_FOLLOWER)
         self.follower_fetches.close()
         self.compression_queue.close()
+        self._pace.close()
+        await self._without_lease.close()
         await self._isr.close()
         await self._fetchers.close()
         self.purgatory.close()

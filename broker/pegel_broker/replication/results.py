@@ -14,6 +14,7 @@ from pegel_broker.log.results import AppendResult, FindAborted, ReadResult
 
 CONSUMER_ID = -1
 ACKS_NONE = 0
+ACKS_LEADER = 1
 ACKS_ALL = -1
 
 

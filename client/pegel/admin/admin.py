@@ -562,9 +562,31 @@ class Admin(
             UnsupportedFeatureError: not a Pegel broker, or one that is too old.
             PegelError: it does not respond.
         """
+        response = await self._describe_levels(broker, DescribeLevelsRequest(), timeout)
+        return list(levels_of(broker, response))
+
+    async def writable_partitions(
+        self, broker: int, *, timeout: float | None = None
+    ) -> set[TopicPartition]:
+        """The partitions that a broker leads, and for which it accepts writes now.
+
+        While no controller leads, that may be only some of them. Brokers before 0.3.0 name none.
+
+        Raises:
+            UnsupportedFeatureError: not a Pegel broker, or one that is too old.
+            PegelError: it does not respond.
+        """
+        request = DescribeLevelsRequest(with_writable=True)
+        response = await self._describe_levels(broker, request, timeout)
+        found = zip(levels_of(broker, response), response.writable, strict=False)
+        return {TopicPartition(one.topic, one.partition) for one, writable in found if writable}
+
+    async def _describe_levels(
+        self, broker: int, request: DescribeLevelsRequest, timeout: float | None
+    ) -> DescribeLevelsResponse:
         try:
             response = await self._ask_broker(
-                broker, DescribeLevelsRequest(), DescribeLevelsResponse, self._timeout(timeout)
+                broker, request, DescribeLevelsResponse, self._timeout(timeout)
             )
         except UnsupportedVersionError:
             raise UnsupportedFeatureError(
@@ -572,7 +594,7 @@ class Admin(
             ) from None
         if response.error_code:
             raise broker_error(response.error_code, f"levels of broker {broker}", needs="describe")
-        return list(levels_of(broker, response))
+        return response
 
     async def describe_nodes(self, *, timeout: float | None = None) -> list[NodeDescription]:
         """Versions, broken links and clock differences of all live nodes, as each reports them.
@@ -604,6 +626,7 @@ class Admin(
                 node.set_aside_count,
                 tuple(node.set_aside),
                 node.second_process,
+                node.slow,
             )
             for node in response.nodes
         ]

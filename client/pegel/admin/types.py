@@ -402,7 +402,8 @@ class NodeDescription:
 
     ``set_aside_count``: folders with records that it has set aside; ``set_aside`` has the paths of
     the first five. ``second_process``: the host from which another process tries to register with
-    its id, if one does.
+    its id, if one does. ``slow``: the evidence that this broker keeps holding up writes, in words;
+    empty if it does not.
     """
 
     node_id: int
@@ -412,6 +413,7 @@ class NodeDescription:
     set_aside_count: int = 0
     set_aside: tuple[str, ...] = ()
     second_process: str = ""
+    slow: str = ""
 
 
 @dataclass(frozen=True, slots=True, order=True)

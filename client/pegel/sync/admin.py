@@ -243,6 +243,19 @@ class Admin:
         """
         return self._portal.call(self._inner.levels(broker, timeout=timeout))
 
+    def writable_partitions(
+        self, broker: int, *, timeout: float | None = None
+    ) -> set[TopicPartition]:
+        """The partitions that a broker leads, and for which it accepts writes now.
+
+        While no controller leads, that may be only some of them. Brokers before 0.3.0 name none.
+
+        Raises:
+            UnsupportedFeatureError: not a Pegel broker, or one that is too old.
+            PegelError: it does not respond.
+        """
+        return self._portal.call(self._inner.writable_partitions(broker, timeout=timeout))
+
     def describe_nodes(self, *, timeout: float | None = None) -> list[NodeDescription]:
         """Versions, broken links and clock differences of all live nodes, as each reports them.
 

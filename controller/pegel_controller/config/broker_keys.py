@@ -63,7 +63,8 @@ BROKER_CONFIGS = table([
               "Time between heartbeats to the controller.", minimum=1),
     ConfigKey("broker.id", _T.INT, "-1", "The id of this node."),
     ConfigKey("broker.lease.ms", _T.INT, "1200",
-              "How long a leader accepts writes after it sent its last acknowledged heartbeat.",
+              "How long a leader relies on its last acknowledged heartbeat. After that, it "
+              "acknowledges only what all in-sync replicas have.",
               minimum=1),
     ConfigKey("broker.rack", _T.STRING, None,
               "Rack of the broker. Replicas of a partition are placed in different racks."),
@@ -374,6 +375,11 @@ BROKER_CONFIGS = table([
               "never, nor do they move back to separate racks. A new active controller starts "
               "counting again. Values for single brokers have no effect.",
               dynamic=True, minimum=-1),
+    ConfigKey("replica.slow.threshold.ms", _T.INT, "100",
+              "A broker that keeps holding up writes for longer than this, while the other "
+              "replicas do not, leaves the ISR if enough replicas remain, and hands over its "
+              "leaderships. Its round trip does not count. 0: never.",
+              dynamic=True, minimum=0),
     ConfigKey("request.slow.log.ms", _T.LONG, "1000",
               "Requests that take longer are logged; 0: none.", dynamic=True, minimum=0),
     ConfigKey("sasl.bootstrap.users.file", _T.STRING, None,

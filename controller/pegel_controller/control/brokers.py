@@ -8,6 +8,7 @@ from pegel_controller.control.crash_loops import CrashLoops
 from pegel_controller.control.deferred_changes import DeferredChanges
 from pegel_controller.control.heartbeat_gaps import HeartbeatGaps
 from pegel_controller.control.options import ControllerOptions
+from pegel_controller.control.partitions import DETAIL_LENGTH_MAX
 from pegel_controller.control.proposed_state import PartitionKey, ProposedState, Replica
 from pegel_controller.metadata.image import BrokerState, MetadataImage
 from pegel_controller.metadata.records import (
@@ -22,6 +23,7 @@ from pegel_controller.rpc.messages import (
     HeartbeatResponse,
     RegisterBrokerRequest,
     RegisterBrokerResponse,
+    SlowBroker,
 )
 from pegel_controller.rpc.node_messages import UNREACHABLE_MAX
 
@@ -53,6 +55,8 @@ class Session:
     features: levels.Abilities | None = None
     clock_ahead_ms: int = 0
     unreachable: tuple[int, ...] = ()
+    slow_brokers: tuple[SlowBroker, ...] = ()
+    is_punctual: bool = True
 
 
 class BrokerControl:
@@ -64,6 +68,9 @@ class BrokerControl:
         self.crash_loops = CrashLoops()
         self.sessions: dict[int, Session] = {}
         self._gaps: dict[int, HeartbeatGaps] = {}
+        # The brokers whose last heartbeat named a slow broker. Usually there is none, and then a
+        # heartbeat need not look at all sessions.
+        self._reporting_slow: set[int] = set()
         # The other controllers, and the feature levels that they support; None: not heard of.
         self.controllers: dict[int, levels.Abilities | None] = {}
 
@@ -181,6 +188,12 @@ class BrokerControl:
         session.loading = request.loading
         session.clock_ahead_ms = request.clock_ahead_ms
         session.unreachable = request.unreachable[:UNREACHABLE_MAX]
+        session.slow_brokers = request.slow_brokers[:UNREACHABLE_MAX]
+        session.is_punctual = request.is_punctual
+        if session.slow_brokers:
+            self._reporting_slow.add(broker_id)
+        else:
+            self._reporting_slow.discard(broker_id)
         caught_up = request.applied_index >= session.serve_from_index
         broker = proposed.image.brokers[broker_id]
         records: list[Record] = []
@@ -274,6 +287,28 @@ class BrokerControl:
     def full(self) -> frozenset[int]:
         """Brokers that reject records because their disk is full."""
         return frozenset(broker for broker, s in self.sessions.items() if s.disk_full)
+
+    def slow(self, image: MetadataImage) -> dict[int, str]:
+        """Live brokers that a live leader finds slow, each with the evidence in words.
+
+        A leader's finding about itself counts only if most other brokers have not stalled too.
+        If half of the brokers or more are found slow, the cause is not theirs, and none counts.
+        """
+        if not self._reporting_slow:
+            return {}
+        live = {node_id for node_id, broker in image.brokers.items() if not broker.fenced}
+        found = {
+            slow: evidence[:DETAIL_LENGTH_MAX]
+            for leader in sorted(self._reporting_slow & live)
+            if (session := self.sessions.get(leader)) is not None
+            for slow, evidence in session.slow_brokers
+            if slow in live and (slow != leader or self._are_most_punctual(live - {leader}))
+        }
+        return found if 2 * len(found) < len(live) else {}
+
+    def _are_most_punctual(self, brokers: set[int]) -> bool:
+        punctual = [b for b in brokers if b in self.sessions and self.sessions[b].is_punctual]
+        return 2 * len(punctual) > len(brokers)
 
     def loading(self) -> frozenset[Replica]:
         """Replicas whose standby coordinators are still replaying their logs."""

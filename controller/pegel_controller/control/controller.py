@@ -104,6 +104,7 @@ class Controller:
         self.extension = None if extension is None else extension(random, self.brokers)
         self._random = random
         self._proposed: ProposedState | None = None
+        self._slow: frozenset[int] = frozenset()  # the slow brokers at the last heartbeat
         self._next_balance = 0.0
         self._next_advance = 0.0
 
@@ -189,6 +190,12 @@ class Controller:
     @_atomic
     def heartbeat(self, now: float, request: m.HeartbeatRequest) -> ControllerResult:
         records, response = self.brokers.heartbeat(now, self.proposed, self.committed, request)
+        slow = self.brokers.slow(self.proposed.image)
+        if slow.keys() - self._slow:
+            self._relieve()  # at once, because producers are waiting
+        self._slow = frozenset(slow)
+        if slow and not response.error:
+            response = replace(response, slow_brokers=tuple(sorted(slow.items())))
         if len(self.handovers) and not response.error:
             asked = handover.wire(self.handovers.of(self.proposed, request.broker_id))
             response = replace(response, hand_over=asked)
@@ -210,8 +217,8 @@ class Controller:
             for topic_id, number, epoch in request.partitions
             if topic_id in known and 0 <= number < len(known[topic_id].partitions)
         ]
-        full = self.brokers.full()
-        records = self.handovers.resigned(self.proposed, request.broker_id, partitions, full)
+        impaired = self._impaired()
+        records = self.handovers.resigned(self.proposed, request.broker_id, partitions, impaired)
         for key, _ in partitions:
             records += reassignment.advance(self.proposed, self.handovers, key)
         return ControllerResult(tuple(records), m.ResignResponse())
@@ -493,16 +500,26 @@ class Controller:
         if now >= self._next_balance:
             self._next_balance = now + self.options.balance_interval
             records += self._settle()  # a controller may have left
-            full, most = self.brokers.full(), self.options.balance_batch_max
-            elections.relieve(self.proposed, most, self.handovers, full)
+            self._relieve()
             if elections.balances(self.proposed):
+                most = self.options.balance_batch_max
                 unfit, loading = self._unfit(now), self.brokers.loading()
                 elections.balance(self.proposed, most, self.handovers, unfit, loading)
         return ControllerResult(tuple(records))
 
+    def _relieve(self) -> None:
+        """Ask leaders that are full or slow to hand over."""
+        most = self.options.balance_batch_max
+        elections.relieve(self.proposed, most, self.handovers, self._impaired())
+
+    def _impaired(self) -> handover.Impaired:
+        """Live brokers that should not lead if another replica can."""
+        slow = frozenset(self.brokers.slow(self.proposed.image))
+        return handover.Impaired(full=self.brokers.full(), slow=slow)
+
     def _unfit(self, now: float) -> frozenset[int]:
         """Live brokers that get no further work for now."""
-        return self.brokers.full() | self.brokers.crash_loops.waiting(now)
+        return self._impaired().brokers | self.brokers.crash_loops.waiting(now)
 
     def next_deadline(self) -> float | None:
         if self._proposed is None:

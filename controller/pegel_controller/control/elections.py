@@ -8,7 +8,7 @@ from pegel.protocol.errors import ErrorCode
 from pegel_controller.config import topic_value
 from pegel_controller.control import reassignment
 from pegel_controller.control.configs import UNCLEAN
-from pegel_controller.control.handover import Handovers
+from pegel_controller.control.handover import Handovers, Impaired
 from pegel_controller.control.partitions import (
     DETAIL_LENGTH_MAX,
     change_to,
@@ -285,17 +285,18 @@ def balances(proposed: ProposedState) -> bool:
     return proposed.value_now("auto.leader.rebalance.enable") is True
 
 
-def relieve(proposed: ProposedState, limit: int, handovers: Handovers, full: Set[int]) -> None:
-    """Ask leaders whose disk is full to hand over to an in-sync replica with free space."""
-    if not full:
+def relieve(proposed: ProposedState, limit: int, handovers: Handovers, impaired: Impaired) -> None:
+    """Ask leaders that are full or slow to hand over, if a better replica is in sync."""
+    brokers = impaired.brokers
+    if not brokers:
         return
     asked = 0
     for topic_id, topic in proposed.image.topics_by_id.items():
         for number, old in enumerate(topic.partitions):
-            if old.leader not in full or full >= set(old.isr):
+            if old.leader not in brokers:
                 continue
-            eligible = proposed.eligible_for((topic_id, number))
-            if any(eligible(r) for r in old.isr if r not in full):
+            eligible, rank = proposed.eligible_for((topic_id, number)), impaired.rank(old.leader)
+            if any(eligible(r) for r in old.target if r in old.isr and impaired.rank(r) < rank):
                 handovers.ask((topic_id, number), old.leader_epoch)
                 asked += 1
                 if asked >= limit:
@@ -311,7 +312,7 @@ def balance(
 ) -> None:
     """Ask leaders to hand over to eligible preferred replicas, at most `limit` at a time.
 
-    `unfit`: brokers that get their partitions back later, such as those whose disk is full.
+    `unfit`: brokers that get their partitions back later, such as those that are full or slow.
     `loading`: replicas that lead later, because clients would have to wait for their coordinator.
     """
     asked = 0

@@ -6,8 +6,8 @@ heartbeat response), the leader rejects writes from then on and resigns, and onl
 successor elected.
 """
 
-from collections.abc import Iterable, Set
-from dataclasses import replace
+from collections.abc import Iterable
+from dataclasses import dataclass, replace
 
 from pegel_controller.control.partitions import change_to, next_partition
 from pegel_controller.control.proposed_state import PartitionKey, ProposedState
@@ -17,6 +17,25 @@ from pegel_controller.rpc import messages as m
 
 # Per heartbeat response; the next one asks for more.
 HAND_OVERS_PER_HEARTBEAT_MAX = 1_000
+
+
+@dataclass(frozen=True, slots=True)
+class Impaired:
+    """Live brokers that lead only where no better replica can: those that are full or slow."""
+
+    full: frozenset[int] = frozenset()
+    slow: frozenset[int] = frozenset()
+
+    @property
+    def brokers(self) -> frozenset[int]:
+        return self.full | self.slow
+
+    def rank(self, broker: int) -> int:
+        """Lower is better. A slow leader still accepts writes, while a full one does not."""
+        return 2 if broker in self.full else int(broker in self.slow)
+
+
+_NONE_IMPAIRED = Impaired()
 
 
 class Handovers:
@@ -54,11 +73,9 @@ class Handovers:
         proposed: ProposedState,
         broker: int,
         partitions: Iterable[tuple[PartitionKey, int]],
-        full: Set[int] = frozenset(),
+        impaired: Impaired = _NONE_IMPAIRED,
     ) -> list[Record]:
         """Elect successors of a leader that no longer accepts writes; applied to `proposed`.
-
-        A broker in `full` has no disk space for records, and leads only where no other replica can.
 
         If the old leader is elected again, it gets a new epoch: it must not serve in the one it
         resigned from.
@@ -76,8 +93,8 @@ class Handovers:
                 old.isr,
                 proposed.eligible_for(key),
                 min_isr=min_isr,
-                prefer=_successor(proposed, key, old, full),
-                reason=_why(old, full),
+                prefer=_successor(proposed, key, old, impaired),
+                reason=_why(old, impaired),
             )
             if change is None or change.leader == broker:
                 again = replace(old, reason="preferred is gone again")
@@ -88,17 +105,19 @@ class Handovers:
 
 
 def _successor(
-    proposed: ProposedState, key: PartitionKey, old: PartitionState, full: Set[int]
+    proposed: ProposedState, key: PartitionKey, old: PartitionState, impaired: Impaired
 ) -> int:
-    """The first eligible in-sync replica of the target, preferably one with free disk space."""
+    """The first eligible in-sync replica of the target, preferably one that is not impaired."""
     eligible = proposed.eligible_for(key)
     fit = [r for r in old.target if r in old.isr and eligible(r)]
-    return next((r for r in fit if r not in full), next(iter(fit), old.preferred_leader))
+    return min(fit, key=impaired.rank, default=old.preferred_leader)
 
 
-def _why(old: PartitionState, full: Set[int]) -> str:
-    if old.leader in full:
+def _why(old: PartitionState, impaired: Impaired) -> str:
+    if old.leader in impaired.full:
         return "the disk of the leader is full"
+    if old.leader in impaired.slow:
+        return "the leader is slow"
     return "the leader moves away" if old.leader in old.removing else "preferred"
 
 

@@ -84,6 +84,7 @@ class NodeLinks:
         found.setdefault(own, NodeStatus(own))
         versions = self._versions | {own: current_version()}
         second_hosts = self.second_processes.hosts(now)
+        slow = self._controller.brokers.slow(self._controller.committed)
         return NodesResponse(
             nodes=tuple(
                 replace(
@@ -92,6 +93,7 @@ class NodeLinks:
                     version=versions.get(node_id, ""),
                     set_aside=self._set_aside.get(node_id),
                     second_process=second_hosts.get(node_id, ""),
+                    slow=slow.get(node_id, ""),
                 )
                 for node_id, node in sorted(found.items())
                 if node_id in live

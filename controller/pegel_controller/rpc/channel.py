@@ -43,7 +43,7 @@ BACK_OFF_MIN = 0.010
 BACK_OFF_MAX = 0.200
 REQUEST_ID_BYTES = 16
 # Seconds. If no active controller was found for this long, they may be too busy for a quick
-# handshake: then every other round has a longer timeout.
+# handshake: then a second search with a longer timeout runs beside the first.
 LONG_TIMEOUT_AFTER = 5.0
 
 W = TypeVar("W", bound=Wire)
@@ -113,13 +113,13 @@ class ControllerChannel:
         self._silent: set[int] = set()  # controllers that could not be reached at the last attempt
         self._searching_since = world.clock.monotonic()
         self._task: asyncio.Task[None] | None = None
+        self._patient_round: asyncio.Task[None] | None = None
 
     def start(self) -> None:
         self._task = asyncio.create_task(self._keep(), name="controller-channel")
 
     async def close(self) -> None:
-        if self._task is not None:
-            await end_tasks([self._task])
+        await end_tasks([task for task in (self._task, self._patient_round) if task is not None])
         if self._connection is not None:
             self._connection.drop("closing")
             self._disconnected()
@@ -231,7 +231,6 @@ class ControllerChannel:
     async def _keep(self) -> None:
         """Keep looking for the active controller."""
         back_off, tried, position = BACK_OFF_MIN, 0, self._node_id
-        timeout = CONNECT_TIMEOUT
         while True:
             known = {**self._controllers}
             if back_off >= BACK_OFF_MAX:
@@ -246,8 +245,10 @@ class ControllerChannel:
                 address = known[target]
                 position += 1
                 tried += 1
-            if await self._try(target, address, timeout):
-                tried, timeout = 0, CONNECT_TIMEOUT
+            if self._connection is None:
+                await self._try(target, address, CONNECT_TIMEOUT)
+            if self._connection is not None:
+                tried = 0
                 await self._lost.wait()
                 if self._served:
                     back_off = BACK_OFF_MIN
@@ -257,18 +258,27 @@ class ControllerChannel:
                     await asyncio.sleep(back_off)
                     back_off = min(2 * back_off, BACK_OFF_MAX)
             elif tried >= len(order):
-                tried, timeout = 0, self._next_timeout(timeout)
+                tried = 0
+                self._begin_patient_round(known)
                 await asyncio.sleep(back_off)
                 back_off = min(2 * back_off, BACK_OFF_MAX)
 
-    def _next_timeout(self, last: float) -> float:
-        """For the next round of all controllers.
+    def _begin_patient_round(self, known: Mapping[int, tuple[str, int]]) -> None:
+        """After a long search, try all controllers with a longer timeout too.
 
-        One that cannot be reached must not delay finding a new leader.
+        The quick search goes on meanwhile. If it waited that long for a controller that hangs, a
+        new active controller would fence this broker before it has been found.
         """
+
+        async def try_all() -> None:
+            for target, address in sorted(known.items()):
+                if self._connection is None:
+                    await self._try(target, address, LONG_CONNECT_TIMEOUT)
+
         searching = self._world.clock.monotonic() - self._searching_since
-        is_slow = last == CONNECT_TIMEOUT and searching > LONG_TIMEOUT_AFTER
-        return LONG_CONNECT_TIMEOUT if is_slow else CONNECT_TIMEOUT
+        is_running = self._patient_round is not None and not self._patient_round.done()
+        if searching > LONG_TIMEOUT_AFTER and not is_running:
+            self._patient_round = asyncio.create_task(try_all(), name="controller-search")
 
     async def _try(self, target: int, address: tuple[str, int], timeout: float) -> bool:
         """Whether ``target``, expected at ``address``, is active and now connected."""
@@ -302,6 +312,9 @@ class ControllerChannel:
             self.foreign = target, response.log_id
             return False
         self._forget_foreign(target)
+        if self._connection is not None:
+            connection.drop("the other search has found the active controller")
+            return False
         if not response.active or connection.closed:
             connection.drop("not the active controller")
             if response.leader_id != target:

@@ -42,6 +42,8 @@ from pegel_controller.rpc.rights_messages import AlterRightsRequest, AlterRights
 NO_UUID = UUID(int=0)
 # Topic id, partition, leader epoch.
 HandOver = tuple[UUID, int, int]
+# A broker that keeps holding up writes, and the evidence in words.
+SlowBroker = tuple[int, str]
 
 
 @immutable
@@ -90,6 +92,8 @@ class HeartbeatRequest(Wire):
     replica with free space should lead instead. `features`: as in the registration, which only an
     earlier controller may have received. `clock_ahead_ms` and `unreachable`: see `NodeStatus`.
     `loading`: (topic id, partition) whose standby coordinators have much left to replay.
+    `slow_brokers`: as measured in the partitions that this broker leads. `is_punctual`: it has
+    sent its recent heartbeats on time.
     """
 
     broker_id: int
@@ -104,6 +108,8 @@ class HeartbeatRequest(Wire):
     unreachable: tuple[int, ...] = ()
     loading: tuple[tuple[UUID, int], ...] = ()
     set_aside: SetAside | None = None
+    slow_brokers: tuple[SlowBroker, ...] = ()
+    is_punctual: bool = True
 
 
 @immutable
@@ -115,6 +121,7 @@ class HeartbeatResponse(Wire):
     no leader in that leader epoch; the broker reports their log ends with `report_log_ends`.
     `wall_ms`: the controller's wall clock; -1 from an earlier release. `has_rival`: another process
     with this id has found that this broker's advertised address leads to that process.
+    `slow_brokers`: what all leaders have reported.
     """
 
     error: int = 0
@@ -127,6 +134,7 @@ class HeartbeatResponse(Wire):
     ends_wanted: tuple[Wanted, ...] = ()
     wall_ms: int = -1
     has_rival: bool = False
+    slow_brokers: tuple[SlowBroker, ...] = ()
 
 
 @immutable

@@ -37,6 +37,7 @@ class NodeStatus(Wire):
     `clock_ahead_ms`: how far its wall clock is at least ahead of the active controller's (negative:
     behind); 0 for a node that is not a broker. `version`: of its release; empty for releases before
     0.2.0. `second_process`: the host from which another process tries to register with its id.
+    `slow`: the evidence that this broker keeps holding up writes; empty if it does not.
     """
 
     node_id: int
@@ -45,6 +46,7 @@ class NodeStatus(Wire):
     version: str = ""
     set_aside: SetAside | None = None
     second_process: str = ""
+    slow: str = ""
 
 
 @immutable

@@ -55,7 +55,7 @@ class Observer:
     @contextmanager
     def installed(self) -> Iterator[None]:
         append, apply = PartitionLog.append_as_leader, ControllerNode.apply
-        lead = PartitionLog._lead
+        lead, await_offset = PartitionLog._lead, LocalReplica.await_offset
         observer = self
 
         def append_as_leader(log: PartitionLog, records: Any, epoch: int, *more: Any) -> Any:
@@ -67,6 +67,11 @@ class Observer:
             observer.on_transaction(log, header)
             return lead(log, header, *more)
 
+        def await_acks(replica: LocalReplica, operation: Any, *, all_replicas: bool) -> bool:
+            if not all_replicas:
+                observer.on_acknowledging_alone(replica)
+            return await_offset(replica, operation, all_replicas=all_replicas)
+
         def apply_entry(node: ControllerNode, index: int, term: int, data: bytes) -> None:
             observer.on_entry(node, index, term, data)
             apply(node, index, term, data)
@@ -75,26 +80,49 @@ class Observer:
             changes_noted(self.cluster.changed),
             mock.patch.object(PartitionLog, "append_as_leader", append_as_leader),
             mock.patch.object(PartitionLog, "_lead", lead_log),
+            mock.patch.object(LocalReplica, "await_offset", await_acks),
             mock.patch.object(ControllerNode, "apply", apply_entry),
         ):
             yield
 
     def on_append(self, log: PartitionLog, epoch: int) -> None:
-        """No two brokers write to a partition in one epoch, nor in an older epoch than before."""
+        """No two brokers write to a partition in one epoch, nor in an older epoch than before.
+
+        Only a leader without a lease may append in an older epoch: it acknowledges nothing alone.
+        """
         loop = asyncio.get_running_loop()
         assert isinstance(loop, SimLoop)
         node = loop.name.partition(".")[0]
         key = (log.topic_id.int, log.partition)
         newest, writer = self.writers.get(key, (-1, ""))
         where = f"{log.topic}-{log.partition}"
-        if epoch < newest:
+        if epoch < newest and self._holds_lease(node):
             self.cluster.fail(
                 f"two writers: {node} appends to {where} in epoch {epoch}, {writer} did in {newest}"
             )
         elif epoch == newest and node != writer:
             self.cluster.fail(f"two writers: {node} and {writer} append to {where} in {epoch}")
-        self.writers[key] = (epoch, node)
+        self.writers[key] = max((epoch, node), (newest, writer))
         self.appends += 1
+
+    def _holds_lease(self, name: str) -> bool:
+        machine = next(machine for machine in self.cluster.nodes.values() if machine.name == name)
+        assert machine.node is not None
+        assert machine.node.replicas is not None
+        return machine.node.replicas.holds_lease(machine.clock.monotonic())
+
+    def on_acknowledging_alone(self, replica: LocalReplica) -> None:
+        """A leader that has a successor acknowledges no write that only it has."""
+        core = replica.core
+        topic = self.cluster.image().topics_by_id.get(replica.topic_id)
+        if topic is None or core.partition >= len(topic.partitions):
+            return
+        state = topic.partitions[core.partition]
+        if state.leader_epoch > core.state.epoch and state.leader not in {-1, core.node_id}:
+            self.cluster.fail(
+                f"two writers: node {core.node_id} acknowledges {replica.name} alone, although "
+                f"node {state.leader} has replaced it"
+            )
 
     def on_transaction(self, log: PartitionLog, header: BatchHeader) -> None:
         """A producer must not write after its successor, or its next transaction, has begun."""
@@ -288,7 +316,7 @@ class Checker:
         ]
 
     def _one_writer(self) -> None:
-        """No two leaders of a partition accept writes at the same time."""
+        """No two leaders of a partition hold a lease for it at the same time."""
         for key, told in list(self.contested.items()):
             there = self._there(key)
             accepting = [n for n, replica in there if self._accepts_writes(n, replica)]

@@ -40,6 +40,7 @@ class FaultKind:
     is_late = False
     is_latest = False
     is_of_site = False
+    is_impairment = False
 
     def draw(self, r: Random, cluster: Cluster) -> Arguments:
         raise NotImplementedError

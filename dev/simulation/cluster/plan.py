@@ -10,12 +10,14 @@ import dev.simulation.cluster.controller_faults
 import dev.simulation.cluster.device_faults  # noqa: F401 (registers them)
 from dev.simulation.cluster.cluster import Cluster, Shape
 from dev.simulation.cluster.faults import FAULTS, Fault, later
+from dev.simulation.cluster.impairments import NoMajority, SlowBroker
 from dev.simulation.cluster.site_faults import LostMajority, RackFailure
 
 FAULTS_FROM = 2.0  # by then, the cluster is up and its topics exist
 FAULTS_FOR = 16.0
 LATE_SHARE = 0.4  # of the seeds also have faults of kinds that were added later
 LATEST_SHARE = 0.1  # of the seeds also have each fault that was added last
+IMPAIRED_SHARE = 0.12  # of the seeds also have each of the impairments
 # By a seed's remainder: its fault of several nodes. No seed that once found a bug has these.
 SITE_PERIOD = 25
 SITE_FAULTS = {22: RackFailure.name, 24: LostMajority.name}
@@ -51,7 +53,9 @@ def draw_faults(seed: int, cluster: Cluster) -> list[Fault]:
     """The faults of a seed, ordered by time."""
     r = Random(f"{seed}-faults")
     names = sorted(
-        n for n, kind in FAULTS.items() if not (kind.is_late or kind.is_latest or kind.is_of_site)
+        name
+        for name, kind in FAULTS.items()
+        if not (kind.is_late or kind.is_latest or kind.is_of_site or kind.is_impairment)
     )
     chosen = r.sample(names, min(r.choice((1, 2, 3, 3, 5, 8)), len(names)))
     weights = [FAULTS[name].weight for name in chosen]
@@ -65,6 +69,7 @@ def draw_faults(seed: int, cluster: Cluster) -> list[Fault]:
         kind = r.choices(chosen, weights)[0]
         faults.append(Fault(round(at, 3), kind, FAULTS[kind].draw(r, cluster)))
     faults += [*_draw_late(seed, cluster), *_draw_latest(seed, cluster)]
+    faults += _draw_impairments(seed, cluster)
     return sorted(_with_site_fault(seed, cluster, faults), key=lambda fault: fault.at)
 
 
@@ -102,6 +107,16 @@ def _draw_latest(seed: int, cluster: Cluster) -> list[Fault]:
         Fault(round(FAULTS_FROM + FAULTS_FOR / 2 * r.random(), 3), name, kind.draw(r, cluster))
         for name, kind in sorted(FAULTS.items())
         if kind.is_latest
+    ]
+
+
+def _draw_impairments(seed: int, cluster: Cluster) -> list[Fault]:
+    r = Random(f"{seed}-impairments")
+    names = [name for name in (NoMajority.name, SlowBroker.name) if r.random() < IMPAIRED_SHARE]
+    times = [round(FAULTS_FROM + FAULTS_FOR / 2 * r.random(), 3) for _ in names]
+    return [
+        Fault(at, name, FAULTS[name].draw(r, cluster))
+        for at, name in zip(times, names, strict=True)
     ]
 
 

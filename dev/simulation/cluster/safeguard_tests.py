@@ -25,6 +25,10 @@ _MOVES = "tests/controller/control/test_reassignment.py"
 _FOLLOWER_LINKS = "tests/broker/replication/test_follower_links.py"
 _STANDING = "tests/broker/replication/test_follower_fetch.py"
 _CUTS = "tests/system/simulation/test_links.py"
+_NO_LEASE = "tests/system/simulation/test_without_controllers.py"
+_NEEDS_LEASE = "test_a_leader_needs_its_lease_if_a_replica_outside_the_isr_could_be_elected"
+_SLOW = "tests/system/simulation/test_slow_brokers.py"
+_HOLD_UPS = "tests/broker/replication/test_hold_ups.py"
 _STORIES = "tests/system/simulation/test_scripted.py"
 _SHARED_STATE = "tests/controller/addons/locks/test_control.py"
 _SESSION = "test_a_session_ends_with_its_keys_unless_it_is_renewed"
@@ -126,7 +130,39 @@ BY_TESTS = {
     "a follower with an unstable link rejoins the ISR later each time": (
         f"{_FOLLOWER_LINKS}::test_a_link_that_fails_repeatedly_is_trusted_later_each_time"
     ),
-    "a leader accepts writes only while it has a lease": (
+    "a leader without a lease acknowledges acks=1 only as it would acks=all": (
+        f"{_NO_LEASE}::test_a_leader_that_was_replaced_while_it_stalled_acknowledges_nothing"
+    ),
+    "a leader without a lease stops if other brokers are silent or know that it is fenced": (
+        f"{_NO_LEASE}::test_a_leader_stops_as_soon_as_another_broker_knows_that_it_is_fenced"
+    ),
+    "a leader without a lease needs min.insync.replicas for every write": (
+        f"{_NO_LEASE}::{_NEEDS_LEASE}[below the minimum]"
+    ),
+    "a leader needs its lease if an unclean election could replace it": (
+        f"{_NO_LEASE}::{_NEEDS_LEASE}[unclean elections]"
+    ),
+    "a leader that was asked to resign does not go on without a lease": (
+        f"{_WRITERS}::test_a_leader_that_was_asked_to_resign_rejects_writes"
+    ),
+    "fenced topics need a lease": (f"{_NO_LEASE}::test_a_fenced_topic_needs_the_lease"),
+    "a coordinator without a lease responds only once other brokers have confirmed it": (
+        f"{_NO_LEASE}::test_a_replaced_coordinator_tells_no_outdated_offsets[controllers]"
+    ),
+    "a coordinator without a lease expires nobody right after a stall": (
+        f"{_NO_LEASE}::test_a_coordinator_expires_nobody_right_after_a_stall"
+    ),
+    "a slow follower leaves only if min.insync.replicas and a second copy remain": (
+        f"{_SLOW}::test_a_slow_follower_stays_if_acks_all_needs_it"
+    ),
+    "a broker is slow only if the other replicas are not": (
+        f"{_HOLD_UPS}::test_nobody_is_slow_if_another_replica_is_late_as_well[follower]"
+    ),
+    "a leader's stalls count only if the other brokers are punctual": (
+        f"{_SLOW}::test_nobody_leaves_if_the_whole_machine_stutters"
+    ),
+    "distance does not make a follower slow": (f"{_SLOW}::test_a_distant_follower_stays"),
+    "a leader relies on its lease only until that expires": (
         "tests/broker/replication/test_lease.py::test_a_leader_accepts_writes_until_its_lease_expires"
     ),
     "acks=all waits for the high watermark": _ON_DISK,

@@ -76,9 +76,57 @@ def without(safeguard: Safeguard) -> Iterator[None]:
 _TABLE: list[tuple[str, str, str, str]] = [
     # -- acknowledgements
     (
-        "a leader accepts writes only while it has a lease",
+        "a leader relies on its lease only until that expires",
         "pegel_broker.replication.partition.lease:Lease.may_write",
         "and now < self._until",
+        "",
+    ),
+    (
+        "a leader without a lease acknowledges acks=1 only as it would acks=all",
+        "pegel_broker.replication.leader.appending:Appender.acks_instead_of_one",
+        "else ACKS_ALL",
+        "else ACKS_LEADER",
+    ),
+    (
+        "a leader without a lease stops if other brokers are silent or know that it is fenced",
+        "pegel_broker.replication.leader.without_lease:WithoutLease.may_go_on",
+        "if self._witnesses.doubt(state.maximal_isr):",
+        "if False:",
+    ),
+    (
+        "a leader without a lease needs min.insync.replicas for every write",
+        "pegel_broker.replication.leader.without_lease:WithoutLease.may_go_on",
+        "if not replica.core.has_enough_in_sync(replica.min_insync_replicas):",
+        "if False:",
+    ),
+    (
+        "a leader needs its lease if an unclean election could replace it",
+        "pegel_broker.replication.leader.without_lease:WithoutLease.may_go_on",
+        "or not self._allows_unclean(replica)",
+        "or True",
+    ),
+    (
+        "a leader that was asked to resign does not go on without a lease",
+        "pegel_broker.replication.leader.without_lease:WithoutLease.may_go_on",
+        "or state.resigned",
+        "",
+    ),
+    (
+        "fenced topics need a lease",
+        "pegel_broker.replication.leader.appending:Appender._may_append_without_lease",
+        "not has_rule and ",
+        "",
+    ),
+    (
+        "a coordinator without a lease responds only once other brokers have confirmed it",
+        "pegel_broker.replication.manager:ReplicaManager.confirmation",
+        "return self._without_lease.confirmation()",
+        "return None",
+    ),
+    (
+        "a coordinator without a lease expires nobody right after a stall",
+        "pegel_broker.replication.leader.without_lease:WithoutLease.is_confirmed",
+        "and self._witnesses.have_confirmed_recently(state.maximal_isr, now)",
         "",
     ),
     (
@@ -95,9 +143,9 @@ _TABLE: list[tuple[str, str, str, str]] = [
     ),
     (
         "acks=all requires min.insync.replicas",
-        "pegel_broker.replication.partition.partition:Partition.check_in_sync",
-        "return ErrorCode.NOT_ENOUGH_REPLICAS",
-        "return ErrorCode.NONE",
+        "pegel_broker.replication.partition.partition:Partition.has_enough_in_sync",
+        "len(state.isr) >= min(min_insync_replicas, state.replication_factor)",
+        "True",
     ),
     (
         "the event loop does not write while the disk queue is writing",
@@ -299,6 +347,30 @@ _TABLE: list[tuple[str, str, str, str]] = [
         "pegel_broker.replication.partition.alter_partition:AlterPartitionManager.on_room",
         "full.add(follower)",
         "pass",
+    ),
+    (
+        "a slow follower leaves only if min.insync.replicas and a second copy remain",
+        "pegel_broker.replication.partition.partition:Partition.wanted_isr",
+        "if len(wanted - slow) >= max(enough, COPIES_MIN):",
+        "if True:",
+    ),
+    (
+        "a broker is slow only if the other replicas are not",
+        "pegel_broker.replication.partition.hold_ups:HoldUps._evidence_against",
+        "CONTRAST * median_high(others)",
+        "0",
+    ),
+    (
+        "a leader's stalls count only if the other brokers are punctual",
+        "pegel_controller.control.brokers:BrokerControl._are_most_punctual",
+        "2 * len(punctual) > len(brokers)",
+        "True",
+    ),
+    (
+        "distance does not make a follower slow",
+        "pegel_broker.replication.partition.pace:ReplicaPace._check_samples",
+        " + 2 * self._round_trip(broker)",
+        "",
     ),
     (
         "a follower that acks=all needs does not leave the ISR early",
@@ -994,7 +1066,6 @@ _TABLE: list[tuple[str, str, str, str]] = [
 # Detected by the cluster simulation within a few seeds from this one on. Every ``make test`` checks
 # those that no test in ``BY_TESTS`` detects, the long run checks all.
 QUICK = {
-    "a leader accepts writes only while it has a lease": 31,
     "acks=all waits for the high watermark": 31,
     "the high watermark waits for all in-sync replicas": 10,
     "the high watermark never moves back": 0,

@@ -2,12 +2,19 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+import asyncio
+from collections.abc import Coroutine, Iterator
 from contextlib import contextmanager
+from typing import Any, TypeVar
 
 from dev.simulation.cluster.checks import Checker, Observer
 from dev.simulation.cluster.cluster import Cluster, Shape
 from dev.simulation.cluster.health import unhealthy
+
+# Simulated seconds between an acknowledgement and the next write.
+WRITE_PAUSE = 0.04
+
+T = TypeVar("T")
 
 
 class Story:
@@ -35,6 +42,28 @@ class Story:
             await self.client.send_many("t", list(values), partition=0)
 
         self.cluster.complete(self.loop, send(), 30.0)
+
+    def run(self, work: Coroutine[Any, Any, T], within: float = 30.0) -> T:
+        """Run work of the client to its end, and return the result."""
+        result: T = self.cluster.complete(self.loop, work, within)
+        return result
+
+    def waits_for_writes(
+        self, seconds: float, *, acks: Any = "all", topic: str = "t"
+    ) -> list[float]:
+        """Write to each partition in turn for so many seconds; returns how long each write took."""
+
+        async def keep_writing() -> list[float]:
+            waits, end = [], self.cluster.now + seconds
+            partitions = len(self.cluster.image().topics_by_name[topic].partitions)
+            async with self.client.producer(acks=acks, linger_ms=0) as producer:
+                while (began := self.cluster.now) < end:
+                    await producer.send(topic, b"value", partition=len(waits) % partitions)
+                    waits.append(self.cluster.now - began)
+                    await asyncio.sleep(WRITE_PAUSE)
+            return waits
+
+        return self.run(keep_writing(), seconds + 60.0)
 
     @property
     def leader(self) -> int:

@@ -23,7 +23,7 @@ groups:
           severity: critical
         annotations:
           summary: '{{ $labels.cluster }} has no active controller'
-          description: 'Elections, new topics and ISR changes are impossible.'
+          description: 'Elections, new topics and ISR changes are impossible. A partition can be written until one of its in-sync replicas fails.'
           runbook: docs/runbook.md#pegelnoactivecontroller
       - alert: PegelSeveralActiveControllers
         expr: |
@@ -149,6 +149,16 @@ groups:
           summary: '{{ $value }} partitions of {{ $labels.cluster }} are under-replicated'
           description: 'One more failure may stop writes.'
           runbook: docs/runbook.md#pegelunderreplicated
+      - alert: PegelSlowBroker
+        expr: |
+          max by (cluster, job, slow_broker) (pegel_slow_broker_held_up_seconds)
+        for: 30s
+        labels:
+          severity: warning
+        annotations:
+          summary: 'Broker {{ $labels.slow_broker }} of {{ $labels.cluster }} is slow'
+          description: 'It was late with records for {{ $value | printf "%.1f" }} of the last 30 seconds. It has left the ISRs that can spare it, so these partitions have one copy less.'
+          runbook: docs/runbook.md#pegelslowbroker
       - alert: PegelIsrFlapping
         expr: |
           max by (cluster, job) (changes(pegel_isr_shrinks_total[10m])) > 5 and max by (cluster, job) (changes(pegel_isr_expands_total[10m])) > 5
@@ -348,7 +358,7 @@ groups:
           severity: warning
         annotations:
           summary: 'Controller {{ $labels.follower }} of {{ $labels.cluster }} lacks part of the metadata log'
-          description: 'Its vote cannot help to commit changes: one more failure may stop the whole cluster.'
+          description: 'Its vote cannot help to commit changes: one more failure may stop the controllers.'
           runbook: docs/runbook.md#pegelcontrollerbehind
       - alert: PegelCutLink
         expr: |

@@ -284,6 +284,24 @@ tests:
       - expr: 'count(ALERTS{alertname="PegelUnderReplicated",alertstate="firing"})'
         eval_time: 45m
         exp_samples: [{labels: '{}', value: 1}]
+  - name: PegelSlowBroker
+    interval: 15s
+    input_series:
+      - series: 'pegel_slow_broker_held_up_seconds{slow_broker="3",cluster="c",job="pegel",instance="a"}'
+        values: '_x80 20x119 stale _x200'
+    promql_expr_test:
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+        eval_time: 15m
+        exp_samples: [{labels: '{}', value: 0}]
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+        eval_time: 45m
+        exp_samples: [{labels: '{}', value: 1}]
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+        eval_time: 92m
+        exp_samples: [{labels: '{}', value: 0}]
+      - expr: 'count(ALERTS{alertname="PegelSlowBroker",alertstate="firing"})'
+        eval_time: 45m
+        exp_samples: [{labels: '{}', value: 1}]
   - name: PegelIsrFlapping
     interval: 15s
     input_series:

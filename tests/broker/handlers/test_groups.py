@@ -490,7 +490,7 @@ def test_deleting_a_topic_deletes_its_offsets() -> None:
 def test_a_coordinator_without_a_lease_does_not_miss_the_deletion_of_a_topic() -> None:
     async def main(node: NodeUnderTest, client: RawClient) -> None:
         assert await commit(client, 42) == 0
-        with patch.object(ReplicaLog, "may_act", False):
+        with patch.object(ReplicaLog, "may_serve", False):
             gone = DeleteTopicsRequest(topics=[DeleteTopicState(name="t")], timeout_ms=10_000)
             await client.ask(gone, 6, DeleteTopicsResponse)
             await node.create("t")

@@ -297,7 +297,7 @@ def test_a_group_opens_again_although_its_coordinator_had_no_lease_for_a_moment(
         with monkeypatch.context() as patch:
 
             async def lose_the_lease(_self: Persister, _key: SharePartitionKey) -> ErrorCode:
-                patch.setattr(ReplicaManager, "holds_lease", lambda *_: False)
+                patch.setattr(ReplicaManager, "may_act", lambda *_: False)
                 return ErrorCode.NONE
 
             patch.setattr(Persister, "delete", lose_the_lease)

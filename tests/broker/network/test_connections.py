@@ -480,11 +480,13 @@ def test_idle_connections_are_closed_to_make_room_for_active_ones() -> None:
     asyncio.run(body())
 
 
-def test_only_producers_are_disconnected() -> None:
+def test_only_refused_producers_are_disconnected() -> None:
     async def main(node: NodeUnderTest) -> None:
         await node.create("t")
-        writer, reader = await node.connect(), await node.connect()
-        await produce(writer, "t", records(b"a"))
+        writer, reader, served = await node.connect(), await node.connect(), await node.connect()
+        await produce(served, "t", records(b"a"))
+        node.node.replicas.retire()
+        await produce(writer, "t", records(b"b"))
         assert size_of((await fetch(reader, fetch_request("t", 0)))[0]) > 0
         listener = node.node.listener
         assert listener is not None
@@ -492,6 +494,7 @@ def test_only_producers_are_disconnected() -> None:
         await _still_serves(writer)  # it connected a moment ago, maybe because it was disconnected
         listener.send_writers_away(0.0)
         await _still_serves(reader)
+        await _still_serves(served)
         with pytest.raises((asyncio.IncompleteReadError, ConnectionError)):
             await _still_serves(writer)
 

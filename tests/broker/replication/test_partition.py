@@ -142,13 +142,13 @@ def test_a_followers_high_watermark_never_exceeds_its_log_end() -> None:
 def test_the_high_watermark_does_not_advance_below_min_isr() -> None:
     core = _leader((1,), end=10)
     assert not core.advance(10, 2)
-    assert core.check_in_sync(2) is ErrorCode.NOT_ENOUGH_REPLICAS
-    assert core.check_in_sync(1) is ErrorCode.NONE
+    assert not core.has_enough_in_sync(2)
+    assert core.has_enough_in_sync(1)
 
 
 def test_min_isr_above_the_replication_factor_means_all_replicas() -> None:
     core = _leader()
-    assert core.check_in_sync(5) is ErrorCode.NONE
+    assert core.has_enough_in_sync(5)
 
 
 def test_only_replicas_of_the_partition_may_fetch_as_followers() -> None:

@@ -6,6 +6,7 @@ import time
 from pathlib import Path
 
 import pegel
+from pegel_bench.chaos.stutter import stuttering
 from pegel_broker.log.checkpoint_files import HIGH_WATERMARK_FILE, decode_offsets
 from tests.grafana.load import TOPIC
 from tests.grafana.runbook.conftest import network
@@ -14,6 +15,7 @@ from tests.grafana.stack import Stack
 from tests.grafana.theatre import MARKS, Scene, slower
 
 pytestmark = MARKS
+HEALTH = "pegel cluster health"
 DESCRIBE = "pegel topics describe TOPIC"
 ALLOW = "pegel topics alter TOPIC --set unclean.leader.election.enable=true"
 ORDER = "pegel cluster elect --unclean TOPIC PARTITION"
@@ -178,6 +180,17 @@ def test_a_replica_is_out_of_sync(trial: Trial, stage: Scene) -> None:
     trial.do("systemctl start")
     trial.clears()
     trial.do("pegel_replica", seconds=30)
+
+
+@tries("PegelSlowBroker", look={HEALTH: r"broker {VICTIM} \(\S+\) is slow: it held up writes"})
+def test_a_broker_stutters(trial: Trial, stage: Scene) -> None:
+    trial.on(stage)
+    victim = stage.another()
+    trial.names(victim, VICTIM=victim)
+    with stuttering(stage.cluster, victim):
+        trial.fires()
+        trial.look(seconds=10)
+    trial.clears()
 
 
 @tries(

@@ -178,7 +178,15 @@ class Play:
                 continue
             self._take(page.events)
             self._seen = page.last
+        await self._learn_the_leader()
         self._say(f"until {wanted}")
+
+    async def _learn_the_leader(self) -> None:
+        """Whether a hung leader would append a record when it wakes up depends on timing."""
+        if self._leader:
+            metadata, leader = self._driver.client._cluster.metadata, self._node[self._leader]
+            while (await metadata.topic(TOPIC, timeout=WAIT)).partitions[0].leader != leader:
+                await metadata.refresh()
 
     # -- what is written down
 

@@ -325,34 +325,6 @@ def test_a_replica_that_left_cleanly_before_a_power_failure_is_awaited() -> None
         assert _ends(told) == {20}
 
 
-def test_an_isolated_leader_disconnects_its_producers() -> None:
-    """It cannot know the new leader, and clients keep asking the broker they are connected to."""
-    with story() as told:
-        told.write(b"a")
-        cluster, nodes = told.cluster, told.cluster.nodes
-        cut_off = nodes[told.leader]
-        others = [machine.name for machine in nodes.values() if machine is not cut_off]
-        ways = [(cut_off.name, other) for other in others]
-        ways += [(other, cut_off.name) for other in others]
-
-        def writers() -> int:
-            assert cut_off.node is not None
-            assert cut_off.node.listener is not None
-            return sum(c.has_written for c in cut_off.node.listener._connections)
-
-        assert writers() == 1
-        for way in ways:
-            cluster.network.cut(*way)
-        told.pass_time(1.0)
-        assert writers() == 1, "its lease may be renewed yet"
-        told.pass_time(3.0)
-        assert writers() == 0
-        told.write(b"b")
-        for way in ways:
-            cluster.network.mend(*way)
-        told.until_healthy()
-
-
 def _two_know_nothing(told: Story) -> tuple[int, int, int]:
     """Two of three nodes are running, and neither has heard of the topic "new".
 

@@ -33,7 +33,9 @@ def _admits_to_be_outdated(told: Story, node_id: int) -> bool:
     ready, view = (json.loads(page(node.components()).body) for page in (readiness, node_view))
     assert ready["ready"], "clients can still read"
     assert ready.get("may_be_outdated", False) is view["may_be_outdated"]
-    assert service_status(node).startswith("refusing writes") is view["may_be_outdated"]
+    status = service_status(node)
+    assert ("no active controller answers" in status) is view["may_be_outdated"]
+    assert status.startswith("refusing writes") is ("refusing_writes" in ready)
     return bool(view["may_be_outdated"])
 
 

@@ -20,12 +20,12 @@ ADD = "`pegel cluster add --controller`, then the `pegel cluster quorum add …`
         ({1}, ""),
         (
             {1, 2},
-            f"; 2 still do, and the loss of either stops the whole cluster: add a vote with {ADD}",
+            f"; 2 still do, and the loss of either stops the controllers: add a vote with {ADD}",
         ),
         ({1, 2, 4}, ""),
         (
             {1, 2, 4, 5},
-            f"; 4 still do, and the loss of any 2 stops the whole cluster: add a vote with {ADD}",
+            f"; 4 still do, and the loss of any 2 stops the controllers: add a vote with {ADD}",
         ),
     ],
 )

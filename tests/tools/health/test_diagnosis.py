@@ -16,7 +16,7 @@ from pegel.admin.types import (
 )
 from pegel.client import AsyncClient
 from pegel.errors import PegelError, RequestTimeoutError
-from pegel_tools.health.diagnosis import diagnose_group, find_all_problems
+from pegel_tools.health.diagnosis import NO_CONTROLLER, diagnose_group, find_all_problems
 from pegel_tools.health.health import Health
 
 
@@ -38,9 +38,7 @@ class _LastBroker:
 def test_a_broker_without_controllers_is_diagnosed_without_topics() -> None:
     (problem,) = asyncio.run(find_all_problems(cast(AsyncClient, _LastBroker()), 1.0))
     assert problem.health == Health.UNAVAILABLE
-    assert problem.text == (
-        "no controller leads, so brokers lose their leases and refuse writes: no answer"
-    )
+    assert problem.text == f"{NO_CONTROLLER}: no answer"
 
 
 class _Leaderless:

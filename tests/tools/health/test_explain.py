@@ -407,7 +407,7 @@ def test_a_dead_controller_is_reported_before_the_next_failure_stops_everything(
     assert found.health is Health.DEGRADED
     assert found.text == (
         "controller 2 (h:2) does not respond: 2 of 3 voters are left, and one more failure stops "
-        "the whole cluster"
+        "the controllers"
     )
     (found,) = quorum_problems(_quorum(now, -1, now, now, now))
-    assert found.text.endswith("4 of 5 voters are left, and 2 more failures stop the whole cluster")
+    assert found.text.endswith("4 of 5 voters are left, and 2 more failures stop the controllers")

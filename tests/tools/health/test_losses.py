@@ -87,7 +87,7 @@ def test_a_cut_link_matters_if_only_its_two_nodes_remain():
     assert losses == [Loss(1, quorum=True, topics=["t"]), Loss(2), Loss(3)]
     assert "nodes 2 and 3" in link_problems(nodes)[0].text
     assert [p.text for p in loss_problems(losses)] == [
-        "the loss of node 1 would stop the whole cluster"
+        "the loss of node 1 would stop the controllers"
     ]
 
 

@@ -17,7 +17,7 @@ def after_leaving(node_id: int, voters: Collection[int]) -> str:
         return said
     loss = "either" if left == 2 else f"any {left // 2}"
     return (
-        f"{said}; {left} still do, and the loss of {loss} stops the whole cluster: add a vote "
+        f"{said}; {left} still do, and the loss of {loss} stops the controllers: add a vote "
         f"with {_ADD}"
     )
 

@@ -52,12 +52,16 @@ from pegel_tools.health.losses import Loss
 from pegel_tools.health.lost_members import NO_ACTIVITY
 from pegel_tools.health.optional_apis import if_supported
 from pegel_tools.health.problem import Health, Problem
-from pegel_tools.health.stalled_commits import find_waiting, read_levels
+from pegel_tools.health.stalled_commits import find_waiting, read_levels, read_writable
 from pegel_tools.health.verdict import ClusterFacts, HealthVerdict, judge
 
 _OFFSETS = "__consumer_offsets"
 # Groups whose lag is checked; each takes a few requests.
 GROUPS_MAX = 50
+NO_CONTROLLER = (
+    "no controller leads, so a broker that fails is not replaced, and topics, settings and locks "
+    "cannot change"
+)
 
 
 async def explain_partitions(
@@ -82,6 +86,12 @@ async def explain_partitions(
     live = {b.node_id for b in cluster.brokers if not b.fenced}
     behind = {r for p in chosen for r in p.replicas if r in live and r not in p.isr}
     full = await _full_disks(client, sorted(behind), timeout / 3) if behind else set()
+    if undecided is None:
+        nodes = await read_nodes(client, timeout / 3)
+        slow, writable = {node.node_id: node.slow for node in nodes if node.slow}, set()
+    else:
+        leaders = {p.leader for p in chosen} & live
+        slow, writable = {}, await read_writable(client, leaders, timeout / 3)
     return [
         explain_partition(
             topic,
@@ -91,7 +101,9 @@ async def explain_partitions(
             eligible.get(p.partition, ()),
             history,
             full=full,
+            slow=slow,
             undecided="" if undecided is None else undecided.text,
+            goes_on=(topic, p.partition) in writable,
         )
         for p in chosen
     ]
@@ -258,7 +270,7 @@ async def nobody_decides(client: AsyncClient, timeout: float) -> Problem | None:
             return None
         except PegelError as error:
             reason = str(error)
-    text = f"no controller leads, so brokers lose their leases and refuse writes: {reason}"
+    text = f"{NO_CONTROLLER}: {reason}"
     return Problem(Health.UNAVAILABLE, text, command, "undecided", {"why": reason})
 
 
@@ -379,6 +391,8 @@ async def _ask_brokers(client: AsyncClient, facts: ClusterFacts, timeout: float)
             client, levels, facts.topics, facts.min_insync_replicas, timeout
         )
         facts = replace(facts, waiting=waiting)
+    else:
+        facts = replace(facts, writable=await read_writable(client, live - silent, timeout))
     settings = await read_settings(client, live - silent, timeout)
     facts = replace(facts, silent=silent, settings=settings, reserved=_reserved(settings))
     try:  # last: other requests would have to wait behind one for a disk that hangs

@@ -35,6 +35,7 @@ CAUSES: Mapping[str, str] = {
     "log directory failed": "its log directory failed",
     "replica failed": "its files are damaged",
     "too slow": "it fell behind",
+    "the leader is slow": "the previous leader kept holding up writes",
     "caught up": "it has caught up",
     "preferred": "it is the preferred leader, the first replica in the list",
     "preferred is gone again": "the replica that was to take over became unavailable",
@@ -168,7 +169,9 @@ def explain_partition(
     history: Iterable[ClusterEvent] | None,
     *,
     full: Collection[int] = (),
+    slow: Mapping[int, str] | None = None,
     undecided: str = "",
+    goes_on: bool = False,
 ) -> Explanation:
     """Explain one partition.
 
@@ -178,7 +181,9 @@ def explain_partition(
         history: events of the partition and of brokers, oldest first; ``None`` if the cluster has
             no history, as only Pegel's do.
         full: brokers whose disks are full.
+        slow: brokers that keep holding up writes, each with the evidence.
         undecided: why there is no active controller, if so.
+        goes_on: the leader accepts writes although there is no active controller.
     """
     events = list(history or ())
     own = [e for e in events if e.topic == topic and e.partition in {-1, partition.partition}]
@@ -195,7 +200,7 @@ def explain_partition(
     return Explanation(
         topic,
         partition.partition,
-        _undecided(topic, partition)
+        _undecided(topic, partition, goes_on=goes_on)
         if undecided
         else _why(topic, partition, elected, None if history is None else own, failed),
         -1 if elected is None else elected.at_ms,
@@ -207,13 +212,17 @@ def explain_partition(
             events,
             failed,
             full=full,
+            slow=slow,
             undecided=undecided,
+            goes_on=goes_on,
         ),
         timeline,
     )
 
 
-def _undecided(topic: str, p: PartitionDescription) -> str:
+def _undecided(topic: str, p: PartitionDescription, *, goes_on: bool) -> str:
+    if goes_on:
+        return f"broker {p.leader} goes on leading {topic}-{p.partition} without a controller"
     last = f"; its last leader is broker {p.leader}" if p.leader >= 0 else ""
     return f"{topic}-{p.partition} cannot be written, because no controller leads{last}"
 
@@ -247,7 +256,13 @@ def _why(
         return f"{leads}: it has led {since}{first}"
     if elected.reason == "log ends compared":
         return f"{leads}: {CAUSES[elected.reason]} ({elected.detail})"
-    if elected.reason in {"preferred", "moved", "ordered unclean", "unclean allowed"}:
+    if elected.reason in {
+        "preferred",
+        "moved",
+        "the leader is slow",
+        "ordered unclean",
+        "unclean allowed",
+    }:
         return f"{leads}: {CAUSES[elected.reason]}"
     listed = ", ".join(map(str, p.replicas))
     return (
@@ -271,7 +286,9 @@ def outlook(
     failed: Mapping[int, str] | None = None,
     *,
     full: Collection[int] = (),
+    slow: Mapping[int, str] | None = None,
     undecided: str = "",
+    goes_on: bool = False,
 ) -> Outlook:
     """What works now, what is missing for full redundancy, and the effect of the next failure."""
     needed = min(min_insync_replicas, len(p.replicas))
@@ -280,8 +297,10 @@ def outlook(
     in_sync = [r for r in usable if r in p.isr]
     standby = [r for r in eligible if r in usable and r not in in_sync]
     takes = accepted(len(in_sync), min_insync_replicas, len(p.replicas))
-    takes_all = takes is Accepted.EVERYTHING and p.leader >= 0 and not undecided
+    takes_all = takes is Accepted.EVERYTHING and p.leader >= 0
     spare = len(in_sync) - needed + 1 if takes_all else 0
+    if undecided:  # nobody would remove a failed replica from the ISR
+        spare = int(goes_on)
     to_offline = len(in_sync) + len(standby) if p.leader >= 0 else 0
     followers = [r for r in in_sync if r != p.leader]
     next_leader = (followers or standby or [-1])[0]
@@ -291,7 +310,15 @@ def outlook(
         if missing
         else ["every replica is in sync"]
     )
+    sentences += [
+        f"broker {broker} is slow: it {evidence}. It leads and is in sync only where no other "
+        "replica can take its place, until it has been steady for a while"
+        for broker, evidence in (slow or {}).items()
+        if broker in p.replicas
+    ]
     if undecided:
+        if goes_on:
+            sentences.append("writes go on, as with acks=all, until an in-sync replica fails")
         sentences.append(undecided)
     elif p.leader < 0 and failed:
         sentences.append(f"nothing can be written or read: {LAST_REPLICA_DAMAGED}")

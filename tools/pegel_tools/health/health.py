@@ -46,6 +46,7 @@ __all__ = ["Health", "Problem", "worst"]
 
 # Never "replace it": a disk that is only slow may have the last copy of some records.
 _CHECK_DISK = "check its disk, and the kernel's log on its host (journalctl -k)"
+_CHECK_HOST = "check its disk, processors and network; it returns by itself once it is steady"
 # Why a broker is fenced, by the controller's keywords, and what helps.
 _GONE = {
     "killed": ("is down: its process is not running", "start it again"),
@@ -124,6 +125,9 @@ def _broker_problems(
         elif b.node_id in brokers.slow:
             text, command = "has a slow disk", "check its disk: it is failing, or has other work"
             kind = "disk slow"
+        elif evidence := brokers.holding_up.get(b.node_id):
+            text, command = f"is slow: it {evidence}", _CHECK_HOST
+            kind, about["evidence"] = "broker slow", evidence
         else:
             continue
         told = f"broker {b.node_id} ({write_address(b.host, b.port)}) {text}"
@@ -134,7 +138,7 @@ def _broker_problems(
 # A majority is required, which means both of two.
 _PAIR = Problem(
     Health.DEGRADED,
-    "the quorum has only two voters: the loss of either stops the whole cluster",
+    "the quorum has only two voters: the loss of either stops the controllers",
     "add a third voter (pegel cluster add --arbiter, then pegel cluster quorum add)",
     "two voters",
 )
@@ -217,7 +221,7 @@ def group_problems(groups: Iterable[GroupState]) -> list[Problem]:
 
 
 def quorum_problems(quorum: QuorumDescription, here: LocalNodes = NOWHERE) -> list[Problem]:
-    """Controllers that do not respond: the cluster works until another is lost, and then stops.
+    """Controllers that do not respond: the others decide until their majority is lost.
 
     ``here`` knows the commands for the nodes of this directory.
     """
@@ -338,7 +342,7 @@ def rack_loss_problems(losses: Sequence[Loss]) -> list[Problem]:
 
 
 def _stopped_by(loss: Loss) -> str:
-    return "the whole cluster" if loss.quorum else f"writes to {_first(loss.topics)}"
+    return "the controllers" if loss.quorum else f"writes to {_first(loss.topics)}"
 
 
 def only_voter_problems(cluster: ClusterDescription, quorum: QuorumDescription) -> list[Problem]:
@@ -349,7 +353,7 @@ def only_voter_problems(cluster: ClusterDescription, quorum: QuorumDescription) 
     if len(quorum.voters) != 1 or len(cluster.brokers) < 2:
         return []
     voter = quorum.voters[0].node_id
-    text = f"node {voter} is the only voter: its loss would stop the whole cluster"
+    text = f"node {voter} is the only voter: its loss would stop the controllers"
     command = "add two voters on other hosts (pegel cluster quorum add)"
     return [Problem(Health.HEALTHY, text, command, "one voter", {"node": voter})]
 
@@ -374,9 +378,9 @@ def _silent_controllers(quorum: QuorumDescription, here: LocalNodes) -> list[Pro
         return [replace(_PAIR, command=command)]
     spare = voters - len(silent) - (voters // 2 + 1)
     outlook = (
-        "one more failure stops the whole cluster"
+        "one more failure stops the controllers"
         if spare <= 0
-        else f"{spare + 1} more failures stop the whole cluster"
+        else f"{spare + 1} more failures stop the controllers"
     )
     names = ", ".join(_controller(v) for v in silent)
     answer = "does not respond" if len(silent) == 1 else "do not respond"

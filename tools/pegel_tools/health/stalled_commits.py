@@ -48,6 +48,18 @@ async def read_levels(
     return levels, silent
 
 
+async def read_writable(client: AsyncClient, brokers: Collection[int], timeout: float) -> set[Key]:
+    """The partitions for which these brokers say that they accept writes."""
+
+    async def read(broker: int) -> Collection[Key]:
+        try:
+            return await client.admin.writable_partitions(broker, timeout=timeout)
+        except PegelError:
+            return ()
+
+    return {key for found in await asyncio.gather(*map(read, sorted(brokers))) for key in found}
+
+
 async def find_waiting(
     client: AsyncClient,
     levels: Levels,

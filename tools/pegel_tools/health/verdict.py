@@ -48,6 +48,7 @@ class ClusterFacts:
     Attributes:
         min_insync_replicas: by topic; 1 if missing.
         undecided: the problem that there is no active controller, if so.
+        writable: while there is none, the partitions whose leaders say that they accept writes.
         silent: live brokers that do not respond.
         stuck: brokers that respond, but whose disks do not.
         slow: brokers whose disks respond late.
@@ -85,6 +86,7 @@ class ClusterFacts:
     here: LocalNodes = NOWHERE
     settings: Mapping[int, Settings] = field(default_factory=dict)
     addon_problems: Sequence[Problem] = ()
+    writable: Collection[tuple[str, int]] = ()
 
     @property
     def full_dirs(self) -> list[LogDir]:
@@ -136,10 +138,11 @@ def judge(facts: ClusterFacts) -> HealthVerdict:
     topics = without_moves(facts.topics, facts.moves)
     brokers = _brokers(facts, topics)
     found = [] if undecided is None else [undecided]
-    # Without a controller, no partition can be written: naming some would hide the cause.
+    writes = count(topics, facts.min_insync_replicas, brokers)
+    has_stopped = undecided is not None and writes.nothing == writes.partitions
     found += find_problems(
         cluster,
-        topics if undecided is None else [],
+        [] if has_stopped else topics,  # naming some partitions would hide the cause
         facts.min_insync_replicas,
         facts.log_dirs,
         facts.damage,
@@ -159,14 +162,15 @@ def judge(facts: ClusterFacts) -> HealthVerdict:
         found += clock_problems([node for node in facts.nodes if node.node_id in known])
         found += [*shared_rack_problems(cluster, topics), *settings_problems(facts.settings)]
         found += facts.addon_problems
-        # Without a controller nothing is committed, which is no reason to abort a transaction.
+        # Without a controller, a coordinator may be missing: no reason to abort a transaction.
         found += [*hanging_problems(facts.held), *group_problems(facts.groups)]
     found += facts.others
-    writes = count(topics, facts.min_insync_replicas, brokers)
+    headline = _headline_without_controller(brokers) if has_stopped else _headline(writes)
+    if undecided is not None and headline.health is Health.HEALTHY:
+        text = "all partitions can be written, but no controller leads"
+        headline = _say(Health.DEGRADED, text, "without controller", headline.about)
     return HealthVerdict(
-        _headline(writes) if undecided is None else _headline_without_controller(brokers),
-        writes,
-        tuple(sorted(found, key=lambda problem: -problem.health)),
+        headline, writes, tuple(sorted(found, key=lambda problem: -problem.health))
     )
 
 
@@ -182,7 +186,9 @@ def _brokers(facts: ClusterFacts, topics: Sequence[TopicDescription]) -> Brokers
         waiting=facts.waiting,
         refusing={(topic.name, p.partition) for d in full for topic, p in led_from(d, topics)},
         full={d.node_id for d in full},
+        leaseless=_leaseless(facts, topics),
         slow=facts.slow,
+        holding_up={node.node_id: node.slow for node in facts.nodes if node.slow},
         stalled={follower for _, follower in facts.stalled} - damaged,
         way_back={
             b.node_id: command
@@ -190,6 +196,19 @@ def _brokers(facts: ClusterFacts, topics: Sequence[TopicDescription]) -> Brokers
             if b.fenced and (command := facts.here.way_back(b.node_id))
         },
     )
+
+
+def _leaseless(facts: ClusterFacts, topics: Sequence[TopicDescription]) -> set[tuple[str, int]]:
+    """Partitions that need a controller: their leader says so, or an in-sync replica is silent."""
+    if facts.undecided is None:
+        return set()
+    silent = set(facts.silent)
+    return {
+        (topic.name, p.partition)
+        for topic in topics
+        for p in topic.partitions
+        if (topic.name, p.partition) not in facts.writable or not silent.isdisjoint(p.isr)
+    }
 
 
 def _headline_without_controller(brokers: Brokers) -> Problem:

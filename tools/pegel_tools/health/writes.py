@@ -34,8 +34,10 @@ class Brokers:
         stuck: brokers that respond, but whose disks do not.
         waiting: by partition, the broker that has not confirmed its newest records for a while.
         refusing: partitions whose leader rejects all records because its disk is full.
+        leaseless: partitions whose leader rejects all records until a controller leads again.
         full: brokers with a full disk, whose replicas cannot follow.
         slow: brokers whose disks respond late.
+        holding_up: brokers that keep holding up writes, each with the evidence in words.
         stalled: brokers that respond, but copy nothing from some leader.
         way_back: by dead broker, how to get it back, if known.
     """
@@ -49,10 +51,12 @@ class Brokers:
     slow: Collection[int] = ()
     stalled: Collection[int] = ()
     way_back: Mapping[int, str] = field(default_factory=dict)
+    leaseless: Collection[tuple[str, int]] = ()
+    holding_up: Mapping[int, str] = field(default_factory=dict)
 
     def accepts(self, topic: str, p: PartitionDescription, min_insync_replicas: int) -> Accepted:
         key = topic, p.partition
-        if not self.responds(p.leader) or key in self.refusing:
+        if not self.responds(p.leader) or key in self.refusing or key in self.leaseless:
             return Accepted.NOTHING
         found = accepted(sum(map(self.responds, p.isr)), min_insync_replicas, len(p.replicas))
         if found is Accepted.EVERYTHING and self.waiting.get(key) == p.leader:
@@ -82,6 +86,8 @@ class Brokers:
             return "full"
         if broker in self.slow:
             return "slow"
+        if broker in self.holding_up:
+            return "holding_up"
         return "stalled" if broker in self.stalled else "behind"
 
 
@@ -92,6 +98,7 @@ _MISSING = {
     "stuck": ("has a disk that does not respond", "have disks that do not respond"),
     "full": ("has a full disk", "have full disks"),
     "slow": ("has a slow disk", "have slow disks"),
+    "holding_up": ("is slow", "are slow"),
     "stalled": ("responds, but copies nothing", "respond, but copy nothing"),
     "behind": ("is catching up or too slow", "are catching up or too slow"),
 }
@@ -135,6 +142,11 @@ _KINDS: Mapping[str, tuple[Health, str, str]] = {
         "has a leader that does not respond: nothing can be written",
         "have a leader that does not respond: nothing can be written",
     ),
+    "needs controller": (
+        Health.UNAVAILABLE,
+        "cannot be written until a controller leads again",
+        "cannot be written until a controller leads again",
+    ),
     "refuses acks=all": (
         Health.UNAVAILABLE,
         "has fewer in-sync replicas than min.insync.replicas: writes with acks=all are refused",
@@ -163,6 +175,8 @@ def _kind(topic: str, p: PartitionDescription, minimum: int, brokers: Brokers) -
         return "no leader"
     if not brokers.responds(p.leader):
         return "leader silent"
+    if (topic, p.partition) in brokers.leaseless:
+        return "needs controller"
     if accepted(in_sync, minimum, len(p.replicas)) is Accepted.WITHOUT_ALL:
         return "refuses acks=all"
     if awaited == p.leader:

@@ -109,12 +109,12 @@ class ReplicaLog(LocalReplicaLog):
         return self.replica.core.state is self._state and self.replica.log.offline is None
 
     @property
+    def may_serve(self) -> bool:
+        return self.is_current and self._replicas.may_serve(self.replica)
+
+    @property
     def may_act(self) -> bool:
-        return (
-            self.is_current
-            and not self._state.resigned
-            and self._replicas.holds_lease(self._replicas.clock.monotonic())
-        )
+        return self.is_current and self._replicas.may_act(self.replica)
 
     def append(self, batch: bytearray) -> tuple[ErrorCode, int]:
         if not self.is_current:

@@ -49,7 +49,7 @@ from pegel_broker.coordinator.runtime.standby import Standbys
 
 _log = logging.getLogger("pegel.broker")
 
-# Without a lease, a broker may not expire anybody. It checks again after this time.
+# A broker that may have been replaced must not expire anybody. It checks again after this time.
 NO_LEASE_RETRY = 0.1
 # State machines whose timers run in one iteration of the event loop.
 TIMERS_AT_ONCE = 4
@@ -87,8 +87,13 @@ class CoordinatorLog(Protocol):
         ...
 
     @property
+    def may_serve(self) -> bool:
+        """Whether nothing suggests that another broker is the coordinator."""
+        ...
+
+    @property
     def may_act(self) -> bool:
-        """Whether it is certain that no other broker is the coordinator."""
+        """Whether there is recent evidence that no other broker is the coordinator."""
         ...
 
     @property
@@ -224,7 +229,7 @@ class CoordinatorRuntime(Generic[S]):
     def check(self, partition: int) -> ErrorCode:
         """Whether this broker is the coordinator for ``partition`` now."""
         shard = self._shards.get(partition)
-        if shard is None or shard.failed or not shard.log.may_act:
+        if shard is None or shard.failed or not shard.log.may_serve:
             return ErrorCode.NOT_COORDINATOR
         return ErrorCode.NONE if shard.ready else ErrorCode.COORDINATOR_LOAD_IN_PROGRESS
 
@@ -351,9 +356,10 @@ class CoordinatorRuntime(Generic[S]):
         return error
 
     def notify(self, partition: int, operation: Callable[[S, Moment], Effects]) -> None:
-        """Like ``call``, for events that must reach the state machine even without a lease.
+        """Like ``call``, for events that the state machine must not miss.
 
-        Without a lease its writes are refused. Nothing happens unless the partition is loaded.
+        If this broker may not serve, the writes are refused. Nothing happens unless the partition
+        is loaded.
         """
         shard = self._shards.get(partition)
         if shard is not None and shard.ready:
@@ -456,8 +462,8 @@ class CoordinatorRuntime(Generic[S]):
             now = self._now()
             due = _next_deadline(shard) <= now.seconds
             if due and not shard.log.may_act:
-                # Without a lease: either it is renewed or the partition moves. The deadline remains
-                # in the past.
+                # Either the leadership is confirmed soon, or the partition moves. The deadline
+                # remains in the past.
                 self._arm_at(now.seconds + NO_LEASE_RETRY)
             elif due and ran < TIMERS_AT_ONCE:
                 ran += 1

@@ -71,8 +71,9 @@ def why_not_ready(node: NodeComponents) -> str:
 def readiness(node: NodeComponents, *, in_sync: bool = False) -> Page:
     """200 if the node is ready, otherwise 503 with the reason; see ``why_not_ready``.
 
-    A node that is out of touch stays ready, and says so: clients can still read from it. With
-    ``in_sync`` the question is whether another node may be stopped; see ``why_not_in_sync``.
+    A node that is out of touch stays ready, and says so: clients can still read from it, and
+    write where its in-sync replicas answer. With ``in_sync`` the question is whether another node
+    may be stopped; see ``why_not_in_sync``.
     """
     missing = why_not_ready(node) or (why_not_in_sync(node) if in_sync else "")
     if missing:
@@ -82,6 +83,7 @@ def readiness(node: NodeComponents, *, in_sync: bool = False) -> Page:
     found = {
         "offline_replicas": len(node.replicas.offline) if node.replicas is not None else 0,
         "refusing_acks_all": _refusing_acks_all(node),
+        "refusing_writes": refusing_writes(node),
         "full_directories": _full_directories(node),
         "missing_topics": _missing_topics(node),
         "may_be_outdated": node.is_out_of_touch,
@@ -97,6 +99,15 @@ def why_not_in_sync(node: NodeComponents) -> str:
         return "its controller is not in contact with the active one"
     behind = _out_of_sync(node)
     return f"{counted(behind, 'replica')} not in sync" if behind else ""
+
+
+def refusing_writes(node: NodeComponents) -> int:
+    """Partitions that this broker leads, and that cannot be written until a controller answers."""
+    replicas = node.replicas
+    if replicas is None or not node.is_out_of_touch:
+        return 0
+    led = [one for one in replicas.unsorted() if isinstance(one.core.state, Leader)]
+    return sum(not replicas.accepts_writes(one) for one in led)
 
 
 def _refusing_acks_all(node: NodeComponents) -> int:

@@ -54,6 +54,7 @@ LABELS = {
     "reason": (", ".join(DELETE_REASONS), len(DELETE_REASONS)),
     "state": ("the states that the meaning lists", len(GROUP_STATES)),
     "follower": ("controllers", 32),
+    "slow_broker": ("brokers that are slow", 32),
     "node_id": ("one value", 1), "roles": ("one value", 1), "rack": ("one value", 1),
     "version": ("one value", 1), "python": ("one value", 1),
 }  # fmt: skip
@@ -167,6 +168,12 @@ leader_partitions = BROKER.gauge("leader_partitions", "Partitions led by this br
 replica_partitions = BROKER.gauge("replica_partitions", "Replicas on this broker.")
 under_replicated = BROKER.gauge(
     "under_replicated_partitions", "Partitions led here whose ISR lacks some of their replicas."
+)
+slow_broker_held_up = BROKER.gauge(
+    "slow_broker_held_up_seconds",
+    "Exists for each broker that counts as slow (replica.slow.threshold.ms): for how long it has "
+    "held up writes to the partitions led here, in the last 30 s.",
+    "slow_broker",
 )
 under_min_isr = BROKER.gauge(
     "under_min_isr_partitions",

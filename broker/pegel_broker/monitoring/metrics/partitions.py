@@ -166,6 +166,7 @@ def _replication(replicas: ReplicaManager, columns: ReplicaColumns) -> Iterator[
         (d.oldest_transaction, _age(replicas, columns.oldest_open_ms)),
     ):
         yield metric, [((), number)]
+    yield d.slow_broker_held_up, [((str(b),), held) for b, held in replicas.held_up_by.items()]
     yield from read(d.replication_counters, [((), replicas.stats)])
 
 

@@ -21,10 +21,12 @@ from pegel_broker.replication.leader.retried_batches import (
     RetriedBatches,
     idempotent_header,
 )
+from pegel_broker.replication.leader.without_lease import WithoutLease
 from pegel_broker.replication.partition.alter_partition import AlterPartitionManager
 from pegel_broker.replication.partition.lease import Lease
+from pegel_broker.replication.partition.partition import Leader
 from pegel_broker.replication.partition.replica import LocalReplica
-from pegel_broker.replication.results import ACKS_ALL, PartitionProduceResult, refused
+from pegel_broker.replication.results import ACKS_ALL, ACKS_LEADER, PartitionProduceResult, refused
 
 
 class Appender:
@@ -35,6 +37,7 @@ class Appender:
         *,
         clock: Clock,
         lease: Lease,
+        without_lease: WithoutLease,
         isr: AlterPartitionManager,
         retried_batches: RetriedBatches,
         check: AppendCheck[Any] | None,
@@ -42,6 +45,7 @@ class Appender:
     ) -> None:
         self._clock = clock
         self._lease = lease
+        self._without_lease = without_lease
         self._isr = isr
         self._retried_batches = retried_batches
         self._check = check
@@ -51,6 +55,18 @@ class Appender:
         """The add-on's rule for batches of clients, if it covers a topic with this config."""
         check = self._check
         return check if check is not None and check.covers(config) else None
+
+    def accepts_writes(self, replica: LocalReplica, now: float) -> bool:
+        """Whether this replica would accept a write with acks=1, as far as its leadership goes."""
+        return self._refusal(replica, ACKS_LEADER, now) is None
+
+    def acks_instead_of_one(self, now: float) -> int:
+        """What a write with acks=1 has to wait for: without a lease, all in-sync replicas.
+
+        A leader that has been replaced then acknowledges nothing, because its successor is one of
+        those replicas.
+        """
+        return ACKS_LEADER if self._lease.holds(now) else ACKS_ALL
 
     def append(
         self, replica: LocalReplica, records: memoryview | CheckedBatch, acks: int, now: float
@@ -155,25 +171,29 @@ class Appender:
     def _refusal(
         self, replica: LocalReplica, acks: int, now: float
     ) -> PartitionProduceResult | None:
-        """Why this broker may not append now, if so."""
+        """Return an error if this broker may not append now, else None."""
         state = replica.core.state
-        if not self._lease.may_write(state, now):
+        if not self._lease.may_write(state, now) and not self._may_append_without_lease(replica):
             leader_id, leader_epoch = replica.leader_hint
-            if leader_id == replica.core.node_id:  # resigned, or no lease: another broker may lead
+            if leader_id == replica.core.node_id:  # another broker may lead by now
                 leader_id = leader_epoch = -1
             return PartitionProduceResult(
                 ErrorCode.NOT_LEADER_OR_FOLLOWER, leader_id=leader_id, leader_epoch=leader_epoch
             )
-        if acks == ACKS_ALL:
-            error = replica.core.check_in_sync(replica.min_insync_replicas)
-            if error:
-                return PartitionProduceResult(
-                    error,
-                    message=f"The size of the current ISR {list(state.isr)} is insufficient to "
-                    f"satisfy the min.isr requirement of {replica.min_insync_replicas} for "
-                    f"partition {replica.name}",
-                )
+        if acks == ACKS_ALL and not replica.core.has_enough_in_sync(replica.min_insync_replicas):
+            assert isinstance(state, Leader)
+            return PartitionProduceResult(
+                ErrorCode.NOT_ENOUGH_REPLICAS,
+                message=f"The size of the current ISR {list(state.isr)} is insufficient to "
+                f"satisfy the min.isr requirement of {replica.min_insync_replicas} for "
+                f"partition {replica.name}",
+            )
         return None
+
+    def _may_append_without_lease(self, replica: LocalReplica) -> bool:
+        """An add-on's rule for batches needs current metadata, and so a lease."""
+        has_rule = self.check_for(replica.log.config) is not None
+        return not has_rule and self._without_lease.may_go_on(replica)
 
     def _too_early(
         self, replica: LocalReplica, records: memoryview | CheckedBatch, now: float

@@ -27,6 +27,7 @@ from pegel_broker.replication.partition.replica import LocalReplica
 from pegel_broker.replication.purgatory import Purgatory
 from pegel_broker.replication.results import (
     ACKS_ALL,
+    ACKS_LEADER,
     ACKS_NONE,
     PartitionProduceResult,
     acknowledged,
@@ -172,6 +173,8 @@ class CompressionQueue:
             return
         appended: AppendResult | PartitionProduceResult
         now = self._world.clock.monotonic()
+        if acks == ACKS_LEADER:
+            acks = self._appender.acks_instead_of_one(now)
         try:
             appended = self._appender.append(replica, records, acks, now)
         except Exception as error:

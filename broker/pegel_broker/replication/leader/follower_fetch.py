@@ -100,6 +100,12 @@ class FollowerFetches:
                 found[follower] = max(latest, found[follower])
         return found
 
+    def round_trip(self, follower: int) -> float:
+        """The follower's shortest time from a response to its next fetch; 0 if it is unknown."""
+        watches = self._by_follower.get(follower, {}).values()
+        shortest = min((watch.round_trip for watch in watches), default=float("inf"))
+        return 0.0 if shortest == float("inf") else shortest
+
     def fetch(
         self, plan: FetchPlan, request: SessionRequest, respond: Callable[[Found], T]
     ) -> T | asyncio.Future[T]:
@@ -161,6 +167,7 @@ class FollowerFetch(FetchWaiter):
         "_wait",
         "_woken",
         "heard_at",
+        "round_trip",
     )
 
     def __init__(
@@ -191,6 +198,7 @@ class FollowerFetch(FetchWaiter):
         # work on it while the leader reads for the next.
         self._response: PromptFuture | None = None
         self.heard_at = float("-inf")  # infinity until the last request has its response
+        self.round_trip = float("inf")  # the shortest so far
         self._scheduled = False
         self._at_once = False
         self._woken = False  # by a change that came while no request was waiting
@@ -250,6 +258,9 @@ class FollowerFetch(FetchWaiter):
         if self._wait is not None:
             self._end_wait([])  # a session has one request at a time
         now = self._source.clock.monotonic()
+        # A request that does not wait may have been sent before the last response had arrived.
+        if plan.max_wait_ms > 0 and 0 <= now - self.heard_at < self.round_trip:
+            self.round_trip = now - self.heard_at
         self.heard_at = float("inf")
         if now >= self._full_round_at:
             self._full_round_at = now + FULL_ROUND_SECONDS

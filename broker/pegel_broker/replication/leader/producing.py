@@ -23,6 +23,7 @@ from pegel_broker.replication.partition.replica import LocalReplica
 from pegel_broker.replication.partition.replicas import LocalReplicas
 from pegel_broker.replication.results import (
     ACKS_ALL,
+    ACKS_LEADER,
     ACKS_NONE,
     PartitionProduceResult,
     acknowledged,
@@ -75,6 +76,8 @@ class ProduceRequests:
         if checked is None or replica in self._compression_queue.lines:
             return self._compression_queue.add(replica, records, checked, acks, timeout_ms)
         now = self._clock.monotonic()
+        if acks == ACKS_LEADER:
+            acks = self._appender.acks_instead_of_one(now)
         appended = self._appender.append(replica, checked, acks, now)
         if isinstance(appended, PartitionProduceResult):
             return appended

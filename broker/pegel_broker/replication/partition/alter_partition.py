@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import Awaitable, Callable, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from functools import partial
 from itertools import islice
 from typing import TypeVar
@@ -16,6 +16,7 @@ from pegel.runtime.ticks import TICK, next_tick
 from pegel.runtime.timeouts import end_tasks
 from pegel_broker.replication.partition.follower_links import REJOIN_PAUSE_MIN, FollowerLinks
 from pegel_broker.replication.partition.metadata_cache import MetadataCache
+from pegel_broker.replication.partition.pace import ReplicaPace
 from pegel_broker.replication.partition.partition import Leader
 from pegel_broker.replication.partition.replica import LocalReplica
 from pegel_broker.replication.partition.replicas import LocalReplicas
@@ -61,6 +62,7 @@ class AlterPartitionManager:
         alter: Alter,
         lag_time_max: float,
         links: FollowerLinks,
+        pace: ReplicaPace,
         heard_at: Callable[[], Mapping[int, float]],
     ) -> None:
         """``heard_at()`` returns the time of each follower's last fetch (``FollowerLinks.look``).
@@ -68,6 +70,7 @@ class AlterPartitionManager:
         ``alter`` sends to the active controller; ``lag_time_max`` is in seconds.
         """
         self._links = links
+        self._pace = pace
         self._heard_at = heard_at
         self._look_at = 0.0  # when the next check is due
         self._look_timer: asyncio.TimerHandle | None = None
@@ -82,8 +85,8 @@ class AlterPartitionManager:
         # Partitions with a follower that is behind. No others are checked.
         self._lagging: dict[LocalReplica, None] = {}
         self._timer: asyncio.TimerHandle | None = None
-        # Partitions with a live follower that may not rejoin yet: silent, or back for too short a
-        # time. If nobody writes, none of its requests says when that is over.
+        # Partitions with a live follower that may not rejoin yet: silent, slow, or back for too
+        # short a time. If nobody writes, none of its requests says when that is over.
         self._unsteady: dict[LocalReplica, None] = {}
         self._rejoin_timer: asyncio.TimerHandle | None = None
         self._failed = False  # whether an error occurred in this round
@@ -102,6 +105,8 @@ class AlterPartitionManager:
         """
         brokers = self._metadata.image.brokers
         before, self._gone = self._gone, {b for b, known in brokers.items() if not known.eligible}
+        for broker in sorted(self._gone - before):
+            self._pace.on_gone(broker)
         if self._gone - before:
             now_ms = self._clock.wall_ms()
             for replica in self._partitions.unsorted():
@@ -123,11 +128,16 @@ class AlterPartitionManager:
         elif follower not in full:
             full.add(follower)
             for replica in self._lagging:
-                self._consider_full(replica)
+                self._consider_if_waiting(replica, full)
 
-    def _consider_full(self, replica: LocalReplica) -> None:
+    def on_slow_follower(self) -> None:
+        """A follower was found to be slow: producers must not wait for it."""
+        for replica in self._lagging:
+            self._consider_if_waiting(replica, self._links.slow)
+
+    def _consider_if_waiting(self, replica: LocalReplica, followers: Iterable[int]) -> None:
         end = replica.log.log_end_offset
-        if any(replica.core.waits_for(follower, end) for follower in self._links.full):
+        if any(replica.core.waits_for(follower, end) for follower in followers):
             self.consider(replica)
 
     def watch_lag(self, replica: LocalReplica) -> None:
@@ -135,7 +145,12 @@ class AlterPartitionManager:
         if self._gone:
             self._consider_gone(replica)
         if self._links.full:
-            self._consider_full(replica)
+            self._consider_if_waiting(replica, self._links.full)
+        if self._links.slow:
+            self._consider_if_waiting(replica, self._links.slow)
+        self._pace.written[replica] = None
+        if not self._pace.is_sampling:
+            self._pace.begin()
         if replica not in self._lagging:
             self._lagging[replica] = None
             if self._timer is None:
@@ -186,9 +201,7 @@ class AlterPartitionManager:
         self._look_timer = None
         if silent:
             for replica in self._lagging:
-                end = replica.log.log_end_offset
-                if any(replica.core.waits_for(follower, end) for follower in silent):
-                    self.consider(replica)
+                self._consider_if_waiting(replica, silent)
         if self._lagging:
             self._look_soon()
 
@@ -272,7 +285,7 @@ class AlterPartitionManager:
         if isinstance(core.state, Leader) and any(
             follower not in core.state.isr
             and follower not in self._gone
-            and self._links.is_unsteady(follower, now)
+            and (follower in self._links.slow or self._links.is_unsteady(follower, now))
             for follower in core.state.followers
         ):
             self._consider_later(replica)
@@ -283,6 +296,7 @@ class AlterPartitionManager:
             without_gone=in_use,
             links=self._links,
             min_insync_replicas=replica.min_insync_replicas,
+            is_awaited=replica.is_last_write_awaited,
         )
         if wanted is None:
             return None
@@ -291,7 +305,7 @@ class AlterPartitionManager:
         for replica_id in state.isr:
             if replica_id not in wanted and self._links.is_silent(replica_id):
                 self._links.on_given_up(replica_id)
-        detail = core.lag_of(now, end, wanted, self._links.full)
+        detail = core.lag_of(now, end, wanted, self._links)
         members = tuple(IsrMember(broker, epoch) for broker, epoch in core.propose(wanted))
         return replica, AlterPartitionItem(
             replica.topic_id,

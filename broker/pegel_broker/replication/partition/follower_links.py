@@ -1,9 +1,10 @@
-"""Detects followers that cannot reach this leader or cannot write: they leave the ISR early.
+"""Tracks followers that are cut off, full or slow: they leave the ISR early.
 
 A broker may reach the controller but not the leader that it follows. It is not fenced then, and
 acks=all would wait for it until ``replica.lag.time.max.ms``. So a silent follower gets less time
-than a slow one. If this process itself was paused, the silence of its followers means nothing.
-A follower whose disk is full says so itself, and gets no time at all.
+than one that lags. If this process itself was paused, the silence of its followers means nothing.
+A follower whose disk is full says so itself, and gets no time at all. Nor does a slow follower,
+which has held up writes again and again (``HoldUps``).
 
 Pure; times are in seconds of the leader's monotonic clock.
 """
@@ -45,6 +46,7 @@ class FollowerLinks:
         self._links: dict[int, _Link] = {}
         self._awake_since = float("-inf")
         self.full: set[int] = set()  # followers that had no room at their last fetch
+        self.slow: dict[int, str] = {}  # the slow followers, each with the evidence in words
 
     def on_standstill(self, now: float) -> None:
         """This process was paused: requests that followers sent meanwhile have yet to be read."""

@@ -9,9 +9,9 @@ from pegel_broker.replication.partition.partition import Leader, Partition, Stat
 
 
 class Lease:
-    """This broker's permission to accept writes.
+    """This broker's permission to acknowledge writes without asking anybody.
 
-    Times are monotonic, in seconds.
+    Times are monotonic, in seconds. After the lease has expired, ``WithoutLease`` decides.
 
     Invariant: while ``may_write`` returns True, no other broker has been elected leader of the
     partition. The controller elects another one only after the lease has expired, or once this
@@ -49,15 +49,20 @@ class Lease:
         """Whether no other broker can have been elected for the partitions led here."""
         return now < self._until
 
+    @property
+    def is_revoked(self) -> bool:
+        """Whether this broker is fenced or stopping: then it knows that others are to lead."""
+        return self._until == float("-inf")
+
     def lapsed_for(self, now: float) -> float:
         """Seconds since the last lease expired.
 
         0 if it was resigned instead: then this broker knows that others lead.
         """
-        return 0.0 if self._until == float("-inf") else max(0.0, now - self._until)
+        return 0.0 if self.is_revoked else max(0.0, now - self._until)
 
     def may_write(self, state: State, now: float) -> TypeGuard[Leader]:
-        """Whether a replica in this state may accept client writes."""
+        """Whether a replica in this state is certainly the only leader of its partition."""
         return isinstance(state, Leader) and not state.resigned and now < self._until
 
     def hand_over(self, topic_id: UUID, partition: Partition, epoch: int) -> None:

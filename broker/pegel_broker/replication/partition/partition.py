@@ -7,7 +7,7 @@ asks for.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Container
+from collections.abc import Callable
 from dataclasses import dataclass, field
 
 from pegel.protocol.errors import ErrorCode
@@ -19,6 +19,8 @@ from pegel_controller.metadata.image import PartitionState
 _ALL_HEARD = FollowerLinks(float("inf"), 0.0)
 # How long Java clients wait for a response; librdkafka may wait twice as long.
 NEW_SECONDS = 30.0
+# Speed is never worth the last copy beside the leader's, whatever min.insync.replicas allows.
+COPIES_MIN = 2
 
 
 @dataclass(slots=True)
@@ -194,17 +196,15 @@ class Partition:
         """Whether clients may still be waiting for the previous leader."""
         return isinstance(self.state, Leader) and now < self.state.new_until
 
-    def check_in_sync(self, min_insync_replicas: int) -> ErrorCode:
-        """Whether enough replicas are in sync for acks=all.
+    def has_enough_in_sync(self, min_insync_replicas: int) -> bool:
+        """Whether this replica leads, with enough replicas in sync for acks=all.
 
         Checked before an append and again after it.
         """
         state = self.state
         if not isinstance(state, Leader):
-            return ErrorCode.NOT_LEADER_OR_FOLLOWER
-        if len(state.isr) < min(min_insync_replicas, state.replication_factor):
-            return ErrorCode.NOT_ENOUGH_REPLICAS
-        return ErrorCode.NONE
+            return False
+        return len(state.isr) >= min(min_insync_replicas, state.replication_factor)
 
     def on_fetch(
         self,
@@ -310,6 +310,7 @@ class Partition:
         without_gone: bool = False,
         links: FollowerLinks = _ALL_HEARD,
         min_insync_replicas: int = 1,
+        is_awaited: bool = False,
     ) -> tuple[int, ...] | None:
         """The ISR to request from the controller.
 
@@ -317,9 +318,10 @@ class Partition:
         removal alone is a reason for a request only with ``without_gone``: the controller removes
         them too, though perhaps later.
 
-        According to ``links``, a silent follower leaves earlier than a slow one, one that cannot
+        According to ``links``, a silent follower leaves earlier than one that lags, one that cannot
         write leaves as soon as it lacks a record, and one with an unstable connection joins later;
-        each only if ``min_insync_replicas`` are in sync without them.
+        each only if ``min_insync_replicas`` are in sync without them. A slow follower leaves when
+        a producer waits for it (``is_awaited``) and stays out, if another follower remains too.
 
         None if the ISR is correct, a request is in flight, or the metadata is older than the last
         response: the replicas that leave might be eligible under a ``min.insync.replicas`` that
@@ -349,6 +351,13 @@ class Partition:
         ):
             if len(wanted - doubtful) >= enough:
                 wanted -= doubtful
+        slow = {
+            r
+            for r in wanted & links.slow.keys()
+            if r not in state.isr or (is_awaited and self.end_at(r) < leader_end)
+        }
+        if len(wanted - slow) >= max(enough, COPIES_MIN):
+            wanted -= slow
         if (wanted if without_gone else wanted | gone) == set(state.isr):
             return None
         return tuple(replica for replica in state.replicas if replica in wanted)
@@ -365,20 +374,22 @@ class Partition:
         )
 
     def lag_of(
-        self, now: float, leader_end: int, isr: tuple[int, ...], full: Container[int] = ()
+        self, now: float, leader_end: int, isr: tuple[int, ...], links: FollowerLinks = _ALL_HEARD
     ) -> str:
-        """For the log: how far behind the replicas are that ``isr`` removes."""
+        """Describe how far behind the replicas are that ``isr`` removes, for the history."""
         state = self.state
         assert isinstance(state, Leader)
         reported = []
         for replica in state.isr:
             progress = state.followers.get(replica)
-            if replica not in isr and progress is not None:
+            if replica not in isr and replica in links.slow:
+                reported.append(f"{replica} {links.slow[replica]}")
+            elif replica not in isr and progress is not None:
                 records = leader_end - max(progress.log_end_offset, 0)
                 seconds = now - progress.caught_up_at
                 reported.append(
                     f"{replica} was {counted(records, 'record')} and {seconds:.1f} s behind"
-                    + (" with a full disk" if replica in full else "")
+                    + (" with a full disk" if replica in links.full else "")
                 )
         return ", ".join(reported)
 

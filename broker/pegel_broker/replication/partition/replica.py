@@ -201,6 +201,11 @@ class LocalReplica:
             or self.purgatory.loop.time() < self._awaited_until
         )
 
+    @property
+    def is_last_write_awaited(self) -> bool:
+        """Whether the last append has to reach all in-sync replicas before it is acknowledged."""
+        return self.alone_until != self.log.state.log_end_offset
+
     def hurry(self, seconds: float = 0.0) -> bool:
         """A consumer needs the high watermark now, for the next ``seconds``, and shortly after.
 
@@ -226,7 +231,7 @@ class LocalReplica:
             return None
         if log.offline is not None or log.truncation is not None:
             return None
-        if self.core.check_in_sync(self.min_insync_replicas):
+        if not self.core.has_enough_in_sync(self.min_insync_replicas):
             self.hurry()  # the high watermark cannot advance
             return None
         waiting = DelayedListOffsets(deadline, end, self.delayed_list_offsets)
@@ -316,9 +321,8 @@ class LocalReplica:
         high_watermark = self.core.high_watermark
         self.log.high_watermark = high_watermark
         if self.acks_all and self.acks_all[0].required_offset <= high_watermark:
-            error = self.core.check_in_sync(self.min_insync_replicas)
-            if error is ErrorCode.NOT_ENOUGH_REPLICAS:
-                error = ErrorCode.NOT_ENOUGH_REPLICAS_AFTER_APPEND
+            has_enough = self.core.has_enough_in_sync(self.min_insync_replicas)
+            error = ErrorCode.NONE if has_enough else ErrorCode.NOT_ENOUGH_REPLICAS_AFTER_APPEND
             _complete(self.acks_all, high_watermark, error, self.purgatory)
         if self.delayed_list_offsets:
             self._complete_list_offsets(high_watermark)

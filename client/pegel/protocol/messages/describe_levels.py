@@ -6,11 +6,11 @@ this of thousands of partitions every second.
 
 from __future__ import annotations
 
-from pegel.protocol.schema import Message, array, int16, int32
+from pegel.protocol.schema import Message, array, boolean, int16, int32
 
 
 class DescribeLevelsRequest(Message):
-    pass
+    with_writable: bool = boolean("0+", tag=0)
 
 
 class DescribeLevelsResponse(Message):
@@ -31,3 +31,6 @@ class DescribeLevelsResponse(Message):
     followers: list[int] = array("int32", "0+")
     # -1 for one that has not told yet.
     follower_ends: list[int] = array("int64", "0+")
+    # If asked for: 1 for each partition whose leader accepts writes now. Releases before 0.3.0 send
+    # nothing.
+    writable: list[int] = array("int8", "0+", tag=0)

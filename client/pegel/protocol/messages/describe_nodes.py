@@ -25,6 +25,8 @@ class DescribedNode(Struct):
     set_aside: list[str] = array("string", "0+", tag=2)
     # The host from which another process tries to register with its id.
     second_process: str = string("0+", tag=3)
+    # The evidence that it keeps holding up writes; empty if it does not.
+    slow: str = string("0+", tag=4)
 
 
 class DescribeNodesResponse(Message):

@@ -48,7 +48,7 @@ class FakeLog:
 
     def __init__(self, batches: list[bytearray] | None = None) -> None:
         self.epoch = 1
-        self.may_act = True
+        self.may_serve = self.may_act = True
         self.start_offset = 0
         self.high_watermark = 0
         self.end_offset = 0
@@ -386,9 +386,9 @@ def test_nothing_is_answered_without_a_lease() -> None:
     async def main(runtime: Runtime) -> None:
         log = FakeLog()
         await loaded(runtime, log)
-        log.may_act = False
+        log.may_serve = log.may_act = False
         assert runtime.check(PARTITION) is ErrorCode.NOT_COORDINATOR
-        log.may_act = True
+        log.may_serve = log.may_act = True
         assert runtime.check(PARTITION) is ErrorCode.NONE
 
     run(main)
@@ -398,7 +398,7 @@ def test_a_deadline_that_passes_without_a_lease_causes_no_busy_loop() -> None:
     async def main(runtime: Runtime) -> None:
         log = FakeLog()
         machine = await loaded(runtime, log)
-        log.may_act = False
+        log.may_serve = log.may_act = False
         looked = 0
         past = asyncio.get_running_loop().time() - 1.0
 

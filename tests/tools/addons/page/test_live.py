@@ -119,7 +119,7 @@ def test_who_looks_on_hears_when_no_controller_leads() -> None:
         viewer = live.stream()
         assert viewer is not None
         viewer.on_reader(browser)
-        await browser.hear(b'"undecided":"no controller leads, so brokers lose their leases and')
+        await browser.hear(b'"undecided":"no controller leads, so a broker that fails is not')
         await live.close()
 
     asyncio.run(main())

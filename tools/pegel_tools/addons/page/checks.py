@@ -27,6 +27,7 @@ from pegel_tools.addons.page.poller import ClusterPoller
 from pegel_tools.addons.page.stalls import Majority, Rebalances, Replication
 from pegel_tools.addons.page.view import View
 from pegel_tools.health.diagnosis import (
+    NO_CONTROLLER,
     find_addon_problems,
     held_back,
     moves_if_supported,
@@ -40,6 +41,7 @@ from pegel_tools.health.diagnosis import (
 from pegel_tools.health.explain import failed_replicas, fence_reasons
 from pegel_tools.health.local_nodes import local_nodes
 from pegel_tools.health.problem import Health, Problem
+from pegel_tools.health.stalled_commits import read_writable
 from pegel_tools.health.verdict import ClusterFacts, judge, verdict_document
 
 # Seconds between looks at disks, links and moves, plus more for each partition.
@@ -65,7 +67,7 @@ _GROUPS_SHARE = 0.1
 _PAST_MAX = 2_000
 _UNDECIDED = Problem(
     Health.UNAVAILABLE,
-    "no controller leads, so brokers lose their leases and refuse writes",
+    NO_CONTROLLER,
     "start the controllers that are down",
     "undecided",
     {"why": ""},
@@ -157,6 +159,7 @@ class Checks:
             self._watch_controllers(deciding),
             self._watch_settings(checking),
             self._again(partial(self._disks, probing), INTERVAL, needs_controller=False),
+            self._again(partial(self._writable, checking), INTERVAL, needs_controller=False),
             self._again(partial(self._nodes, checking), INTERVAL),
             self._again(partial(self._transactions, checking), _TRANSACTIONS_INTERVAL),
         ]
@@ -265,6 +268,14 @@ class Checks:
             "stuck": {b for b, (disks, _) in found.items() if disks is None},
             "slow": {b for b, until in self._slow_until.items() if now < until},
         }
+
+    async def _writable(self, client: AsyncClient) -> dict[str, Any]:
+        """Which partitions go on without a controller; at first, all are taken to do so."""
+        if self._undecided is None:
+            topics = self._look.topics
+            return {"writable": {(t.name, p.partition) for t in topics for p in t.partitions}}
+        answering = [b.id for b in self._look.view.brokers if not b.fenced and b.answers]
+        return {"writable": await read_writable(client, answering, _TIMEOUT)}
 
     async def _nodes(self, client: AsyncClient) -> dict[str, Any]:
         nodes = await read_nodes(client, _TIMEOUT)

@@ -15,7 +15,7 @@ from pegel_tools.health.writes import awaited_replica
 # Healthy replicas confirm records within milliseconds. Two looks at the cluster are enough.
 WAITING_SECONDS = 0.55
 # The active controller hears from a majority several times a second. Without one, leases run out
-# after 1.2 s, and brokers reject writes.
+# after 1.2 s, and nothing is decided any more.
 LEASE_SECONDS = 1.3
 # Brokers convert these times from another clock at each request.
 _ROUNDING_MS = 50

@@ -14,7 +14,7 @@ export const cluster = {
   connection: "connecting", // then "live", and "lost" while nobody answers
   lostAt: 0,
   trouble: "", // why the server that answers has no answer from the brokers
-  undecided: "", // why nothing can be written, where no controller leads
+  undecided: "", // why no controller leads, if so
   verdict: null, // who can write what, and what is wrong, as ``verdict.py`` judges it
   id: "",
   controller: -1,

@@ -28,7 +28,7 @@ function Broker({ b, isController, leads, undecided }) {
 function Summary({ all, cluster }) {
   const rate = all.reduce((sum, p) => sum + rateOf(p), 0);
   const live = new Set(cluster.brokers.filter((b) => b.answers && !b.fenced).map((b) => b.id));
-  const behind = all.filter((p) => cluster.undecided || badness(p) > 0 || !p.replicas.every((id) => live.has(id))).length;
+  const behind = all.filter((p) => badness(p) > 0 || !p.replicas.every((id) => live.has(id))).length;
   return html`
     <section class="summary">
       <div class="words" aria-live="polite"><${Verdict} cluster=${cluster} /></div>

@@ -225,7 +225,7 @@ export const en = {
   "story.pressed.short": "clicked", "story.fenced.short": "fenced", "story.elected.short": "elected", "story.written.short": "writes again",
   "story.waiting": "If the broker did not lead a partition of the load, writes continue without an election.",
   "story.silent": "It may be down or only slow. After two seconds of silence, the controllers fence it.",
-  "story.alone": "The controllers have lost their majority: no leader can be elected, and nothing can be written until a node returns.",
+  "story.alone": "The controllers have lost their majority: no leader can be elected, so a partition that has lost one of its in-sync replicas cannot be written until a node returns.",
   "count": "Is anything lost?",
   "count.none": ({ acknowledged }) => `All ${acknowledged} acknowledged records are there. Nothing was lost.`,
   "count.lost": ({ lost, acknowledged }) => `${lost} of ${acknowledged} acknowledged records are gone.`,

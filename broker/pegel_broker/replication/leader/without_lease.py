@@ -1,0 +1,241 @@
+"""Lets leaders go on when their lease expires, for as long as their in-sync replicas do.
+
+Without a lease, a leader cannot know whether it has been replaced. It then acknowledges every write
+as with acks=all, which a replaced leader can never do. It also asks the other brokers whether they
+still take it for live (``Witnesses``): that tells it when to send its clients away, and confirms
+the responses of coordinators that write nothing. ARCHITECTURE.md has the whole argument.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from collections import deque
+from collections.abc import Awaitable, Callable, Coroutine
+from contextlib import suppress
+from typing import NamedTuple
+
+from pegel.errors import PegelError
+from pegel.protocol.errors import ErrorCode
+from pegel.protocol.messages.describe_cluster import DescribeClusterRequest, DescribeClusterResponse
+from pegel.protocol.schema import Message
+from pegel.runtime import Clock
+from pegel.runtime.timeouts import BroadcastEvent, end_tasks
+from pegel_broker.replication.partition.lease import Lease
+from pegel_broker.replication.partition.metadata_cache import MetadataCache
+from pegel_broker.replication.partition.partition import Leader
+from pegel_broker.replication.partition.replica import LocalReplica
+from pegel_broker.replication.partition.replicas import LocalReplicas
+from pegel_broker.replication.partition.witnesses import ROUND_SECONDS, Witnesses
+
+_log = logging.getLogger("pegel.broker")
+
+# Seconds after which the connection to a broker that does not answer is replaced.
+ANSWER_TIMEOUT = 2.0
+
+# Sends a request to the broker with that id, with a timeout in seconds. Raises PegelError.
+AskBroker = Callable[[int, Message, float], Awaitable[Message]]
+
+
+class _Confirmation(NamedTuple):
+    """A request that waits until ``brokers`` have confirmed ``question``."""
+
+    question: int
+    brokers: frozenset[int]
+    outcome: asyncio.Future[bool]
+
+
+class WithoutLease:
+    """Decides what the leaders on this broker may do without a lease, and asks the witnesses."""
+
+    def __init__(
+        self,
+        *,
+        clock: Clock,
+        lease: Lease,
+        metadata: MetadataCache,
+        partitions: LocalReplicas,
+        ask: AskBroker,
+    ) -> None:
+        self._clock = clock
+        self._lease = lease
+        self._metadata = metadata
+        self._partitions = partitions
+        self._ask = ask
+        self._witnesses = Witnesses(metadata.node_id)
+        self._question = 0
+        self._question_wanted = BroadcastEvent()
+        self._waiting: deque[_Confirmation] = deque()
+        self._rounds: asyncio.Task[None] | None = None
+        self._tasks: dict[asyncio.Task[None], None] = {}
+        self._doubted: tuple[frozenset[int], frozenset[int]] = frozenset(), frozenset()
+
+    # -- what a leader may do
+
+    def may_go_on(self, replica: LocalReplica) -> bool:
+        """Whether this replica may accept writes that all in-sync replicas will have to confirm."""
+        state = replica.core.state
+        if not isinstance(state, Leader) or state.resigned or self._is_replaced():
+            return False
+        self.begin_asking()
+        if self._witnesses.doubt(state.maximal_isr):
+            return False
+        # Below the minimum, replicas outside the ISR are eligible, and they confirm nothing.
+        if not replica.core.has_enough_in_sync(replica.min_insync_replicas):
+            return False
+        return len(state.isr) == len(state.replicas) or not self._allows_unclean(replica)
+
+    def _is_replaced(self) -> bool:
+        """Whether this broker knows that others are to lead in its place."""
+        own = self._metadata.image.brokers.get(self._metadata.node_id)
+        return self._lease.is_revoked or own is None or own.fenced
+
+    def _allows_unclean(self, replica: LocalReplica) -> bool:
+        values, _ = self._metadata.topic_config(replica.core.topic)
+        return values["unclean.leader.election.enable"] is True
+
+    def is_confirmed(self, replica: LocalReplica, now: float) -> bool:
+        """Whether the replica may go on, and its in-sync replicas have recently said so."""
+        state = replica.core.state
+        return (
+            isinstance(state, Leader)
+            and self.may_go_on(replica)
+            and self._witnesses.have_confirmed_recently(state.maximal_isr, now)
+        )
+
+    def confirmation(self) -> asyncio.Future[bool] | None:
+        """Find out whether the leaders that may go on had no successor when this was called.
+
+        None if no leader may go on anyway.
+        """
+        if self._is_replaced() or self._witnesses.objecting:
+            return None
+        self.begin_asking()
+        self._question += 1
+        outcome: asyncio.Future[bool] = asyncio.get_running_loop().create_future()
+        brokers = frozenset(self._live_others()) - self._witnesses.silent
+        self._waiting.append(_Confirmation(self._question, brokers, outcome))
+        self._question_wanted.notify_all()
+        self._settle_confirmations()
+        return outcome
+
+    # -- asking
+
+    def begin_asking(self) -> None:
+        """The lease has expired, or will soon because no controller answers."""
+        if self._rounds is None and not self._is_replaced():
+            self._rounds = self._spawn(self._run_rounds(), "witnesses")
+
+    def stop_asking(self, *, has_lease: bool) -> None:
+        """The lease was renewed, which proves that there is no successor, or it was revoked."""
+        if self._rounds is None:
+            return
+        for task in self._tasks:
+            task.cancel()
+        self._rounds = None
+        self._witnesses = Witnesses(self._metadata.node_id)
+        self._doubted = frozenset(), frozenset()
+        while self._waiting:
+            _settle(self._waiting.popleft(), is_confirmed=has_lease)
+
+    def on_brokers_changed(self) -> None:
+        """If this broker was fenced, a later lease says nothing about the time before."""
+        if self._is_replaced():
+            self.stop_asking(has_lease=False)
+
+    async def close(self) -> None:
+        await end_tasks(list(self._tasks))
+
+    def _spawn(self, work: Coroutine[None, None, None], name: str) -> asyncio.Task[None]:
+        task = asyncio.create_task(work, name=name)
+        self._tasks[task] = None
+        task.add_done_callback(self._tasks.pop)
+        return task
+
+    def _live_others(self) -> list[int]:
+        own, brokers = self._metadata.node_id, self._metadata.image.brokers
+        return [i for i, broker in sorted(brokers.items()) if i != own and not broker.fenced]
+
+    async def _run_rounds(self) -> None:
+        asking: dict[int, asyncio.Task[None]] = {}
+        while True:
+            others = self._live_others()
+            for broker in others:
+                if broker not in asking:
+                    asking[broker] = self._spawn(self._keep_asking(broker), f"witness-{broker}")
+            for broker in [b for b in asking if b not in others]:
+                asking.pop(broker).cancel()
+            self._witnesses.on_round(self._clock.monotonic(), others)
+            self._review()
+            await asyncio.sleep(ROUND_SECONDS)
+
+    async def _keep_asking(self, broker: int) -> None:
+        while True:
+            question, asked_at = self._question, self._clock.monotonic()
+            try:
+                answer = await self._ask(broker, DescribeClusterRequest(), ANSWER_TIMEOUT)
+            except PegelError:
+                await asyncio.sleep(ROUND_SECONDS)
+                continue
+            assert isinstance(answer, DescribeClusterResponse)
+            self._witnesses.on_answer(broker, question, asked_at, is_live=self._is_listed(answer))
+            self._review()
+            if question == self._question:
+                with suppress(TimeoutError):
+                    await self._question_wanted.wait(ROUND_SECONDS)
+
+    def _is_listed(self, answer: DescribeClusterResponse) -> bool:
+        """Whether the answer lists this broker, and not another process that has taken its id."""
+        own = self._metadata.image.brokers.get(self._metadata.node_id)
+        return own is not None and any(
+            (listed.broker_id, listed.host, listed.port) == (own.node_id, own.host, own.port)
+            for listed in answer.brokers
+        )
+
+    # -- acting on the answers
+
+    def _review(self) -> None:
+        self._settle_confirmations()
+        doubted = frozenset(self._witnesses.silent), frozenset(self._witnesses.objecting)
+        if doubted != self._doubted and not self._lease.holds(self._clock.monotonic()):
+            self._doubted = doubted
+            self._log_doubts()
+            self._fail_stuck_writes()
+
+    def _settle_confirmations(self) -> None:
+        witnesses, live = self._witnesses, set(self._live_others())
+        while self._waiting:
+            question, brokers, _ = self._waiting[0]
+            is_confirmed = witnesses.have_confirmed(brokers, question)
+            if not is_confirmed and brokers <= live and not witnesses.doubt(brokers):
+                return
+            _settle(self._waiting.popleft(), is_confirmed=is_confirmed)
+
+    def _fail_stuck_writes(self) -> None:
+        """Answer producers that wait for a replica which will not confirm their records.
+
+        The error must not be NOT_LEADER_OR_FOLLOWER: the records may yet be committed.
+        """
+        for replica in self._partitions.sorted():
+            if replica.acks_all and not self.may_go_on(replica):
+                replica.fail_waiting(ErrorCode.REQUEST_TIMED_OUT)
+
+    def _log_doubts(self) -> None:
+        silent, objecting = self._doubted
+        if objecting:
+            _log.warning(
+                "no controller answers, and broker %d says that this broker is fenced: "
+                "writes are refused",
+                min(objecting),
+            )
+        elif silent:
+            _log.warning(
+                "neither a controller nor the brokers %s answer: writes are refused where one of "
+                "them is in sync",
+                sorted(silent),
+            )
+
+
+def _settle(confirmation: _Confirmation, *, is_confirmed: bool) -> None:
+    if not confirmation.outcome.done():  # the client may have disconnected
+        confirmation.outcome.set_result(is_confirmed)

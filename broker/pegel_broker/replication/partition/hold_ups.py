@@ -1,0 +1,163 @@
+"""Decides which broker is slow, from the times at which replicas held up writes.
+
+A *hold-up* is a wait for one replica that lasted longer than ``replica.slow.threshold.ms``. A
+broker is slow if it causes hold-ups again and again, for a large share of the time, and the other
+replicas do not. So neither a single pause nor a machine on which everything is slow counts.
+
+Pure; times are in seconds of the leader's monotonic clock.
+"""
+
+from __future__ import annotations
+
+from collections import deque
+from dataclasses import dataclass, field
+from statistics import median_high
+
+from pegel.runtime.plurals import counted
+
+# Seconds for which hold-ups are remembered.
+WINDOW = 30.0
+# A slow broker has caused at least this many hold-ups, spread over at least this many seconds.
+HOLD_UPS_MIN = 6
+SPAN_MIN = 2.0
+# They make up at least this share of the time in which there were writes.
+SHARE_MIN = 0.25
+# The same for the leader itself. It cannot see whether its followers were stopped at the same time,
+# so only the controller can confirm this finding, and has less to go by.
+OWN_SHARE_MIN = 0.5
+# And they last this many times as long as those of a typical other replica.
+CONTRAST = 4.0
+# Seconds for which a slow broker has to be steady before it counts as well again. Each relapse
+# doubles the time, so that the ISR does not flap.
+STEADY_MIN = 10.0
+STEADY_MAX = 320.0
+# After this many seconds without being slow, earlier episodes no longer count.
+FORGIVEN_AFTER = 600.0
+
+
+@dataclass(slots=True)
+class _HoldUp:
+    """One wait; ``busy_before`` is the time with writes before it began."""
+
+    began: float
+    busy_before: float
+    seconds: float
+
+
+@dataclass(slots=True)
+class _Record:
+    """What is known about one broker."""
+
+    hold_ups: deque[_HoldUp] = field(default_factory=deque)
+    watched_at: float = float("-inf")
+    slow_until: float = float("-inf")
+    steady_for: float = STEADY_MIN
+    evidence: str = ""
+
+
+class HoldUps:
+    """The hold-ups that one leader has seen, by broker.
+
+    Waits for its own disk count as its own hold-ups, and so do times in which it was stopped.
+    """
+
+    def __init__(self, node_id: int) -> None:
+        self._node_id = node_id
+        self._records: dict[int, _Record] = {}
+        self._busy = 0.0
+        # End and length of the times in which this process had too much work to watch others.
+        self._overloads: deque[tuple[float, float]] = deque()
+
+    def on_busy(self, seconds: float) -> None:
+        """There were writes for so many more seconds."""
+        self._busy += seconds
+
+    def on_watched(self, now: float, broker: int) -> None:
+        """Producers wait for this broker, so it can be compared with others."""
+        self._records.setdefault(broker, _Record()).watched_at = now
+
+    def on_overloaded(self, now: float, seconds: float) -> None:
+        """This process was held up by its own work, which another leader would have as well."""
+        self._overloads.append((now, seconds))
+        self._forget_old(now)
+
+    def on_overdue(self, now: float, broker: int, since: float) -> None:
+        """The broker still lacks records for which producers have been waiting since then."""
+        record = self._records[broker]
+        hold_ups, seconds = record.hold_ups, now - since
+        if hold_ups and hold_ups[-1].began == since:
+            hold_ups[-1].seconds = seconds
+        else:
+            hold_ups.append(_HoldUp(since, self._busy - seconds, seconds))
+        self._forget_old(now)
+        if evidence := self._evidence_against(now, broker):
+            if now >= record.slow_until:
+                is_relapse = now - record.slow_until < FORGIVEN_AFTER
+                longer = min(2 * record.steady_for, STEADY_MAX)
+                record.steady_for = longer if is_relapse else STEADY_MIN
+            record.slow_until, record.evidence = now + record.steady_for, evidence
+
+    def on_gone(self, now: float, broker: int) -> None:
+        """The broker is fenced. If it returns, it is judged anew."""
+        if (record := self._records.get(broker)) is not None:
+            record.hold_ups.clear()
+            record.watched_at = float("-inf")
+            record.slow_until = min(record.slow_until, now)
+
+    def slow(self, now: float) -> dict[int, str]:
+        """The slow brokers, each with the evidence in words."""
+        return {
+            broker: record.evidence
+            for broker, record in sorted(self._records.items())
+            if now < record.slow_until
+        }
+
+    def held_up_by(self, now: float, broker: int) -> float:
+        """The total of the broker's hold-ups in the last ``WINDOW``, in seconds."""
+        self._forget_old(now)
+        return self._total(broker) if broker in self._records else 0.0
+
+    def _forget_old(self, now: float) -> None:
+        for record in self._records.values():
+            hold_ups = record.hold_ups
+            while hold_ups and hold_ups[0].began + hold_ups[0].seconds < now - WINDOW:
+                hold_ups.popleft()
+        while self._overloads and self._overloads[0][0] < now - WINDOW:
+            self._overloads.popleft()
+
+    def _evidence_against(self, now: float, broker: int) -> str:
+        """Describe why the broker is slow; empty if it is not."""
+        latest = _latest_series(self._records[broker].hold_ups, now)
+        if not latest:
+            return ""
+        held = sum(hold_up.seconds for hold_up in latest)
+        share_min = OWN_SHARE_MIN if broker == self._node_id else SHARE_MIN
+        if held < share_min * (self._busy - latest[0].busy_before):
+            return ""
+        overloaded = sum(seconds for _, seconds in self._overloads)
+        others = [
+            self._total(other) + (overloaded if other == self._node_id else 0.0)
+            for other, record in self._records.items()
+            if other != broker and record.watched_at > now - WINDOW
+        ]
+        # With only one other replica, nobody can tell which of the two is unusual.
+        if len(others) < 2 or self._total(broker) < CONTRAST * median_high(others):
+            return ""
+        longest = max(hold_up.seconds for hold_up in latest)
+        return (
+            f"held up writes {counted(len(latest), 'time')} in {now - latest[0].began:.1f} s, "
+            f"for up to {1000 * longest:.0f} ms each (measured by broker {self._node_id})"
+        )
+
+    def _total(self, broker: int) -> float:
+        return sum(hold_up.seconds for hold_up in self._records[broker].hold_ups)
+
+
+def _latest_series(hold_ups: deque[_HoldUp], now: float) -> list[_HoldUp]:
+    """The fewest recent hold-ups that are numerous enough and span enough time, oldest first."""
+    series: list[_HoldUp] = []
+    for hold_up in reversed(hold_ups):
+        series.append(hold_up)
+        if len(series) >= HOLD_UPS_MIN and now - hold_up.began >= SPAN_MIN:
+            return series[::-1]
+    return []

@@ -1,0 +1,198 @@
+"""Measures how long producers wait for each replica, and reports the hold-ups to ``HoldUps``.
+
+Timing each write would lengthen the path of every record. So a timer takes samples while producers
+are waiting: it notes a log end that a broker has yet to reach, and looks again until it has.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable, Iterator
+from itertools import islice
+from typing import NamedTuple
+
+from pegel.runtime import Clock
+from pegel.runtime.ticks import TICK
+from pegel_broker.replication.partition.follower_links import FollowerLinks
+from pegel_broker.replication.partition.hold_ups import HoldUps
+from pegel_broker.replication.partition.isr import UNKNOWN_END
+from pegel_broker.replication.partition.metadata_cache import MetadataCache
+from pegel_broker.replication.partition.partition import Leader
+from pegel_broker.replication.partition.replica import LocalReplica
+
+THRESHOLD_KEY = "replica.slow.threshold.ms"
+# Seconds between two samples: half the threshold, but no less than this.
+INTERVAL_MIN = 0.010
+# Partitions examined for one sample.
+SAMPLED_MAX = 100
+
+
+class _Sample(NamedTuple):
+    """Since ``at``, a producer has been waiting for a broker to reach ``offset``."""
+
+    replica: LocalReplica
+    leader: Leader
+    offset: int
+    at: float
+
+
+class ReplicaPace:
+    """Finds slow brokers among the replicas of the partitions that this broker leads.
+
+    Args:
+        process_time: returns the processor time that this process has used, in seconds.
+        links: is told which brokers are slow.
+        round_trip: returns the shortest round trip to a follower so far, in seconds.
+        on_found: called when a broker has become slow.
+
+    Attributes:
+        written: the partitions with appends since the last sample. Add to it, and call ``begin``
+            unless ``is_sampling``.
+        held_up_by: for how many seconds each slow broker has recently held up writes here. The
+            dictionary is replaced and never changed, so other threads may read it.
+    """
+
+    def __init__(
+        self,
+        *,
+        clock: Clock,
+        metadata: MetadataCache,
+        process_time: Callable[[], float],
+        links: FollowerLinks,
+        round_trip: Callable[[int], float],
+        on_found: Callable[[], None],
+    ) -> None:
+        self.written: dict[LocalReplica, None] = {}
+        self.is_sampling = False
+        self.held_up_by: dict[int, float] = {}
+        self._clock = clock
+        self._metadata = metadata
+        self._process_time = process_time
+        self._links = links
+        self._round_trip = round_trip
+        self._on_found = on_found
+        self._hold_ups = HoldUps(metadata.node_id)
+        self._samples: dict[int, _Sample] = {}  # by broker
+        self._found: dict[int, str] = {}
+        self._reported_by_others: dict[int, str] = {}
+        self._timer: asyncio.TimerHandle | None = None
+
+    def begin(self) -> None:
+        """Take the next sample soon."""
+        threshold = self._threshold()
+        interval = max(threshold / 2, INTERVAL_MIN) if threshold else TICK
+        self.is_sampling = True
+        self._timer = asyncio.get_running_loop().call_later(
+            interval, self._sample, interval, self._clock.monotonic(), self._process_time()
+        )
+
+    def close(self) -> None:
+        if self._timer is not None:
+            self._timer.cancel()
+
+    def slow_brokers(self) -> dict[int, str]:
+        """The brokers that this leader finds slow, each with the evidence in words."""
+        self._update()
+        return self._found
+
+    def on_reported(self, slow: dict[int, str]) -> None:
+        """The controller has passed on the findings of all leaders.
+
+        A broker that takes over from a slow leader thus need not find out for itself.
+        """
+        self._reported_by_others = slow
+        self._update()
+
+    def on_gone(self, broker: int) -> None:
+        """The broker is fenced or shutting down, which explains any delay."""
+        self._samples.pop(broker, None)
+        self._hold_ups.on_gone(self._clock.monotonic(), broker)
+
+    def _threshold(self) -> float:
+        """In seconds; 0 if no broker is ever to count as slow."""
+        return self._metadata.number_now(THRESHOLD_KEY) / 1000
+
+    def _update(self) -> None:
+        now, own, before = self._clock.monotonic(), self._metadata.node_id, self._found
+        self._found = self._hold_ups.slow(now)
+        slow = self._reported_by_others | self._found
+        if slow and not self._threshold():
+            self._found, slow = {}, {}
+        if own not in self._reported_by_others:  # only the controller can confirm that finding
+            slow.pop(own, None)
+        self.held_up_by = {broker: self._hold_ups.held_up_by(now, broker) for broker in slow}
+        slow.pop(own, None)
+        is_news = slow.keys() - self._links.slow.keys() or self._found.keys() - before.keys()
+        self._links.slow = slow
+        if is_news:
+            self._on_found()
+
+    def _sample(self, interval: float, began: float, process_time_before: float) -> None:
+        now, threshold = self._clock.monotonic(), self._threshold()
+        written, self.written = self.written, {}
+        self.is_sampling = False
+        if not threshold:
+            self._samples.clear()
+            return
+        awaited = [r for r in islice(written, SAMPLED_MAX) if r.is_last_write_awaited]
+        if written or self._samples:
+            self._hold_ups.on_busy(now - began)
+        late = now - began - interval
+        if late > threshold:
+            # What followers have sent meanwhile has yet to be read.
+            self._samples.clear()
+            self._on_late(now, late, worked=self._process_time() - process_time_before)
+        else:
+            self._check_samples(now, threshold)
+            for replica in awaited:
+                self._take_samples(now, replica)
+        if self._samples or written:
+            self.begin()
+
+    def _on_late(self, now: float, seconds: float, *, worked: float) -> None:
+        """This process did not get to its timer. If it was not working, it was stopped."""
+        if worked > seconds / 2:
+            self._hold_ups.on_overloaded(now, seconds)
+        else:
+            own = self._metadata.node_id
+            self._hold_ups.on_watched(now, own)
+            self._hold_ups.on_overdue(now, own, now - seconds)
+            self._update()
+
+    def _check_samples(self, now: float, threshold: float) -> None:
+        for broker, sample in list(self._samples.items()):
+            replica = sample.replica
+            if (
+                replica.core.state is not sample.leader
+                or self._end_at(replica, broker) >= sample.offset
+                or broker not in self._watched(replica, sample.leader)
+            ):
+                del self._samples[broker]
+            # A record may just miss a fetch, and then needs two round trips. So distance alone
+            # never makes a follower slow.
+            elif now - sample.at > threshold + 2 * self._round_trip(broker):
+                self._hold_ups.on_overdue(now, broker, sample.at)
+                self._update()
+
+    def _take_samples(self, now: float, replica: LocalReplica) -> None:
+        leader, end = replica.core.state, replica.log.log_end_offset
+        if not isinstance(leader, Leader):
+            return
+        for broker in self._watched(replica, leader):
+            self._hold_ups.on_watched(now, broker)
+            if broker not in self._samples and UNKNOWN_END < self._end_at(replica, broker) < end:
+                self._samples[broker] = _Sample(replica, leader, end, now)
+
+    def _watched(self, replica: LocalReplica, leader: Leader) -> Iterator[int]:
+        """The in-sync replicas, and the slow ones, which have to show that they are steady."""
+        yield from leader.isr
+        for broker in self._links.slow:
+            if broker in leader.followers and broker not in leader.isr:
+                known = self._metadata.image.partition(*replica.key)
+                if known is not None and broker not in known.adding:
+                    yield broker
+
+    def _end_at(self, replica: LocalReplica, broker: int) -> int:
+        if broker == self._metadata.node_id:
+            return replica.log.stable_offset
+        return replica.core.end_at(broker)

@@ -1,0 +1,260 @@
+"""Records do not depend on the controllers, and a leader that was replaced acknowledges nothing."""
+
+from __future__ import annotations
+
+import asyncio
+import json
+from itertools import product
+
+import pytest
+
+from dev.simulation.cluster.cluster import CONTROLLER_PORT, Shape
+from dev.simulation.cluster.faults import cut_for
+from dev.simulation.cluster.impairments import separate_controllers
+from dev.simulation.cluster.network import ANY_PORT
+from dev.simulation.cluster.story import story
+from dev.support.replicas import batch
+from pegel.admin.events import BROKER_FENCED
+from pegel.admin.types import ConfigResourceType
+from pegel.protocol.errors import ErrorCode
+from pegel.protocol.messages.offset_fetch import OffsetFetchRequest, OffsetFetchRequestGroup
+from pegel.protocol.partitioning import partition_for
+from pegel_broker.handlers.confirmed import UnconfirmedError
+from pegel_broker.handlers.registry import answer_here
+from pegel_broker.monitoring.http.views import readiness
+from pegel_broker.replication.partition.delayed_operations import DelayedProduce
+from pegel_tools.health.diagnosis import examine, explain_partitions
+
+FOR_EVER = 1e6
+PORTS = {"all": ANY_PORT, "controllers": CONTROLLER_PORT}
+
+
+def cut_off(told, node, port=ANY_PORT, seconds=FOR_EVER):
+    others = [f"n{n}" for n in told.cluster.nodes if n != node]
+    ways = [*product([f"n{node}"], others), *product(others, [f"n{node}"])]
+    cut_for(told.cluster, ways, seconds, port)
+
+
+def fenced_brokers(told):
+    events = told.run(told.client.admin.events()).events
+    return [event.broker for event in events if event.kind == BROKER_FENCED]
+
+
+def produce_at(told, node, acks, topic="t"):
+    """Hand a record to that broker, whoever leads; returns the result or the delayed operation."""
+    machine = told.cluster.nodes[node]
+
+    async def produce():
+        return machine.node.replicas.produce(topic, 0, batch(b"value"), acks, 30_000)
+
+    return told.cluster.complete(machine.loop, produce(), 10.0)
+
+
+def error_of(told, outcome):
+    while isinstance(outcome, DelayedProduce) and not outcome.done:
+        told.pass_time(0.05)
+    return (outcome.result if isinstance(outcome, DelayedProduce) else outcome).error
+
+
+@pytest.mark.parametrize("acks", ["all", 1])
+def test_writes_go_on_without_a_majority_and_nobody_is_fenced_afterwards(acks):
+    with story() as told:
+        told.write(b"before")
+        told.waits_for_writes(0.1, acks=acks)
+        separate_controllers(told.cluster, 8.0)
+        waits = told.waits_for_writes(6.0, acks=acks)
+        assert told.cluster.active_controller() is None
+        waits += told.waits_for_writes(5.0, acks=acks)
+        assert max(waits) < 0.1
+        told.until_healthy()
+        assert fenced_brokers(told) == []
+
+
+def test_groups_and_transactions_go_on_without_a_majority():
+    with story() as told:
+        told.write(b"before")
+        client, cluster = told.client, told.cluster
+
+        async def copy():
+            options = {"session_timeout": 6.0, "heartbeat_interval": 0.5, "commit": "manual"}
+            async with (
+                client.consumer("t", group="g", offset_reset="earliest", **options) as consumer,
+                client.producer(transactional_id="copier") as producer,
+            ):
+                await consumer.next_batch(timeout=20.0)
+                waits = []
+                for number in range(20):
+                    if number == 2:
+                        separate_controllers(cluster, FOR_EVER)
+                    began = cluster.now
+                    async with producer.transaction():
+                        await producer.send("t", b"copied", partition=0)
+                    await consumer.commit({("t", 0): number})
+                    assert (await client.admin.group_offsets("g"))["t", 0].offset == number
+                    waits.append(cluster.now - began)
+                    await asyncio.sleep(0.5)
+                assert len((await client.admin.describe_group("g")).members) == 1
+                return waits[2:]
+
+        assert max(told.run(copy(), 60.0)) < 0.1
+        assert cluster.active_controller() is None
+
+
+@pytest.mark.parametrize("outage", [6.0, 6.5, 7.0, 7.5])
+def test_a_controller_that_stays_away_does_not_keep_brokers_from_the_new_one(outage):
+    with story(shape=Shape(nodes=5)) as told:
+        cut_off(told, 3)
+        told.pass_time(3.0)
+        separate_controllers(told.cluster, outage)
+        told.pass_time(outage + 5.0)
+        assert told.cluster.active_controller() is not None
+        assert [n for n, b in told.cluster.image().brokers.items() if b.fenced] == [3]
+        assert fenced_brokers(told) == [3]
+
+
+def test_a_leader_that_has_stalled_for_longer_than_its_lease_refuses_nothing():
+    with story() as told:
+        leader = told.leader
+        machine = told.cluster.nodes[leader]
+        told.pass_time(1.0)
+        machine.pause()
+        told.pass_time(1.3)
+        machine.resume()
+        assert not machine.node.replicas.holds_lease(machine.clock.monotonic())
+        assert error_of(told, produce_at(told, leader, acks=1)) is ErrorCode.NONE
+        assert told.leader == leader
+
+
+def test_a_leader_that_was_replaced_while_it_stalled_acknowledges_nothing():
+    with story() as told:
+        old = told.leader
+        told.cluster.nodes[old].pause()
+        cut_off(told, old)
+        told.pass_time(4.0)
+        assert told.leader != old
+        told.cluster.nodes[old].resume()
+        assert error_of(told, produce_at(told, old, acks=1)) is ErrorCode.REQUEST_TIMED_OUT
+        assert error_of(told, produce_at(told, old, acks=1)) is ErrorCode.NOT_LEADER_OR_FOLLOWER
+
+
+@pytest.mark.parametrize("cut", PORTS)
+@pytest.mark.parametrize("acks", ["all", 1])
+def test_an_isolated_leader_sends_its_producers_away(cut, acks):
+    """It cannot know the new leader, and clients keep asking the broker they are connected to."""
+    with story() as told:
+        told.waits_for_writes(2.5, acks=acks)
+        old = told.leader
+        cut_off(told, old, PORTS[cut])
+        assert max(told.waits_for_writes(6.0, acks=acks)) < 3.5
+        assert told.leader != old
+
+
+def test_a_leader_stops_as_soon_as_another_broker_knows_that_it_is_fenced():
+    with story() as told:
+        old = told.leader
+        cut_off(told, old, CONTROLLER_PORT)
+        while told.leader == old:
+            told.pass_time(0.05)
+        told.pass_time(0.3)
+        assert produce_at(told, old, acks=0).error is ErrorCode.NOT_LEADER_OR_FOLLOWER
+
+
+CONFIGS = {
+    "plain": {},
+    "below the minimum": {"min.insync.replicas": 3},
+    "unclean elections": {"unclean.leader.election.enable": "true"},
+}
+
+
+@pytest.mark.parametrize("case", CONFIGS)
+def test_a_leader_needs_its_lease_if_a_replica_outside_the_isr_could_be_elected(case):
+    with story() as told:
+        if config := CONFIGS[case]:
+            told.run(told.client.admin.alter_config(ConfigResourceType.TOPIC, "t", config))
+        leader = told.leader
+        away = told.cluster.nodes[leader % 3 + 1]
+        away.down = 1
+        away.kill()
+        told.pass_time(1.0)
+        separate_controllers(told.cluster, FOR_EVER)
+        told.pass_time(3.0)
+        error = error_of(told, produce_at(told, leader, acks=1))
+        assert error is (ErrorCode.NONE if case == "plain" else ErrorCode.NOT_LEADER_OR_FOLLOWER)
+
+
+def test_a_fenced_topic_needs_the_lease():
+    """Whether a token is still valid depends on current metadata."""
+    with story() as told:
+        told.run(
+            told.client.admin.alter_config(ConfigResourceType.TOPIC, "t", {"fencing.lock": "l"})
+        )
+        assert produce_at(told, told.leader, acks=1).error is ErrorCode.INVALID_RECORD
+        separate_controllers(told.cluster, FOR_EVER)
+        told.pass_time(3.0)
+        assert produce_at(told, told.leader, acks=1).error is ErrorCode.NOT_LEADER_OR_FOLLOWER
+
+
+def test_health_says_which_partitions_go_on():
+    with story() as told:
+        config = {"fencing.lock": "l"}
+        told.run(told.client.create_topic("fenced", partitions=1, replication=3, config=config))
+        separate_controllers(told.cluster, FOR_EVER)
+        told.pass_time(3.0)
+        verdict = told.run(examine(told.client, 9.0)).verdict
+        assert verdict.headline.text == "1 of 2 partitions cannot be written at all"
+        assert [problem.kind for problem in verdict.problems] == ["undecided", "needs controller"]
+        assert verdict.problems[1].text.startswith("fenced-0 cannot be written until a controller")
+        (explained,) = told.run(explain_partitions(told.client, "t", 0, 9.0))
+        assert "goes on leading t-0 without a controller" in explained.why
+        (explained,) = told.run(explain_partitions(told.client, "fenced", 0, 9.0))
+        assert "cannot be written" in explained.why
+        pages = [readiness(node.components()) for _, node in told.cluster.running()]
+        assert sum(json.loads(page.body).get("refusing_writes", 0) for page in pages) == 1
+
+
+def test_the_only_replica_goes_on_alone():
+    with story() as told:
+        told.run(told.client.create_topic("alone", partitions=1, replication=1))
+        told.waits_for_writes(2.5, topic="alone")
+        cut_off(told, told.cluster.image().partition("alone", 0).leader)
+        assert max(told.waits_for_writes(6.0, topic="alone", acks=1)) < 0.1
+
+
+def _coordinator(told):
+    return told.cluster.image().partition("__consumer_offsets", partition_for("g", 2)).leader
+
+
+@pytest.mark.parametrize("cut", PORTS)
+def test_a_replaced_coordinator_tells_no_outdated_offsets(cut):
+    with story() as told:
+        admin = told.client.admin
+        told.run(admin.alter_group_offsets("g", {("t", 0): 1}))
+        old = _coordinator(told)
+        machine = told.cluster.nodes[old]
+        machine.pause()
+        cut_off(told, old, PORTS[cut])
+        told.pass_time(4.0)
+        assert _coordinator(told) != old
+        machine.resume()
+        request = OffsetFetchRequest(groups=[OffsetFetchRequestGroup(group_id="g", topics=None)])
+        with pytest.raises(UnconfirmedError):
+            told.cluster.complete(machine.loop, answer_here(machine.node.broker, request), 10.0)
+
+
+def test_a_coordinator_expires_nobody_right_after_a_stall():
+    """The heartbeats that have arrived meanwhile have yet to be read."""
+    with story() as told:
+        separate_controllers(told.cluster, FOR_EVER)
+        told.pass_time(3.0)
+        machine = told.cluster.nodes[told.leader]
+        replicas = machine.node.replicas
+        replica = replicas.replica("t", 0)
+        assert replicas.may_act(replica)
+        machine.pause()
+        told.pass_time(1.5)
+        assert not replicas.may_act(replica)
+        machine.resume()
+        told.pass_time(0.05)
+        assert not replicas.may_act(replica)
+        told.pass_time(0.5)
+        assert replicas.may_act(replica)
