@@ -150,7 +150,7 @@ model-raft: $(STAMP) ## explore every state of small worlds of Raft, up to a mil
 	@$(BIN)/python -m dev.simulation.raft.model --large
 
 sensitivity: $(STAMP) ## remove each safeguard in turn, and see which test fails; writes docs/contributing/safeguards.md
-	$(BIN)/python -m dev.simulation.cluster.sensitivity
+	$(BIN)/python -m dev.simulation.cluster.sensitivity $(ARGS)
 
 crash-points: $(STAMP) ## test a node with each file damaged at each byte, and with a crash at each disk call
 	@$(BIN)/python -m dev.campaigns.crash_points

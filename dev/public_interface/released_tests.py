@@ -25,20 +25,13 @@ from tempfile import TemporaryDirectory
 
 from dev.public_interface.python_api import DOCUMENTED_MODULES
 from dev.public_interface.snapshots import Interface, read, unpack
-from pegel_bench.chaos.releases import RELEASES
+from pegel_bench.chaos.releases import LATEST
 
 _OURS = ("pegel", "grafana")
 _NOT_FOR_HELPERS = ("pegel_broker", "pegel_controller", "pegel_bench.etcd", "grafana")
 _NOT_PRIVATE = {"_asdict", "_exit", "_fields", "_replace"}
 # Tests that expect a result which has been changed on purpose since.
-OUTDATED = {
-    "tests/client/suite/test_queue.py::test_another_worker_gets_what_one_has_left": (
-        "a job that was only prefetched no longer uses up a delivery"
-    ),
-    "tests/client/suite/test_queue.py::test_what_becomes_of_a_job": (
-        "dead letters have further headers after pegel.origin, such as the error"
-    ),
-}
+OUTDATED: dict[str, str] = {}
 
 
 def public_names(release: Interface) -> set[str]:
@@ -106,7 +99,7 @@ def _file_of(checkout: Path, name: str) -> Path:
 
 
 def main(arguments: list[str]) -> int:
-    commit = list(RELEASES.values())[-1]
+    commit = LATEST
     with TemporaryDirectory() as folder:
         checkout = Path(folder)
         unpack(commit, checkout)

@@ -5,6 +5,9 @@ the simulated cluster until one fails, and the test that should fail; if neither
 tests of the safeguard's package. It writes the table in ``docs/contributing/safeguards.md``,
 and exits with 1 if nothing noticed that a safeguard was missing. With parts of safeguards' names as
 arguments, it only checks these, and only changes their rows.
+
+Searching for seeds takes most of the time. So the seed in the table is tried first, and a safeguard
+that only its test has detected so far gets no seeds unless ``--search`` is given.
 """
 
 from __future__ import annotations
@@ -23,7 +26,7 @@ from dataclasses import dataclass, replace
 from dev.simulation.cluster.mutant import VARIABLE
 from dev.simulation.cluster.safeguard_tests import BY_TESTS
 from dev.simulation.cluster.safeguards import SAFEGUARDS, Safeguard, without
-from dev.simulation.cluster.sensitivity_table import ROOT, TABLE, Row, write_rows
+from dev.simulation.cluster.sensitivity_table import ROOT, TABLE, Row, read_rows, write_rows
 from dev.simulation.cluster.simulate import simulate
 from dev.support.command import count
 
@@ -114,10 +117,19 @@ def _suites(safeguard: Safeguard) -> list[str]:
     raise AssertionError(f"no suites for {safeguard.module}")
 
 
-def _task(arguments: tuple[str, int, int]) -> Notice:
+def _notice_again(known: Row, first: int, seeds: int) -> Notice:
+    """Like ``notice``, but relies on the result of the last search."""
+    name, number = known.name, int(re.findall(r"\d+", known.seeds)[0])
+    if known.seeds.startswith("seed "):
+        found = notice(name, number, 1)
+        return found if found.seed is not None else notice(name, first, seeds)
+    return Notice(name, None, number, "", 0.0) if name in BY_TESTS else notice(name, first, seeds)
+
+
+def _task(arguments: tuple[str, Row | None, int, int]) -> Notice:
     logging.disable(logging.CRITICAL)
-    found = notice(*arguments)
-    name = found.name
+    name, known, first, seeds = arguments
+    found = notice(name, first, seeds) if known is None else _notice_again(known, first, seeds)
     test = notice_by_suites(name, BY_TESTS[name].split("[")[0]) if name in BY_TESTS else None
     if found.seed is None and test is None:
         test = notice_by_suites(name)
@@ -145,6 +157,7 @@ def main() -> int:
     parser.add_argument(
         "--seeds", type=count, default=40, help="maximum number of seeds per safeguard"
     )
+    parser.add_argument("--search", action="store_true", help="ignore the seeds in the table")
     parser.add_argument("--first", type=int, default=0)
     parser.add_argument("--processes", type=count, default=os.cpu_count() or 1)
     parser.add_argument("--table", default=str(TABLE), help="file whose rows are replaced")
@@ -155,7 +168,8 @@ def main() -> int:
         if not options.names or any(part in name for part in options.names)
     ]
     context = multiprocessing.get_context("spawn")
-    tasks = [(name, options.first, options.seeds) for name in names]
+    known = {} if options.search else {row.name: row for row in read_rows(options.table)}
+    tasks = [(name, known.get(name), options.first, options.seeds) for name in names]
     missed = by_seeds = by_tests = 0
     with context.Pool(options.processes, maxtasksperchild=1) as pool:
         for found in pool.imap(_task, tasks, chunksize=1):

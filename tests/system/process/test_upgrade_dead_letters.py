@@ -10,11 +10,11 @@ import pytest
 
 import pegel
 from dev.support.load import PATIENCE
+from dev.support.upgrades import ROOT, Nodes, sources_of
 from pegel.errors import BrokerError
 from pegel.protocol import dead_letters
 from pegel.runtime.free_ports import Ports
 from pegel_bench.chaos.releases import RELEASES
-from tests.system.process.test_upgrade import ROOT, Nodes, _sources
 
 pytestmark = [pytest.mark.process, pytest.mark.long]
 
@@ -97,4 +97,4 @@ def test_dead_letters_begin_when_all_brokers_know_them(tmp_path: Path) -> None:
     with ExitStack() as stack:
         nodes = Nodes(tmp_path, stack.enter_context(Ports()))
         stack.callback(nodes.close)
-        asyncio.run(main(nodes, _sources(WITHOUT_DEAD_LETTERS, tmp_path / "old")))
+        asyncio.run(main(nodes, sources_of(WITHOUT_DEAD_LETTERS, tmp_path / "old")))

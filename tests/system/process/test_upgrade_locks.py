@@ -13,10 +13,11 @@ import pytest
 
 import pegel
 from dev.support.load import PATIENCE
+from dev.support.upgrades import PACKAGES, ROOT, Nodes, sources_of
 from pegel.protocol.shared_state import LOCKS
 from pegel.runtime.free_ports import Ports
 from pegel_bench.chaos.releases import RELEASES
-from tests.system.process.test_upgrade import PACKAGES, ROOT, Nodes, _sources, share_a_value
+from tests.system.process.test_upgrade import share_a_value
 
 pytestmark = [pytest.mark.process, pytest.mark.long]
 
@@ -112,4 +113,4 @@ def test_locks_and_watches_last_through_an_upgrade_and_back(tmp_path: Path) -> N
     with ExitStack() as stack:
         nodes = Nodes(tmp_path, stack.enter_context(Ports()))
         stack.callback(nodes.close)
-        asyncio.run(main(nodes, _sources(RELEASES["format-3"], tmp_path / "old")))
+        asyncio.run(main(nodes, sources_of(RELEASES["format-3"], tmp_path / "old")))

@@ -1,0 +1,116 @@
+"""Clusters whose nodes run different releases, taken from this repository's history."""
+
+from __future__ import annotations
+
+import asyncio
+import io
+import json
+import os
+import signal
+import subprocess
+import sys
+import tarfile
+from collections.abc import Sequence
+from pathlib import Path
+
+import pytest
+
+from dev.support.load import PATIENCE, Load
+from pegel.runtime.free_ports import Ports
+from pegel_bench.chaos.releases import SERVER
+
+ROOT = Path(__file__).parents[2]
+PACKAGES = ("client", "controller", "broker")
+
+
+def sources_of(release: str, folder: Path) -> Path:
+    """The packages of this commit."""
+    command = ["git", "-C", str(ROOT), "archive", release, *PACKAGES]
+    try:
+        archive = subprocess.run(command, capture_output=True, check=True).stdout
+    except (OSError, subprocess.CalledProcessError) as error:
+        pytest.skip(f"this is no checkout with the history of {release}: {error}")
+    with tarfile.open(fileobj=io.BytesIO(archive)) as packed:
+        packed.extractall(folder, filter="data")
+    return folder
+
+
+class Nodes:
+    """The brokers 1, 2 and 3, each with one of the releases.
+
+    They are the controllers too, unless ``controllers`` names three other nodes.
+    """
+
+    def __init__(self, folder: Path, ports: Ports, controllers: Sequence[int] = (1, 2, 3)) -> None:
+        self.folder = folder
+        found = ports.find(6)
+        self.clients = dict(enumerate(found[:3], 1))
+        voters = zip(controllers, found[3:], strict=True)
+        self.controllers = ",".join(f"{n}@127.0.0.1:{port}" for n, port in voters)
+        self._roles = {"broker": self.clients, "controller": controllers}
+        self.running: dict[int, subprocess.Popen[str]] = {}
+
+    @property
+    def bootstrap(self) -> str:
+        return ",".join(f"127.0.0.1:{port}" for port in self.clients.values())
+
+    def start(self, n: int, sources: Path) -> None:
+        paths = os.pathsep.join(str(sources / package) for package in PACKAGES)
+        command = [
+            sys.executable,
+            "-c",
+            SERVER,
+            "--node-id",
+            str(n),
+            "--data-dir",
+            str(self.folder / str(n)),
+            *(("--listen", f"127.0.0.1:{self.clients[n]}") if n in self.clients else ()),
+            "--roles",
+            ",".join(role for role, ids in self._roles.items() if n in ids),
+            "--controllers",
+            self.controllers,
+            "--json",
+            "--until-eof",
+            "--log-file",
+            str(self.folder / f"{n}.log"),
+        ]
+        self.running[n] = subprocess.Popen(
+            command,
+            executable=sys.executable,
+            stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE,
+            text=True,
+            env=os.environ | {"PYTHONPATH": paths},
+        )
+
+    def ready(self, n: int) -> None:
+        output = self.running[n].stdout
+        assert output is not None
+        line = output.readline()
+        assert line, (self.folder / f"{n}.log").read_text()[-2000:]
+        assert json.loads(line)["id"] == n
+
+    def pause(self, n: int) -> None:
+        self.running[n].send_signal(signal.SIGSTOP)
+
+    def resume(self, n: int) -> None:
+        self.running[n].send_signal(signal.SIGCONT)
+
+    def stop(self, n: int) -> None:
+        process = self.running.pop(n)
+        process.send_signal(signal.SIGCONT)
+        process.terminate()
+        process.communicate(timeout=PATIENCE)
+
+    def close(self) -> None:
+        for n in list(self.running):
+            self.stop(n)
+
+
+async def roll(nodes: Nodes, sources: Path, load: Load) -> None:
+    """Upgrades one node after another, while clients write."""
+    for n in nodes.clients:
+        await asyncio.to_thread(nodes.stop, n)
+        nodes.start(n, sources)
+        await asyncio.to_thread(nodes.ready, n)
+        await load.acknowledged(100)
