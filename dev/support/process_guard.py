@@ -8,6 +8,7 @@ from __future__ import annotations
 import os
 import subprocess
 import threading
+import traceback
 from collections.abc import Callable, Generator
 from typing import Any
 
@@ -17,10 +18,16 @@ import pytest
 MARKERS = frozenset({"process", "interop", "java", "prometheus", "browser", "monitoring", "long"})
 
 
+def _is_importing() -> bool:
+    """A module may ask a program when it is imported, by whichever test needs it first."""
+    frames = traceback.walk_stack(None)
+    return any(frame.f_code.co_filename.startswith("<frozen importlib") for frame, _ in frames)
+
+
 def _guarded(start: Callable[..., Any]) -> Callable[..., Any]:
     def start_or_fail(*arguments: Any, **options: Any) -> Any:
         # Other threads may belong to a fixture that earlier tests have started.
-        if threading.current_thread() is threading.main_thread():
+        if threading.current_thread() is threading.main_thread() and not _is_importing():
             pytest.fail("this test starts a process: give it the marker `process`")
         return start(*arguments, **options)
 
