@@ -125,7 +125,7 @@ def check_client_batch(
     size = len(records)
     check_size(size, config)
     header = read_header(records)
-    stated = header.size
+    stated = header.batch_length + LENGTH_OVERHEAD
     if stated > size:  # retrying would not help
         raise LogError(ErrorCode.INVALID_RECORD, f"a batch of {stated} bytes, but only {size} sent")
     try:

@@ -187,7 +187,7 @@ def check_batch(
         raise invalid(f"record batches have magic {MAGIC}, this one has {header.magic}")
     if header.batch_length < HEADER_SIZE - LENGTH_OVERHEAD:
         raise corrupt(f"a batch cannot be {header.batch_length} bytes long")
-    size = header.size
+    size = header.batch_length + LENGTH_OVERHEAD
     if size > len(buffer) - position:
         raise corrupt(f"a batch of {size} bytes, but only {len(buffer) - position} are here")
     crc = compute_crc(buffer, position, size)
