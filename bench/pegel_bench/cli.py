@@ -558,6 +558,39 @@ def pressure(**options: Any) -> None:
     run(shared, setup, lambda bench: pressure(bench, spec, programs, setup["folder"]))
 
 
+@bench.command()
+@click.option(
+    "--fault",
+    "faults",
+    default="nothing,no-majority,slow-broker",
+    show_default=True,
+    help="no-majority: two of three controllers are stopped. slow-broker: one broker is stopped "
+    "for 0.4 s of every 0.5 s, from 5 s before the measurement on.",
+)
+@click.option(
+    "--rate", type=Number(min=0.1), default=100.0, show_default=True, help="Requests per second."
+)
+@click.option("--partitions", type=click.IntRange(min=1), default=3, show_default=True)
+@load_options(record_bytes=100, seconds=10.0)
+@common
+def impaired(**options: Any) -> None:
+    """Measure latencies while one broker is slow, or the controllers have no majority.
+
+    Records are written with acks=all at a fixed rate. Two of the three controllers are not brokers,
+    so that they can be stopped while all replicas go on.
+    """
+    from pegel_bench.workloads.impaired import FAULTS, impaired
+
+    shared, setup = _split(options)
+    _refuse_costs(shared, "impaired")
+    faults = choices(setup["faults"], FAULTS, "--fault")
+    _check_processes(setup["processes"], setup["partitions"])
+    spec = _spec(setup, shared["seed"], rate=setup["rate"], partitions=setup["partitions"])
+    shared["separate_roles"] = True
+
+    run(shared, setup, lambda bench: impaired(bench, spec, faults))
+
+
 def _client_settings(
     setup: dict[str, Any], drivers: list[str], *, reads: bool = False
 ) -> dict[str, str]:

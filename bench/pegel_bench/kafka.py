@@ -92,7 +92,7 @@ def classpath(version: str = VERSION, artifacts: Mapping[str, str] = _ARTIFACTS)
 
 @dataclass(slots=True)
 class KafkaNode:
-    """One JVM that is both broker and controller."""
+    """One JVM; ``client`` is empty if it is not a broker."""
 
     node_id: int
     client: str
@@ -121,19 +121,28 @@ class KafkaCluster:
         jars: str = "",
         authority: str | None = None,
         version: str = VERSION,
+        *,
+        arbiters: int = 0,
+        observers: int = 0,
     ) -> None:
         """Prepare a cluster without starting it.
 
         ``jars`` is a Java class path; without it, Maven downloads the jars of ``version``, 3.3 or
         newer. ``authority`` is that of a Pegel cluster, whose first node's certificate is used by
-        all brokers.
+        all brokers. ``arbiters`` are further nodes that are only controllers, and ``observers``
+        further nodes that are only brokers.
         """
         self._version = version
         self._authority = authority
         self.bootstrap = ""
         self.ready_seconds = 0.0
         self.nodes: dict[int, KafkaNode] = {}
-        self._count, self._settings, self._heap = brokers, dict(settings or {}), heap
+        self._settings, self._heap = dict(settings or {}), heap
+        self._count = brokers + arbiters + observers
+        self._broker_count = brokers + observers
+        # Positions among the nodes.
+        self._voters = range(brokers + arbiters)
+        self._arbiters = range(brokers, brokers + arbiters)
         self._classpath = jars
         self._ports = Ports()
         self.data_dir = Path(tempfile.mkdtemp(prefix="pegel-bench-kafka-"))
@@ -160,14 +169,14 @@ class KafkaCluster:
         ports = self._ports.find(2 * self._count)
         clients, controllers = ports[: self._count], ports[self._count :]
         files = [self._configure(i, clients, controllers) for i in range(self._count)]
-        self.bootstrap = ",".join(f"127.0.0.1:{port}" for port in clients)
+        addresses = ["" if i in self._arbiters else f"127.0.0.1:{p}" for i, p in enumerate(clients)]
+        self.bootstrap = ",".join(filter(None, addresses))
         started = time.monotonic()
         for i, properties in enumerate(files):
-            address = f"127.0.0.1:{clients[i]}"
             with signals_held():
                 process = self._spawn(i + 1, properties)
                 tether = Tether(process.pid)
-                self.nodes[i + 1] = KafkaNode(i + 1, address, properties, process, tether)
+                self.nodes[i + 1] = KafkaNode(i + 1, addresses[i], properties, process, tether)
         try:
             self._wait_ready(started)
         except BaseException:
@@ -177,15 +186,20 @@ class KafkaCluster:
 
     def _configure(self, i: int, clients: list[int], controllers: list[int]) -> Path:
         folder = self.data_dir / f"node-{i + 1}"
-        replicas = min(3, self._count)
-        voters = ",".join(f"{n + 1}@127.0.0.1:{port}" for n, port in enumerate(controllers))
+        replicas = min(3, self._broker_count)
+        voters = ",".join(f"{n + 1}@127.0.0.1:{controllers[n]}" for n in self._voters)
+        listeners = {}
+        if i not in self._arbiters:
+            listeners["broker"] = f"CLIENT://127.0.0.1:{clients[i]}"
+        if i in self._voters:
+            listeners["controller"] = f"CONTROLLER://127.0.0.1:{controllers[i]}"
         settings = {
             "node.id": i + 1,
-            "process.roles": "broker,controller",
+            "process.roles": ",".join(listeners),
             "controller.quorum.voters": voters,
             "controller.listener.names": "CONTROLLER",
-            "listeners": f"CLIENT://127.0.0.1:{clients[i]},CONTROLLER://127.0.0.1:{controllers[i]}",
-            "advertised.listeners": f"CLIENT://127.0.0.1:{clients[i]}",
+            "listeners": ",".join(listeners.values()),
+            "advertised.listeners": listeners.get("broker") or listeners["controller"],
             "inter.broker.listener.name": "CLIENT",
             "listener.security.protocol.map": "CLIENT:PLAINTEXT,CONTROLLER:PLAINTEXT",
             "log.dirs": folder,
@@ -252,7 +266,7 @@ class KafkaCluster:
                     log = (self.data_dir / f"node-{node.node_id}.out").read_text().strip()
                     said = log.splitlines()[-1:] or ["nothing"]
                     raise ClusterError(f"Apache Kafka's node {node.node_id} ended: {said[0]}")
-            if all(self._knows_all(node) for node in self.nodes.values()):
+            if all(self._knows_all(node) for node in self.nodes.values() if node.client):
                 return
             if time.monotonic() - started > within:
                 raise ClusterError(f"Apache Kafka was not ready after {within:g} s")
@@ -261,7 +275,7 @@ class KafkaCluster:
     def _knows_all(self, node: KafkaNode) -> bool:
         asker = BlockingClient(node.client, timeout=1.0 if self._authority is None else 5.0)
         try:
-            return asker.broker_count() >= self._count
+            return asker.broker_count() >= self._broker_count
         except (OSError, PegelError):
             return False
         finally:

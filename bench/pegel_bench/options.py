@@ -432,6 +432,7 @@ def _plan(shared: dict[str, Any]) -> Any:
         kafka_settings=parse_settings(shared["kafka_settings"], "--kafka-set"),
         kafka_heap=shared["kafka_heap"],
         tls=shared["tls"],
+        separate_roles=shared.get("separate_roles", False),
     )
 
 

@@ -72,6 +72,13 @@ class Plan:
     kafka_settings: Mapping[str, str]
     kafka_heap: str
     tls: bool = False  # brokers started here use TLS for clients
+    # Only one broker is a controller, and two more nodes are controllers alone.
+    separate_roles: bool = False
+
+    @property
+    def nodes(self) -> tuple[int, int, int]:
+        """How many nodes are broker and controller, only controller, and only broker."""
+        return (1, 2, self.brokers - 1) if self.separate_roles else (self.brokers, 0, 0)
 
 
 @contextlib.contextmanager
@@ -117,7 +124,10 @@ def _first(plan: Plan, stack: contextlib.ExitStack, say: Say) -> Target:
     say(f"starting {plan.brokers} Pegel brokers ({BUILD})")
 
     def make() -> LocalCluster:
-        return LocalCluster(plan.brokers, settings=plan.settings, tls=plan.tls)
+        both, arbiters, observers = plan.nodes
+        return LocalCluster(
+            both, settings=plan.settings, arbiters=arbiters, observers=observers, tls=plan.tls
+        )
 
     cluster = _started(make, stack)
     if plan.tls:
@@ -146,8 +156,14 @@ def _compared(text: str, plan: Plan, stack: contextlib.ExitStack, say: Say) -> T
 
         def make() -> KafkaCluster:
             certified = authority() if plan.tls else None
+            both, arbiters, observers = plan.nodes
             return KafkaCluster(
-                plan.brokers, plan.kafka_settings, plan.kafka_heap, authority=certified
+                both,
+                plan.kafka_settings,
+                plan.kafka_heap,
+                authority=certified,
+                arbiters=arbiters,
+                observers=observers,
             )
 
         cluster = _started(make, stack)

@@ -1,7 +1,6 @@
 """Holds requests that a leader rejected temporarily, until a leader accepts them.
 
-A broker that was paused for longer than its lease rejects everything that was queued in the
-meantime, and leaders may move. Like a client, the load sends such a request again; its latency
+Leaders may move during a load. Like a client, the load then sends such a request again; its latency
 still counts from when it was first due.
 """
 

@@ -72,7 +72,7 @@ class Screen:
             parts.append(f"p50 {f['p50_ms']:.2f} ms, p99 {f['p99_ms']:.2f} ms")
         elif "consumed_p50_ms" in f:
             parts.append(f"p50 {f['consumed_p50_ms']:.2f} ms, p99 {f['consumed_p99_ms']:.2f} ms")
-        elif row.workload == "latency" and "p50_ms" in f:
+        elif row.workload in {"latency", "impaired"} and "p50_ms" in f:
             parts.append(f"p50 {f['p50_ms']:.2f} ms, p99 {f['p99_ms']:.2f} ms")
         elif "resident_mb" in f:
             parts.append(f"{f['resident_mb']:.0f} MB each, idle CPU {f['idle_cpu_percent']:.2f} %")

@@ -70,6 +70,7 @@ COLUMNS: dict[str, tuple[Column, ...]] = {
         ("change_max_ms", "slowest", "ms", True),
         ("controller_elections", "controllers replaced", "count", True),
     ),
+    "impaired": _LATENCY,
     "transactions": (
         ("requests_per_s", "commits/s", "count", False),
         ("records_per_s", "records/s", "count", False),
@@ -140,6 +141,7 @@ HEADLINE = {
     "failover": ("gap_ms",),
     "footprint": ("ready_s", "resident_mb", "idle_cpu_percent", "after_mb"),
     "pressure": ("p50_ms", "p99_ms", "max_ms", "change_p50_ms", "change_max_ms"),
+    "impaired": ("p50_ms", "p99_ms", "max_ms"),
     "transactions": ("requests_per_s", "p50_ms", "p99_ms"),
     "rebalance": ("stable_s", "pause_ms", "moved_pause_ms", "joined_s", "broker_cpu_s"),
     "queue": ("records_per_s", "p50_ms", "p99_ms", "joined_s"),
