@@ -116,6 +116,22 @@ Failures are detected sooner:
       - "*.leader.imbalance.check.interval.seconds.value"
       - "*.replica.fetch.wait.max.ms.value"
 
+A slow broker leaves the ISR:
+  group: otherwise
+  text: >-
+    A broker that [keeps holding up writes](../concepts/replication.md#a-slow-broker) hands over its leaderships, and
+    leaves the ISRs that `min.insync.replicas` lets it leave (`replica.slow.threshold.ms`). In Kafka, a follower stays
+    in the ISR until it is 30 seconds behind, and writes with acks=all wait for it.
+  where: {}
+
+Writes without a controller:
+  group: otherwise
+  text: >-
+    A leader that [no controller answers](../concepts/elections.md#without-a-majority) acknowledges acks=1 only when
+    all in-sync replicas have the records, and rejects writes once one of them fails. In Kafka, such a leader goes on
+    acknowledging acks=1 alone, and those records are lost if it has been replaced.
+  where: {}
+
 Followers fetch more at once:
   group: otherwise
   text: >-

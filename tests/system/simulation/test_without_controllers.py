@@ -23,7 +23,7 @@ from pegel_broker.handlers.confirmed import UnconfirmedError
 from pegel_broker.handlers.registry import answer_here
 from pegel_broker.monitoring.http.views import readiness
 from pegel_broker.replication.partition.delayed_operations import DelayedProduce
-from pegel_tools.health.diagnosis import examine, explain_partitions
+from pegel_tools.health.diagnosis import describe_without_controller, examine, explain_partitions
 
 FOR_EVER = 1e6
 PORTS = {"all": ANY_PORT, "controllers": CONTROLLER_PORT}
@@ -210,6 +210,23 @@ def test_health_says_which_partitions_go_on():
         assert "cannot be written" in explained.why
         pages = [readiness(node.components()) for _, node in told.cluster.running()]
         assert sum(json.loads(page.body).get("refusing_writes", 0) for page in pages) == 1
+
+
+@pytest.mark.parametrize("dead", ["leader", "follower"])
+def test_explain_and_describe_cope_with_a_broker_that_nobody_can_fence(dead):
+    with story() as told:
+        leader = told.leader
+        victim = leader if dead == "leader" else leader % 3 + 1
+        separate_controllers(told.cluster, FOR_EVER)
+        told.pass_time(3.0)
+        told.cluster.nodes[victim].down = 1
+        told.cluster.nodes[victim].kill()
+        (explained,) = told.run(explain_partitions(told.client, "t", 0, 9.0))
+        assert "cannot be written" in explained.why
+        assert explained.outlook.sentences[0] == f"missing replicas: {victim} (does not respond)"
+        (partition,) = told.run(describe_without_controller(told.client, "t", 9.0)).partitions
+        assert partition.leader == leader
+        assert dead == "follower" or partition.end_offset is None
 
 
 def test_the_only_replica_goes_on_alone():

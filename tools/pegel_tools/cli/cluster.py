@@ -17,7 +17,7 @@ from pegel_tools.cli.features import features
 from pegel_tools.cli.group import OpenGroup
 from pegel_tools.cli.kill_leader import kill_leader
 from pegel_tools.cli.options import cluster_options, connect, json_option
-from pegel_tools.cli.output import echo, highlight, print_json, print_table
+from pegel_tools.cli.output import echo, highlight, print_json, print_table, warn_outdated
 from pegel_tools.cli.quorum import quorum
 from pegel_tools.health.optional_apis import if_supported
 
@@ -117,11 +117,7 @@ async def describe(bootstrap: str, timeout: float, as_json: bool) -> None:
         if hint := difference(versions):
             echo(highlight(hint, "yellow"))
     if undecided is not None:
-        echo(
-            "pegel: there is no active controller, so this may be out of date; "
-            "`pegel cluster health` shows why",
-            err=True,
-        )
+        warn_outdated()
 
 
 def _load(topics: list[TopicDescription]) -> dict[int, dict[str, int]]:

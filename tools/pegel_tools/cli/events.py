@@ -92,10 +92,11 @@ def health(bootstrap: str, timeout: float, as_json: bool) -> None:
 
     \b
     0  healthy
-    1  degraded: everything works, but a replica, a broker or a controller is missing,
-       replicas share a rack, or brokers differ in retention, so the next failure may do
-       more harm
-    2  unavailable: a partition cannot be written, or no broker responds
+    1  degraded: everything works, but something needs attention: a node
+       or a replica is missing, a broker is slow or has set records aside,
+       replicas share a rack, or brokers differ in retention
+    2  unavailable: a partition cannot be written, no controller leads (even
+       if writes go on), or no broker responds
     3  unknown: the cluster responds, but this user may not see its state
 
     \b
@@ -162,6 +163,8 @@ def health(bootstrap: str, timeout: float, as_json: bool) -> None:
 
 
 def _can_lose(what: str, safe: Sequence[object]) -> str:
+    if len(safe) == 1:
+        return f"can lose only {what} {safe[0]} now"
     listed = ", ".join(map(str, safe))
     return f"can lose any one of the {what}s {listed}" if safe else f"can lose no {what} now"
 

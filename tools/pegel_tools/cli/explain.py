@@ -118,7 +118,8 @@ def _in_words(obstacle: Obstacle) -> str:
 
 def _print_one(e: Explanation, obstacle: Obstacle | None, last: int) -> None:
     since = "" if e.leader_since_ms < 0 else f" (since {clock_time(e.leader_since_ms)})"
-    echo(_sentence(e.why) + since)
+    starts_with_name = e.why.startswith(f"{e.topic}-{e.partition} ")
+    echo((e.why if starts_with_name else _sentence(e.why)) + since)
     for sentence in e.outlook.sentences:
         echo(highlight(_sentence(sentence), _colour(e)))
     if obstacle is not None:
@@ -126,7 +127,8 @@ def _print_one(e: Explanation, obstacle: Obstacle | None, last: int) -> None:
     shown = e.timeline[-last:]
     if len(shown) < len(e.timeline):
         echo(f"{len(e.timeline) - len(shown)} earlier events; --last {len(e.timeline)} shows all")
-    print_table(["when", "what happened"], [[clock_time(at), text] for at, text in shown])
+    if shown:
+        print_table(["when", "what happened"], [[clock_time(at), text] for at, text in shown])
 
 
 def _sentence(text: str) -> str:

@@ -113,3 +113,12 @@ def _print_rich(
 def numbers(values: Iterable[int]) -> str:
     """``1,2,3``."""
     return ",".join(map(str, values))
+
+
+def warn_outdated() -> None:
+    """Say that brokers answer from metadata that no controller keeps up to date."""
+    echo(
+        "pegel: there is no active controller, so this may be out of date; "
+        "`pegel cluster health` shows why",
+        err=True,
+    )

@@ -20,7 +20,7 @@ from pegel_tools.cli.deleting import delete_each
 from pegel_tools.cli.group import Group
 from pegel_tools.cli.login import as_seen
 from pegel_tools.cli.options import cluster_options, connect, json_option, parse_settings
-from pegel_tools.cli.output import echo, highlight, numbers, print_json, print_table
+from pegel_tools.cli.output import echo, highlight, numbers, print_json, print_table, warn_outdated
 from pegel_tools.cli.trim import trim
 from pegel_tools.cli.value_types import PARTITIONS, REPLICAS
 from pegel_tools.health.optional_apis import if_supported
@@ -151,13 +151,22 @@ async def describe(names: tuple[str, ...], bootstrap: str, timeout: float, as_js
     \b
     pegel topics describe orders
     """
-    from pegel_tools.health.diagnosis import read_damage
+    from pegel_tools.health.diagnosis import describe_without_controller, fresh_cluster, read_damage
+    from pegel_tools.health.health import under_replicated
 
     async with connect(bootstrap, timeout) as client:
+        _, undecided = await fresh_cluster(client, timeout)
+        if undecided is not None:
+            warn_outdated()
         for name in names:
-            topic = await client.admin.describe_topic(name, offsets=True, timeout=timeout)
+            if undecided is None:
+                topic = await client.admin.describe_topic(name, offsets=True, timeout=timeout)
+            else:
+                topic = await describe_without_controller(client, name, timeout)
             if as_json:
                 print_json(_details(topic))
+            elif undecided is not None:  # only a controller knows about moves and damage
+                _print_topic(topic, under_replicated([topic], ()))
             else:
                 _print_topic(topic, await _short(client, [topic], timeout))
                 _print_damage(topic, await read_damage(client, [topic], timeout))

@@ -86,12 +86,17 @@ async def explain_partitions(
     live = {b.node_id for b in cluster.brokers if not b.fenced}
     behind = {r for p in chosen for r in p.replicas if r in live and r not in p.isr}
     full = await _full_disks(client, sorted(behind), timeout / 3) if behind else set()
+    slow: dict[int, str] = {}
+    silent: set[int] = set()
+    writable: set[tuple[str, int]] = set()
     if undecided is None:
         nodes = await read_nodes(client, timeout / 3)
-        slow, writable = {node.node_id: node.slow for node in nodes if node.slow}, set()
-    else:
-        leaders = {p.leader for p in chosen} & live
-        slow, writable = {}, await read_writable(client, leaders, timeout / 3)
+        slow = {node.node_id: node.slow for node in nodes if node.slow}
+    else:  # dead brokers stay in the metadata, so each one has to be asked
+        replicas = {r for p in chosen for r in p.replicas} & live
+        _, silent = await read_levels(client, replicas, timeout / 3)
+        leaders = {p.leader for p in chosen} & (live - silent)
+        writable = await read_writable(client, leaders, timeout / 3)
     return [
         explain_partition(
             topic,
@@ -102,8 +107,9 @@ async def explain_partitions(
             history,
             full=full,
             slow=slow,
-            undecided="" if undecided is None else undecided.text,
+            undecided="" if undecided is None else f"{undecided.text}: {undecided.command}",
             goes_on=(topic, p.partition) in writable,
+            silent=silent,
         )
         for p in chosen
     ]
@@ -290,6 +296,22 @@ async def fresh_cluster(
     if undecided is None:  # the first answer may have come from a broker that is cut off
         cluster = await client.admin.describe_cluster(timeout=timeout)
     return cluster, undecided
+
+
+async def describe_without_controller(
+    client: AsyncClient, name: str, timeout: float
+) -> TopicDescription:
+    """Describe a topic with its offsets, or without them if a leader does not respond.
+
+    Without a controller, a dead broker stays the leader of its partitions.
+    """
+    topic = await client.admin.describe_topic(name, timeout=timeout)
+    try:
+        return await client.admin.describe_topic(name, offsets=True, timeout=timeout / 3)
+    except PegelError as error:
+        if not error.retriable:
+            raise
+        return topic
 
 
 async def _starts(client: AsyncClient, nodes: Iterable[int], timeout: float) -> list[str]:

@@ -172,6 +172,7 @@ def explain_partition(
     slow: Mapping[int, str] | None = None,
     undecided: str = "",
     goes_on: bool = False,
+    silent: Collection[int] = (),
 ) -> Explanation:
     """Explain one partition.
 
@@ -184,7 +185,9 @@ def explain_partition(
         slow: brokers that keep holding up writes, each with the evidence.
         undecided: why there is no active controller, if so.
         goes_on: the leader accepts writes although there is no active controller.
+        silent: brokers that do not respond, and that no controller can fence.
     """
+    goes_on = goes_on and not any(replica in silent for replica in partition.isr)
     events = list(history or ())
     own = [e for e in events if e.topic == topic and e.partition in {-1, partition.partition}]
     elected = next(
@@ -215,6 +218,7 @@ def explain_partition(
             slow=slow,
             undecided=undecided,
             goes_on=goes_on,
+            silent=silent,
         ),
         timeline,
     )
@@ -289,6 +293,7 @@ def outlook(
     slow: Mapping[int, str] | None = None,
     undecided: str = "",
     goes_on: bool = False,
+    silent: Collection[int] = (),
 ) -> Outlook:
     """What works now, what is missing for full redundancy, and the effect of the next failure."""
     needed = min(min_insync_replicas, len(p.replicas))
@@ -304,9 +309,9 @@ def outlook(
     to_offline = len(in_sync) + len(standby) if p.leader >= 0 else 0
     followers = [r for r in in_sync if r != p.leader]
     next_leader = (followers or standby or [-1])[0]
-    missing = tuple(r for r in p.replicas if r not in p.isr or r in failed)
+    missing = tuple(r for r in p.replicas if r not in p.isr or r in failed or r in silent)
     sentences = (
-        [_missing(missing, live, list(history), failed, full)]
+        [_missing(missing, live, list(history), failed, full, silent)]
         if missing
         else ["every replica is in sync"]
     )
@@ -348,9 +353,13 @@ def _missing(
     history: Sequence[ClusterEvent],
     failed: Mapping[int, str],
     full: Collection[int],
+    silent: Collection[int],
 ) -> str:
     told = []
     for broker in missing:
+        if broker in silent:
+            told.append(f"{broker} (does not respond)")
+            continue
         if broker in failed:
             told.append(f"{broker} (alive, but its files are damaged: {failed[broker]})")
             continue

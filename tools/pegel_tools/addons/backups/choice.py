@@ -62,7 +62,9 @@ def choose(newest_first: Iterable[Moment], until_ms: int | None) -> Choice:
     found_moments = iter(newest_first)
     after = next(found_moments, None)
     if after is None:
-        raise BackupError("this backup was never finished: run `pegel backup create` again")
+        raise BackupError(
+            "this backup was never finished: run `pegel backup create` or `salvage` again"
+        )
     if until_ms is None or after.taken_ms <= until_ms:
         return _exactly(after)
     before = None
