@@ -28,6 +28,7 @@ class FakeZooKeeper:
     held: Claim | None = None
     is_up: bool = True
     has_mark: bool = False
+    is_objected: bool = False
     numbers: Iterator[int] = field(default_factory=itertools.count)
 
     def read(self) -> Claim | None:
@@ -44,6 +45,12 @@ class FakeZooKeeper:
 
     def mark(self) -> None:
         self.has_mark = True
+
+    def has_objection(self) -> bool:
+        return self.is_objected
+
+    def set_objection(self, *, stands: bool) -> None:
+        self.is_objected = stands
 
     def next_number(self) -> int:
         return next(self.numbers)
@@ -93,6 +100,21 @@ def test_an_empty_broker_begins_no_cluster_while_another_one_has_records(emptied
     assert take_place(
         Candidate(ONE, was_controller=True), zookeeper, _alive, _ticks()
     ).is_controller
+
+
+def test_an_emptied_broker_that_began_a_cluster_gives_way_when_the_controller_returns() -> None:
+    zookeeper, emptied = FakeZooKeeper(), Candidate(TWO)
+    assert take_place(emptied, zookeeper, _alive, _ticks()).is_controller
+
+    def check_claim() -> None:
+        keep_claim(Candidate(TWO, was_controller=True), zookeeper, _alive)  # with data, it stays
+        with pytest.raises(ContainerError, match="an older one is back"):
+            keep_claim(emptied, zookeeper, _alive)
+        zookeeper.held = None
+
+    returned = Candidate(ONE, was_controller=True)
+    assert take_place(returned, zookeeper, _alive, _ticks(2, check_claim)) == Place(1, ONE)
+    assert not zookeeper.is_objected
 
 
 def test_a_broker_with_records_waits_for_its_controller() -> None:

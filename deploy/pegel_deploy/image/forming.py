@@ -3,8 +3,9 @@
 All that they have in common is the address of ZooKeeper, so they meet there. The first one claims
 the role of controller with an ephemeral node, and the others join it as brokers. These keep a
 second ephemeral node, which says that the cluster exists: then a broker that has lost its data does
-not begin another one. Nothing else is kept in ZooKeeper: a data directory shows which role its node
-had, and that role never changes.
+not begin another one. If it has done so because nobody else was running, the controller objects
+with a third node when it returns. Nothing else is kept in ZooKeeper: a data directory shows which
+role its node had, and that role never changes.
 """
 
 from __future__ import annotations
@@ -24,6 +25,8 @@ FIRST_GENERATED_ID = 1001
 # Seconds for which other brokers leave the role to the first one, which has it if they are added to
 # a cluster that exists.
 HEAD_START = 3.0
+# Seconds for which a controller with data waits for one that began without data to stop.
+OBJECTION_WAIT = 15.0
 _REPORT_INTERVAL = 10.0
 _WAITING = "waiting for the broker that is the controller of this cluster to start"
 _LEFT_OVER = (
@@ -58,6 +61,12 @@ class MeetingPoint(Protocol):
 
     def mark(self) -> None:
         """Says that this broker belongs to a cluster, for as long as this process lives."""
+
+    def has_objection(self) -> bool:
+        """Whether a controller with data has found its role taken."""
+
+    def set_objection(self, *, stands: bool) -> None:
+        """Makes or withdraws that objection. It also ends with this process."""
 
     def next_number(self) -> int:
         """0, then 1, and so on."""
@@ -113,6 +122,7 @@ def take_place(
         ContainerError: this node cannot be part of the cluster that is there.
     """
     reported = 0.0
+    objected_at: float | None = None
     for waited in ticks:
         is_left_over = False
         try:
@@ -121,11 +131,18 @@ def take_place(
             held = point.read()
             is_left_over = held is None and own.is_empty and point.is_marked()
             is_free = held is None and not is_left_over
+            if is_free and objected_at is not None:
+                point.set_objection(stands=False)
             if is_free and _may_claim(own, waited) and point.claim(own.claim):
                 return Place(own.claim.node_id, own.claim)
             # The claim of a node that was killed stays for some seconds, also that of this one.
             if held is not None and is_alive(held):
-                return _join(own, held, point)
+                if not own.was_controller:
+                    return _join(own, held, point)
+                point.set_objection(stands=True)
+                objected_at = waited if objected_at is None else objected_at
+                if waited >= objected_at + OBJECTION_WAIT:
+                    raise separate_clusters(own, held)
         except UnreachableError:
             pass
         if waited >= reported + _REPORT_INTERVAL:
@@ -141,8 +158,6 @@ def _may_claim(own: Candidate, waited: float) -> bool:
 
 
 def _join(own: Candidate, held: Claim, point: MeetingPoint) -> Place:
-    if own.was_controller:
-        raise separate_clusters(own, held)
     if not own.has_id:
         return Place(FIRST_GENERATED_ID + 1 + point.next_number(), held)
     if own.claim.node_id == held.node_id:
@@ -174,7 +189,8 @@ def keep_claim(own: Candidate, point: MeetingPoint, is_alive: Callable[[Claim], 
     """Claims again what ZooKeeper has lost, or has never been told.
 
     Raises:
-        ContainerError: another broker has become a controller in the meantime.
+        ContainerError: another broker has become a controller in the meantime, or was one before
+            this broker began a cluster.
     """
     try:
         held = point.read()
@@ -182,6 +198,12 @@ def keep_claim(own: Candidate, point: MeetingPoint, is_alive: Callable[[Claim], 
             point.claim(own.claim)
         elif held != own.claim and is_alive(held):
             raise separate_clusters(own, held)
+        if own.is_empty and point.has_objection():
+            raise ContainerError(
+                f"this broker ({own.claim.node_id}) began a new cluster with an empty volume, but "
+                "the controller of an older one is back. Remove this broker's data, and start it "
+                'again (docs/operations/recovery.md, "Two clusters with one id")'
+            )
     except UnreachableError:
         pass
 

@@ -77,21 +77,22 @@ class ZooKeeper:
         return True
 
     def is_marked(self) -> bool:
-        from kazoo.exceptions import NoNodeError
-
-        with self._asking():
-            try:
-                self._client.get_async(self._mark_path).get(timeout=_REQUEST_TIMEOUT)
-            except NoNodeError:
-                return False
-        return True
+        return self._exists(self._mark_path)
 
     def mark(self) -> None:
-        from kazoo.exceptions import NodeExistsError
+        self._ensure(self._mark_path)
 
-        if not self.is_marked():  # ZooKeeper logs each creation that fails
-            with self._asking(), suppress(NodeExistsError):
-                self._create(self._mark_path, "", ephemeral=True)
+    def has_objection(self) -> bool:
+        return self._exists(self._objection_path)
+
+    def set_objection(self, *, stands: bool) -> None:
+        from kazoo.exceptions import NoNodeError
+
+        if stands:
+            self._ensure(self._objection_path)
+        else:
+            with self._asking(), suppress(NoNodeError):
+                self._client.delete_async(self._objection_path).get(timeout=_REQUEST_TIMEOUT)
 
     def next_number(self) -> int:
         with self._asking():
@@ -99,7 +100,7 @@ class ZooKeeper:
         return int(path.rpartition("-")[2])
 
     def close(self) -> None:
-        """Ends the session, and its claim or mark."""
+        """Ends the session, and its ephemeral nodes."""
         self._client.stop()
         self._client.close()
 
@@ -110,6 +111,28 @@ class ZooKeeper:
     @property
     def _mark_path(self) -> str:
         return f"{self._folder}/formed"
+
+    @property
+    def _objection_path(self) -> str:
+        return f"{self._folder}/objection"
+
+    def _exists(self, path: str) -> bool:
+        from kazoo.exceptions import NoNodeError
+
+        with self._asking():
+            try:
+                self._client.get_async(path).get(timeout=_REQUEST_TIMEOUT)
+            except NoNodeError:
+                return False
+        return True
+
+    def _ensure(self, path: str) -> None:
+        """Creates an empty ephemeral node, unless there is one."""
+        from kazoo.exceptions import NodeExistsError
+
+        if not self._exists(path):  # ZooKeeper logs each creation that fails
+            with self._asking(), suppress(NodeExistsError):
+                self._create(path, "", ephemeral=True)
 
     def _create(self, path: str, text: str, **kind: bool) -> str:
         created = self._client.create_async(path, text.encode(), makepath=True, **kind)
