@@ -23,6 +23,11 @@ def new_log_id(wall_ms: int, random: Random) -> str:
     return f"{_DATED}{wall_ms % 2**48:012x}{random.getrandbits(48):012x}"
 
 
+def began_at_ms(log_id: str) -> int:
+    """The time in an id; 0 if it has none."""
+    return int(log_id[len(_DATED) :][:12], 16) if log_id.startswith(_DATED) else 0
+
+
 def log_id_of(image: MetadataImage) -> str:
     """Empty until a controller of a release with such ids has been active."""
     values = image.configs.get((RESOURCE_LOG, ""))

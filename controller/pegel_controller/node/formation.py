@@ -3,17 +3,21 @@
 Its configuration may name it as the only voter, as when the cluster began with it, so it has nobody
 to ask. But the other nodes keep calling its address. If they call before it has formed a cluster,
 it waits for theirs. If they call later, it has to stop: it would acknowledge writes that the real
-cluster never gets.
+cluster never gets. The same holds for several voters that have all lost their disks.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable
 
-from pegel_controller.metadata.log_id import is_older
+from pegel_controller.metadata.log_id import began_at_ms, is_older
 from pegel_controller.node.obstacles import formed_again
 from pegel_controller.raft.runner import RaftRunner
 from pegel_controller.rpc.hello import ROLE_CONTROLLER, HelloRequest
+
+# For this long, several voters give way to an older cluster. Later, a caller is more likely a
+# forgotten node of a cluster that was given up, and it must not stop the cluster that is in use.
+NEW_FOR_MS = 60 * 60 * 1000
 
 
 class Formation:
@@ -32,6 +36,7 @@ class Formation:
         *,
         cluster_id: Callable[[], str],
         log_id: Callable[[], str],
+        wall_ms: Callable[[], int],
         new_log_id: str,
         is_cluster_id_chosen: bool,
         on_formed_again: Callable[[str], None],
@@ -39,6 +44,7 @@ class Formation:
         self._raft = raft
         self._cluster_id = cluster_id
         self._log_id = log_id
+        self._wall_ms = wall_ms
         self._new_log_id = new_log_id
         self._is_cluster_id_chosen = is_cluster_id_chosen
         self._on_formed_again = on_formed_again
@@ -68,15 +74,16 @@ class Formation:
         return False
 
     def on_other_node(self, node_id: int, log_id: str) -> None:
-        """Stop if this controller alone keeps a log that is younger than the one of ``node_id``.
-
-        Several voters go on: they have all lost their disks, or were meant to start anew.
-        """
-        # In its first milliseconds, a new log does not contain its id yet.
-        ours = self._log_id() or (self._new_log_id if self._began_empty else "")
-        if self.has_formed_again or not is_older(log_id, ours) or self._is_empty:
+        """Stop if this controller votes on a log that is younger than the one of ``node_id``."""
+        if self.has_formed_again or self._is_empty:
             return
-        status = self._raft.status()
-        if status.is_voter and status.voters == (status.node_id,):
+        status, ours = self._raft.status(), self._log_id()
+        is_alone = status.voters == (status.node_id,)
+        if not ours and is_alone and self._began_empty:
+            ours = self._new_log_id  # in its first milliseconds, a log does not contain its id yet
+        if not is_older(log_id, ours):
+            return
+        is_new = abs(self._wall_ms() - began_at_ms(ours)) < NEW_FOR_MS
+        if status.is_voter and (is_alone or is_new):
             self.has_formed_again = True
             self._on_formed_again(formed_again(ours, node_id, log_id))

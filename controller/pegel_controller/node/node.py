@@ -170,6 +170,7 @@ class ControllerNode:
             self.raft,
             cluster_id=self.cluster_id,
             log_id=self.log_id,
+            wall_ms=world.clock.wall_ms,
             new_log_id=self._new_log_id,
             is_cluster_id_chosen=is_cluster_id_chosen,
             on_formed_again=on_formed_again,

@@ -23,7 +23,7 @@ def other_log(ours: str, controller: int, theirs: str) -> str:
 
 
 def formed_again(ours: str, caller: int, theirs: str) -> str:
-    """For a sole voter that was called by a node of an older cluster."""
+    """For a voter that was called by a node of an older cluster."""
     return (
         f"this node began a new cluster with an empty disk (metadata log {ours}), but node "
         f"{caller} expects a controller of an older one here (metadata log {theirs}). This node "

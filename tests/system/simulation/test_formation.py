@@ -10,11 +10,12 @@ from dataclasses import replace
 import pytest
 
 from dev.simulation.cluster.cluster import Cluster, Shape
-from dev.simulation.cluster.machine import LOGS, NodeMachine
+from dev.simulation.cluster.machine import DATA, LOGS, NodeMachine
 from dev.simulation.cluster.site_faults import give_votes_back, recover_quorum
 from dev.simulation.cluster.story import Story, story
 from pegel_broker.membership import log_id_file
 from pegel_broker.monitoring.http.views import why_not_ready
+from pegel_broker.node.data_directory import FORMED_AGAIN_FILE
 from pegel_controller.metadata.log_id import log_id_of
 
 RECORDS = [b"%d" % n for n in range(20)]
@@ -127,6 +128,25 @@ def _form_again(told: Story, lost: list[NodeMachine]) -> None:
     assert told.cluster.active_controller() is not None
 
 
+@pytest.fixture
+def established(monkeypatch: pytest.MonkeyPatch) -> None:
+    """A new cluster counts as having run for a long time when the old nodes return."""
+    monkeypatch.setattr("pegel_controller.node.formation.NEW_FOR_MS", 0)
+
+
+def test_several_voters_that_have_just_formed_a_cluster_stop_when_an_old_broker_calls() -> None:
+    with _unchecked(nodes=4) as told:
+        _start_with_records(told)
+        *controllers, broker = told.cluster.nodes.values()
+        _kill(*controllers, broker)
+        _form_again(told, controllers)
+        broker.release()
+        _wait(told, 4.0)
+        assert told.cluster.active_controller() is None
+        assert all(machine.disk.exists(f"{DATA}/{FORMED_AGAIN_FILE}") for machine in controllers)
+
+
+@pytest.mark.usefixtures("established")
 @pytest.mark.parametrize("release", ["this", "earlier"])
 def test_a_controller_with_data_does_not_join_a_cluster_that_was_formed_again(release: str) -> None:
     with _unchecked() as told:
@@ -150,6 +170,7 @@ def test_a_controller_with_data_does_not_join_a_cluster_that_was_formed_again(re
         assert told.cluster.active_controller() in {1, 2}, "the other cluster is not disturbed"
 
 
+@pytest.mark.usefixtures("established")
 @pytest.mark.parametrize("state", ["running", "stopped"])
 def test_a_broker_with_data_does_not_join_controllers_that_were_all_replaced(state: str) -> None:
     with _unchecked(nodes=4) as told:
