@@ -668,9 +668,11 @@ class PartitionLog:
             max(offset, self.state.log_start_offset), fully=False, keeps_copy=keeps_copy
         )
 
-    def truncate_fully_and_start_at(self, offset: int) -> asyncio.Future[None]:
+    def truncate_fully_and_start_at(
+        self, offset: int, *, keeps_copy: bool = False
+    ) -> asyncio.Future[None]:
         """Remove everything and continue, empty, at ``offset``; otherwise like ``truncate_to``."""
-        return self._truncate(offset, fully=True)
+        return self._truncate(offset, fully=True, keeps_copy=keeps_copy)
 
     def _truncate(
         self, offset: int, *, fully: bool, keeps_copy: bool = False

@@ -3,7 +3,7 @@
 A cloned machine has the same id, files and advertised address as the original, so the controller
 cannot tell them apart. If the clone took over, nobody could reach the partitions that it leads. So
 once the controller reports a rival, a process connects to its own advertised address, and watches
-whether the connection arrives at its own listener.
+whether the connections arrive at its own listener.
 
 Without a rival nothing is checked: behind NAT, a broker may be unable to reach itself.
 """
@@ -12,12 +12,15 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable
+from contextlib import suppress
 
 from pegel.runtime import Network
 from pegel.runtime.parsing.addresses import write_address
 from pegel_controller.rpc.node_messages import AddressCheck
 
 ATTEMPTS = 3
+# Connections in one attempt. A single arrival could be anybody's, such as a load balancer's probe.
+CONNECTIONS = 6
 CONNECT_TIMEOUT = 2.0
 # Seconds for which the listener may take to accept a connection, and between two checks.
 ARRIVAL_WAIT = 0.2
@@ -69,20 +72,23 @@ class AdvertisedAddress:
 
     async def _leads_here(self) -> bool:
         for _ in range(ATTEMPTS):
-            before = self._arrivals()
+            before, transports = self._arrivals(), list[asyncio.Transport]()
             try:
-                async with asyncio.timeout(CONNECT_TIMEOUT):
-                    transport, _ = await self._network.connect(asyncio.Protocol, *self._address())
-            except (OSError, TimeoutError):
-                await asyncio.sleep(ARRIVAL_WAIT)
-                continue
-            try:
+                await asyncio.gather(*(self._connect(transports) for _ in range(CONNECTIONS)))
                 await asyncio.sleep(ARRIVAL_WAIT)
             finally:
-                transport.abort()
-            if self._arrivals() > before:
+                for transport in transports:
+                    transport.abort()
+            if len(transports) == CONNECTIONS and self._arrivals() >= before + CONNECTIONS:
                 return True
         return False
+
+    async def _connect(self, transports: list[asyncio.Transport]) -> None:
+        """Add a connection to ``transports``, if the address accepts one."""
+        with suppress(OSError, TimeoutError):
+            async with asyncio.timeout(CONNECT_TIMEOUT):
+                transport, _ = await self._network.connect(asyncio.Protocol, *self._address())
+                transports.append(transport)
 
     def _problem(self) -> str:
         return (

@@ -7,7 +7,9 @@ seeds also run one of these histories, on a small cluster of its own (``disaster
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import Callable
+from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 
@@ -18,11 +20,13 @@ from dev.simulation.cluster.logged_exceptions import logged_exceptions
 from dev.simulation.cluster.machine import NodeMachine
 from dev.simulation.cluster.site_faults import give_votes_back, recover_quorum
 from pegel import TopicPartition
+from pegel.runtime import Network
 
 # Of so many seeds in a row, one runs each disaster.
 PERIOD = 50
 # Seconds within which a node is called after the network is repaired.
 CALLED_WITHIN = 3.0
+PROBE_INTERVAL = 0.15
 
 
 def _founder_loses_its_disk(site: DisasterSite, *, still_votes: bool) -> None:
@@ -103,7 +107,47 @@ def _survivor_lacks_metadata(site: DisasterSite, *, is_moved: bool, stays_up: bo
     site.check_records()
 
 
-def _machine_is_cloned(site: DisasterSite, *, boots_first: bool) -> None:
+def _recovered_log_moves_on(site: DisasterSite, *, is_past_its_end: bool) -> None:
+    """As above, but the new leader has deleted its oldest records when broker 4 returns.
+
+    So the leader can no longer tell where the two logs diverge.
+    """
+    site.start({0: [1, 3, 4]})
+    site.switch_off(3)
+    site.until("leaving the ISR", lambda: 3 not in site.partition.isr)
+    shared = len(site.acknowledged)
+    site.write()
+    unshared = len(site.acknowledged) - shared
+    site.write()
+    site.wait(0.5)
+    site.switch_off(1, 2, 4)
+    for n in (1, 2):
+        site.nodes[n].replace_disk()
+    recover_quorum(site.nodes[3])
+    site.switch_on(3, 1, 2)
+    site.do(give_votes_back(site.cluster, site.client))
+    site.until("an election", lambda: site.partition.leader == 3 and 4 not in site.partition.isr)
+    del site.acknowledged[:shared]  # these are deleted on request
+    site.do(site.client.send_many(TOPIC, [b"consumed"] * 20, partition=0))
+    start = shared + (20 if is_past_its_end else unshared)
+    site.do(site.client.admin.delete_records({TopicPartition(TOPIC, 0): start}))
+    site.switch_on(4)
+    site.wait(2.0)
+    site.until_healthy()
+    site.wait(1.0)
+    site.check_records()
+
+
+async def _probe(network: Network, host: str, seconds: float) -> None:
+    """Connect a few times a second, like the health checks of load balancers."""
+    for _ in range(round(seconds / PROBE_INTERVAL)):
+        with suppress(OSError):
+            transport, _ = await network.connect(asyncio.Protocol, host, CLIENT_PORT)
+            asyncio.get_running_loop().call_later(PROBE_INTERVAL, transport.close)
+        await asyncio.sleep(PROBE_INTERVAL)
+
+
+def _machine_is_cloned(site: DisasterSite, *, boots_first: bool, is_probed: bool = False) -> None:
     """The clone listens at another address. ``boots_first``: while the original is down."""
     cluster, original = site.cluster, site.nodes[3]
     site.start({0: [3, 1, 2]})
@@ -129,7 +173,12 @@ def _machine_is_cloned(site: DisasterSite, *, boots_first: bool) -> None:
         site.until("the clone's start", partial(is_ready, clone))
     else:
         clone.start()
+        if is_probed:
+            loop, _, _ = cluster.client("balancer")
+            loop.start(_probe(cluster.network.for_process(loop, "balancer"), clone.name, 10.0))
         site.wait(4.0)
+        if (node := clone.node) and node.controller and not node.controller.is_second_process:
+            cluster.fail("a clone takes itself for the original")
         site.switch_off(3)
         site.wait(3.0 + site.random.random(), check_clone_is_out)
     site.switch_on(3)
@@ -153,6 +202,9 @@ DISASTERS: dict[str, tuple[int, Callable[[DisasterSite], None]]] = {
     "lost-history": (4, partial(_survivor_lacks_metadata, is_moved=True, stays_up=True)),
     "clone": (3, partial(_machine_is_cloned, boots_first=False)),
     "clone-first": (3, partial(_machine_is_cloned, boots_first=True)),
+    "lost-isr-trimmed": (4, partial(_recovered_log_moves_on, is_past_its_end=True)),
+    "lost-isr-half-trimmed": (4, partial(_recovered_log_moves_on, is_past_its_end=False)),
+    "clone-probed": (3, partial(_machine_is_cloned, boots_first=False, is_probed=True)),
 }
 
 

@@ -65,11 +65,12 @@ class LogTruncation:
             f"{directory.path}/{renamed_directory_name(state.topic, state.partition, unique, end)}"
             for end in (DELETED_DIRECTORY_SUFFIX, STRAY_DIRECTORY_SUFFIX)
         )
-        segments = state.segments.all[state.segments.number_of(truncation.offset) :]
+        offset = state.log_start_offset if truncation.fully else truncation.offset
+        segments = state.segments.all[state.segments.number_of(offset) :]
 
         def copy() -> None:
             if not state.deleted:
-                copy_aside(directory.disk, segments, truncation.offset, incomplete, target)
+                copy_aside(directory.disk, segments, offset, incomplete, target)
 
         def copied(_result: None) -> None:
             self._checkpoints.set_aside.add(target)

@@ -537,8 +537,7 @@ class ReplicaFetcher:
             if data.error_code:
                 self._on_error(key, following, data)
             elif data.diverging_epoch.epoch >= 0:
-                offset = self._truncation_offset(replica, data)
-                self._truncate(key, following, offset, restart=False)
+                self._on_diverged(key, following, data)
             else:
                 return self._append(key, following, data)
         except NoRoomError:  # the directory has already logged it
@@ -641,6 +640,15 @@ class ReplicaFetcher:
 
         self._loop.call_later(pause, again)
 
+    def _on_diverged(self, key: Key, following: FetchedPartition, data: PartitionData) -> None:
+        offset, start = self._truncation_offset(following.replica, data), data.log_start_offset
+        if start > 0 and offset <= start:
+            # The leader has deleted whatever the two logs had in common. They may diverge anywhere
+            # before its log start, which may lie within a batch.
+            self._truncate(key, following, start, restart=True)
+        else:
+            self._truncate(key, following, offset, restart=False)
+
     def _truncation_offset(self, replica: LocalReplica, data: PartitionData) -> int:
         """Where the logs diverge, as far as one response tells.
 
@@ -673,11 +681,12 @@ class ReplicaFetcher:
         self._followed.leave_out(key)
         self._touch(key)
         before = log.log_end_offset
+        # After a recovery of the quorum, the leader may have been elected from an outdated ISR.
+        epoch = log.epochs.epoch_for(before - 1 if restart else offset)
+        keeps_copy = log.log_start_offset < before and predates_recovery(epoch, core.state.epoch)
         if restart:
-            done = log.truncate_fully_and_start_at(offset)
+            done = log.truncate_fully_and_start_at(offset, keeps_copy=keeps_copy)
         else:
-            # After a recovery of the quorum, the leader may have been elected from an outdated ISR.
-            keeps_copy = predates_recovery(log.epochs.epoch_for(offset), core.state.epoch)
             done = log.truncate_to(offset, keeps_copy=keeps_copy)
 
         def finished(future: asyncio.Future[None]) -> None:
