@@ -95,14 +95,16 @@ def recover(
                 extension=extension,
             )
             click.echo(
-                f"node {node_id} is the only voter now. Start it, then each other controller, and "
-                "let those vote again with `pegel cluster quorum add ID@HOST:PORT`. Brokers that "
-                "are still running may stop: start them again"
+                f"node {node_id} is the only voter now. Before you start it, stop every other "
+                "controller that still has a metadata log, and move its directory `raft` away. "
+                "Then start them all, and let the others vote again with `pegel cluster quorum add "
+                "ID@HOST:PORT`. Brokers that are still running may stop: start them again"
             )
         else:
             click.echo(
                 f"--apply makes node {node_id} the only voter. Do that only if a majority of these "
-                "controllers is lost for good: metadata changes that only they had are lost"
+                "controllers is lost for good: metadata changes that only they had are lost. This "
+                "command does not check that: `pegel cluster quorum` must find no leader"
             )
         log.close()
     except (RaftError, OSError, ValueError) as error:

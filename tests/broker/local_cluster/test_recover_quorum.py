@@ -51,5 +51,7 @@ def test_a_container_has_no_properties_file_and_names_its_data_directory(tmp_pat
 
     assert "or --data-dir and --node-id" in run("--apply")
     assert "belongs to node 3, not 2" in run("--node-id", "2", "--apply")
-    assert "node 3 is the only voter now" in run("--node-id", "3", "--apply")
+    said = run("--node-id", "3", "--apply")
+    assert "node 3 is the only voter now" in said
+    assert "move its directory `raft` away" in said
     assert "node 3 is the only voter already" in run("--node-id", "3")
