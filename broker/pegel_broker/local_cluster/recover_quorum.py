@@ -30,9 +30,14 @@ from pegel_broker.node.server_command import read_config
     help="Instead of --config, as in a container: its data directory. Needs --node-id.",
 )
 @click.option("--node-id", type=click.IntRange(min=0), help="Its id, with --data-dir.")
+@click.option(
+    "--restored",
+    is_flag=True,
+    help="Its data directory was restored from a copy: recover even if it is the only voter.",
+)
 @click.option("--apply", is_flag=True, help="Do it. Without this, only say what would happen.")
 def recover(
-    config_file: str | None, data_dir: str | None, node_id: int | None, apply: bool
+    config_file: str | None, data_dir: str | None, node_id: int | None, restored: bool, apply: bool
 ) -> None:
     """Make one stopped controller the only voter, so that the cluster has a leader again.
 
@@ -82,8 +87,11 @@ def recover(
             f"the metadata log of node {node_id} ends at epoch {end.term}, offset {end.index}; "
             f"its voters are {', '.join(map(str, voters)) or 'those in its settings'}"
         )
-        if voters == (node_id,):
-            click.echo(f"node {node_id} is the only voter already: start it")
+        if voters == (node_id,) and not restored:
+            click.echo(
+                f"node {node_id} is the only voter already: start it. If its data directory "
+                "was restored from a copy, run this with --restored first"
+            )
         elif apply:
             extension = next((one.controller.metadata for one in ADDONS if one.controller), None)
             recover_quorum(

@@ -73,6 +73,30 @@ def _only_controller_loses_its_disk(site: DisasterSite, *, is_called: bool) -> N
     site.check_records()
 
 
+def _only_controller_is_restored(site: DisasterSite) -> None:
+    """From a copy whose metadata still has broker 2 in the ISR. It leads without some records."""
+    site.configure_founder(others_vote=False)
+    site.start({0: [2, 3, 4]})
+    controller = site.nodes[1]
+    copy = controller.copy_disk()
+    site.switch_off(2)
+    site.until("leaving the ISR", lambda: 2 not in site.partition.isr)
+    site.write()
+    site.wait(0.5)
+    site.switch_off(1, 3, 4)
+    controller.restore_disk(copy)
+    recover_quorum(controller)
+    site.switch_on(1, 2)
+    site.wait(4.0)
+    site.until("an election", lambda: site.partition.leader == 2)
+    site.write()
+    site.switch_on(3, 4)
+    site.wait(2.0)
+    site.until_healthy()
+    site.wait(1.0)
+    site.check_records()
+
+
 def _survivor_lacks_metadata(site: DisasterSite, *, is_moved: bool, stays_up: bool) -> None:
     """Broker 4 gets records while controller 3 is off; then controllers 1 and 2 are lost.
 
@@ -205,6 +229,7 @@ DISASTERS: dict[str, tuple[int, Callable[[DisasterSite], None]]] = {
     "lost-isr-trimmed": (4, partial(_recovered_log_moves_on, is_past_its_end=True)),
     "lost-isr-half-trimmed": (4, partial(_recovered_log_moves_on, is_past_its_end=False)),
     "clone-probed": (3, partial(_machine_is_cloned, boots_first=False, is_probed=True)),
+    "restored-controller": (4, _only_controller_is_restored),
 }
 
 

@@ -55,3 +55,4 @@ def test_a_container_has_no_properties_file_and_names_its_data_directory(tmp_pat
     assert "node 3 is the only voter now" in said
     assert "move its directory `raft` away" in said
     assert "node 3 is the only voter already" in run("--node-id", "3")
+    assert "the only voter now" in run("--node-id", "3", "--restored", "--apply")
