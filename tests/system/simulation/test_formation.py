@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import AbstractContextManager, contextmanager
 from dataclasses import replace
+from unittest.mock import patch
 
 import pytest
 
@@ -128,10 +129,9 @@ def _form_again(told: Story, lost: list[NodeMachine]) -> None:
     assert told.cluster.active_controller() is not None
 
 
-@pytest.fixture
-def established(monkeypatch: pytest.MonkeyPatch) -> None:
+def _established() -> AbstractContextManager[object]:
     """A new cluster counts as having run for a long time when the old nodes return."""
-    monkeypatch.setattr("pegel_controller.node.formation.NEW_FOR_MS", 0)
+    return patch("pegel_controller.node.formation.NEW_FOR_MS", 0)
 
 
 def test_several_voters_that_have_just_formed_a_cluster_stop_when_an_old_broker_calls() -> None:
@@ -146,10 +146,9 @@ def test_several_voters_that_have_just_formed_a_cluster_stop_when_an_old_broker_
         assert all(machine.disk.exists(f"{DATA}/{FORMED_AGAIN_FILE}") for machine in controllers)
 
 
-@pytest.mark.usefixtures("established")
 @pytest.mark.parametrize("release", ["this", "earlier"])
 def test_a_controller_with_data_does_not_join_a_cluster_that_was_formed_again(release: str) -> None:
-    with _unchecked() as told:
+    with _established(), _unchecked() as told:
         _start_with_records(told)
         nodes = list(told.cluster.nodes.values())
         survivor = nodes[2]
@@ -170,10 +169,9 @@ def test_a_controller_with_data_does_not_join_a_cluster_that_was_formed_again(re
         assert told.cluster.active_controller() in {1, 2}, "the other cluster is not disturbed"
 
 
-@pytest.mark.usefixtures("established")
 @pytest.mark.parametrize("state", ["running", "stopped"])
 def test_a_broker_with_data_does_not_join_controllers_that_were_all_replaced(state: str) -> None:
-    with _unchecked(nodes=4) as told:
+    with _established(), _unchecked(nodes=4) as told:
         _start_with_records(told)
         *controllers, broker = told.cluster.nodes.values()
         records = _segments(broker)
