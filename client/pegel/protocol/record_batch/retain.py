@@ -31,6 +31,9 @@ from pegel.protocol.record_batch.varint import encode as varint
 _HEADER = struct.Struct(">qiibIhiqqqhii")
 _CODEC_MASK, _LOG_APPEND_TIME, _DELETE_HORIZON = 0x07, 0x08, 0x40
 _EARLIEST = -(2**63)
+# The smallest timestamp delta that ``walk`` accepts. A delete horizon can be further than that from
+# a nonsensical timestamp, which is then moved, so that the batch stays readable.
+_TIME_DELTA_MIN = _EARLIEST + 1
 # Called with offset, key, and whether the value is null (a tombstone); returns whether to keep it.
 Keep = Callable[[int, bytes | None, bool], bool]
 
@@ -143,7 +146,8 @@ def rewrite_deltas(
             _, attributes_at = read_varint(section, start)
             _, delta_at = read_varint(section, attributes_at + 1)
             _, key_at = read_varint(section, delta_at)
-            deltas = varint(time + time_shift) + varint(number if renumber else delta)
+            shifted = max(time + time_shift, _TIME_DELTA_MIN)
+            deltas = varint(shifted) + varint(number if renumber else delta)
             body = section[attributes_at : attributes_at + 1] + deltas + section[key_at:end]
             pieces += (varint(len(body)), body)
             number += 1
