@@ -27,8 +27,8 @@ from pegel.errors import (
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages import share_acknowledge as a
 from pegel.protocol.messages import share_fetch as f
-from pegel.protocol.record_batch import decode_batch
-from pegel.protocol.record_batch.batch import iter_batches
+from pegel.protocol.record_batch import BatchHeader, CorruptBatchError, decode_batch
+from pegel.protocol.record_batch.batch import iter_batches, unreadable
 from pegel.runtime.plurals import counted
 
 _log = logging.getLogger("pegel.consumer")
@@ -307,7 +307,14 @@ class ShareSession:
         for position, header in iter_batches(buffer):
             if header.is_control:
                 continue
-            for record in decode_batch(buffer, position).records():
+            try:
+                records = decode_batch(buffer, position).records()
+            except CorruptBatchError as error:
+                why = unreadable(header, error).message
+                _log.error("%s-%d: %s; its jobs are released", name, place[1], why)
+                self._release(place, header, deliveries)
+                continue
+            for record in records:
                 count = deliveries.pop(record.offset, 0)
                 if count:
                     jobs.append(
@@ -326,6 +333,16 @@ class ShareSession:
         for offset in deliveries:
             self.say(place, offset, Acknowledgement(Outcome.GAP))
         return jobs
+
+    def _release(self, place: Place, header: BatchHeader, deliveries: dict[int, int]) -> None:
+        """Give back the jobs of an unreadable batch, and remove them from ``deliveries``.
+
+        They are not rejected, because the batch may have been damaged on its way here. If it was
+        not, the broker gives up on them at the group's delivery limit.
+        """
+        for offset in [n for n in deliveries if header.base_offset <= n <= header.last_offset]:
+            del deliveries[offset]
+            self.say(place, offset, Acknowledgement(Outcome.RELEASE))
 
 
 def _check_moved(place: Place, names: Mapping[Any, str], error: int) -> None:

@@ -10,6 +10,7 @@ import pytest
 
 from dev.support.fake_apis import HANDLERS
 from dev.support.fake_broker import FakeCluster, Fault
+from dev.support.unreadable_batches import unreadable_batch
 from pegel import AsyncClient, ClientOptions
 from pegel.addons.queues import lock_keeper, supply
 from pegel.protocol.api_keys import ApiKey
@@ -18,7 +19,7 @@ from pegel.protocol.messages import describe_share_group_offsets as d
 from pegel.protocol.messages import share_acknowledge as a
 from pegel.protocol.messages import share_fetch as f
 from pegel.protocol.messages import share_group_heartbeat as h
-from pegel.protocol.record_batch import encode_batch
+from pegel.protocol.record_batch import Codec, encode_batch
 
 ACCEPT, RELEASE, REJECT, RENEW = 1, 2, 3, 4
 LOCK_MS = 60
@@ -34,6 +35,7 @@ class FakeShares:
         self.asked: set[int] = set()  # the same
         self.begun: set[int] = set()  # the same
         self.deliveries = 1
+        self.records = bytes(encode_batch([b"job"] * jobs, timestamps=0))
         monkeypatch.setattr(lock_keeper, "_LOOK", LOCK_MS / 3000)
         monkeypatch.setattr(supply, "_LOOK", LOCK_MS / 3000)
         monkeypatch.setattr(supply, "_WAIT", 0.2)
@@ -108,7 +110,7 @@ class FakeShares:
             )
             data = f.PartitionData(
                 partition_index=number,
-                records=bytes(encode_batch([b"job"] * self.jobs, timestamps=0)),
+                records=self.records,
                 acquired_records=[acquired],
             )
             response.responses.append(
@@ -352,5 +354,23 @@ def test_topics_that_a_queue_cannot_use(
         async with AsyncClient("localhost:1") as client:
             with pytest.raises(ValueError, match=says):
                 client.queue(*topics, group="g", dead_letters=dead_letters)
+
+    asyncio.run(main())
+
+
+def test_an_unreadable_batch_is_named_and_stops_no_other_job(
+    monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
+) -> None:
+    async def main() -> None:
+        shares = FakeShares(monkeypatch, jobs=4)
+        after = encode_batch([b"job"], timestamps=0)
+        after[:8] = (3).to_bytes(8, "big")  # the base offset
+        shares.records = bytes(unreadable_batch(Codec.NONE, 0, count=3) + after)
+        async with FakeCluster() as cluster, AsyncClient(cluster.bootstrap) as client:
+            cluster.add_topic("t")
+            async with asyncio.timeout(60), client.queue("t", group="g", prefetch=4) as queue:
+                assert (await anext(queue)).offset == 3
+        assert [shares.told[0, offset] for offset in range(3)] == [[RELEASE]] * 3
+        assert "t-0: the batch with the offsets 0 to 2 cannot be read" in caplog.text
 
     asyncio.run(main())
