@@ -3,15 +3,17 @@
 from __future__ import annotations
 
 import asyncio
+from itertools import count
 
 import pytest
 
 from dev.support.node import produce_request, running_node
-from dev.support.replicas import Replicas, turns
+from dev.support.replicas import TOPIC, WALL_MS, Replicas, batch, turns
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.produce import ProduceResponse
 from pegel.protocol.record_batch import Codec, decode_batch, encode_batch, iter_batches
 from pegel_broker.replication.leader import compression_queue
+from pegel_broker.replication.leader.check_budget import TURN_SECONDS, CheckBudget
 
 LARGE = b"many bytes " * 3000
 
@@ -77,17 +79,17 @@ def test_the_queue_has_a_size_limit(monkeypatch: pytest.MonkeyPatch) -> None:
 
 def test_a_producer_that_waits_for_nothing_is_slowed_down(monkeypatch: pytest.MonkeyPatch) -> None:
     """With acks=0, a full queue would drop its batches."""
-    batch = encode_batch([bytes(1 << 20)], timestamps=1, codec=Codec.ZSTD)
-    monkeypatch.setattr(compression_queue, "CROWDED_BYTES", 2 * len(batch))
-    monkeypatch.setattr(compression_queue, "WAITING_BYTES_MAX", 8 * len(batch))
+    large = encode_batch([bytes(1 << 20)], timestamps=1, codec=Codec.ZSTD)
+    monkeypatch.setattr(compression_queue, "CROWDED_BYTES", 2 * len(large))
+    monkeypatch.setattr(compression_queue, "WAITING_BYTES_MAX", 8 * len(large))
 
     async def main() -> None:
         async with running_node() as node:
             await node.create("t")
             client = await node.connect()
             for _ in range(50):
-                await client.send(produce_request("t", batch, acks=0), 9)
-            last = await client.ask(produce_request("t", batch), 9, ProduceResponse)
+                await client.send(produce_request("t", large, acks=0), 9)
+            last = await client.ask(produce_request("t", large), 9, ProduceResponse)
             assert last.responses[0].partition_responses[0].base_offset == 50
 
     asyncio.run(main())
@@ -126,5 +128,54 @@ def test_an_internal_error_delays_nothing(monkeypatch: pytest.MonkeyPatch) -> No
                 patch.setattr(type(log), "append_as_leader", lambda *_: 1 // 0)
                 assert (await replicas.produce(1, LARGE)).error == ErrorCode.UNKNOWN_SERVER_ERROR
             assert not (await replicas.produce(1, LARGE)).error
+
+    asyncio.run(main())
+
+
+def test_a_producer_that_waits_for_nothing_learns_of_a_new_leader() -> None:
+    """Only an immediate error closes its connection. Otherwise it would go on writing here."""
+
+    async def main() -> None:
+        async with Replicas() as replicas:
+            await _topic_of_gzip(replicas)
+            manager = replicas.members[1].manager
+            await replicas.produce(1, LARGE)
+            replicas.members[1].queues.named("log-codec").hold()
+            replicas.produce(1, LARGE, acks=0)
+            replicas.elect(2)
+            replicas.tell()
+            for value in (LARGE, b"small"):
+                refused = manager.produce(TOPIC, 0, batch(value), 0, 1000)
+                assert getattr(refused, "error", None) == ErrorCode.NOT_LEADER_OR_FOLLOWER
+            replicas.members[1].queues.named("log-codec").release()
+
+    asyncio.run(main())
+
+
+def test_many_quick_checks_do_not_hold_up_the_event_loop(monkeypatch: pytest.MonkeyPatch) -> None:
+    """A request can have a small compressed batch for each of thousands of partitions."""
+    charge = CheckBudget.charge
+    monkeypatch.setattr(CheckBudget, "charge", lambda self, _: charge(self, 0.3 * TURN_SECONDS))
+
+    async def main() -> None:
+        async with Replicas(1) as replicas:
+            replicas.create(1)
+            replicas.tell()
+            member, numbers = replicas.members[1], count()
+
+            def produce() -> None:
+                small = encode_batch([b"%d" % next(numbers)], timestamps=WALL_MS, codec=Codec.ZSTD)
+                member.manager.produce(TOPIC, 0, memoryview(small), 1, 15_000)
+
+            for _ in range(10):
+                produce()
+            assert member.log.log_end_offset == 4
+            assert (await replicas.produce(1, b"%d" % next(numbers))).base_offset == 10
+            produce()
+            assert member.log.log_end_offset == 12, "a later turn has a new budget"
+            await replicas.produce(1, b"%d" % next(numbers))
+            data = await replicas.until_identical(1)
+            stored = [decode_batch(data, at).values for at, _ in iter_batches(data)]
+            assert stored == [[b"%d" % number] for number in range(13)]
 
     asyncio.run(main())

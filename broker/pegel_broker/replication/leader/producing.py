@@ -15,6 +15,7 @@ from pegel_broker.log.validation import (
     check_if_quick,
 )
 from pegel_broker.replication.leader.appending import Appender
+from pegel_broker.replication.leader.check_budget import CheckBudget
 from pegel_broker.replication.leader.compression_queue import CompressionQueue
 from pegel_broker.replication.leader.retried_batches import RetriedBatches
 from pegel_broker.replication.partition.delayed_operations import DelayedProduce
@@ -48,6 +49,7 @@ class ProduceRequests:
         self._appender = appender
         self._compression_queue = preparations
         self._retried_batches = retried_batches
+        self._budget = CheckBudget()
 
     def produce(
         self, topic: str, partition: int, records: memoryview | None, acks: int, timeout_ms: int
@@ -70,12 +72,14 @@ class ProduceRequests:
         checked: CheckedBatch | memoryview | None = records
         size = len(records)
         if size >= SMALL_BYTES or (size > ATTRIBUTES_AT and records[ATTRIBUTES_AT] & CODEC_MASK):
-            config = replica.log.config
-            check = self._appender.check_for(config)
-            checked = check_if_quick(records, config, self._clock.wall_ms(), check)
-        if checked is None or replica in self._compression_queue.lines:
-            return self._compression_queue.add(replica, records, checked, acks, timeout_ms)
+            checked = self._check_if_quick(replica, records)
         now = self._clock.monotonic()
+        if checked is None or replica in self._compression_queue.lines:
+            # With acks=0, only an immediate error closes the connection. Without that, the producer
+            # would not look for the new leader, and everything that it sends would be lost.
+            if acks == ACKS_NONE and not self._appender.accepts_writes(replica, now):
+                return PartitionProduceResult(ErrorCode.NOT_LEADER_OR_FOLLOWER)
+            return self._compression_queue.add(replica, records, checked, acks, timeout_ms)
         if acks == ACKS_LEADER:
             acks = self._appender.acks_instead_of_one(now)
         appended = self._appender.append(replica, checked, acks, now)
@@ -117,6 +121,18 @@ class ProduceRequests:
         if isinstance(appended, PartitionProduceResult):
             return appended
         return self._acknowledge(replica, appended, ACKS_ALL, now, timeout_ms)
+
+    def _check_if_quick(
+        self, replica: LocalReplica, records: memoryview
+    ) -> CheckedBatch | memoryview | None:
+        """Run ``check_if_quick``; None if this turn of the event loop has checked enough."""
+        if self._budget.is_spent:
+            return None
+        clock, config = self._clock, replica.log.config
+        began = clock.monotonic()
+        checked = check_if_quick(records, config, clock.wall_ms(), self._appender.check_for(config))
+        self._budget.charge(clock.monotonic() - began)
+        return checked
 
     def _acknowledge(
         self,

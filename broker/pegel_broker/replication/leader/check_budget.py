@@ -1,0 +1,40 @@
+"""Limits the time that one turn of the event loop spends on checking batches.
+
+``check_if_quick`` takes about a millisecond at most, but a request can have thousands of batches,
+and a compressed one may have a thousand times more records than its size suggests.
+"""
+
+from __future__ import annotations
+
+import asyncio
+
+# Far more than ordinary requests need, because a check costs more on the worker thread.
+TURN_SECONDS = 0.02
+# The end of a turn is awaited only from here on, so that a small request schedules no callback.
+_NOTICEABLE_SECONDS = 0.002
+
+
+class CheckBudget:
+    """The time spent on checks in this turn, plus at most a little from earlier ones.
+
+    Attributes:
+        is_spent: further batches have to go to the worker thread until the next turn.
+    """
+
+    __slots__ = ("_renewal", "_seconds", "is_spent")
+
+    def __init__(self) -> None:
+        self.is_spent = False
+        self._seconds = 0.0
+        self._renewal: asyncio.Handle | None = None
+
+    def charge(self, seconds: float) -> None:
+        """Count a check that has taken this long."""
+        self._seconds += seconds
+        if self._seconds >= _NOTICEABLE_SECONDS:
+            self.is_spent = self._seconds >= TURN_SECONDS
+            if self._renewal is None:
+                self._renewal = asyncio.get_running_loop().call_soon(self._renew)
+
+    def _renew(self) -> None:
+        self.is_spent, self._seconds, self._renewal = False, 0.0, None
