@@ -6,6 +6,9 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from unittest.mock import patch
 
+from dev.support.node import produce_request
+from pegel import AsyncClient
+from pegel.protocol.messages.produce import ProduceResponse
 from pegel.protocol.record_batch import Codec, encode_batch, read_header
 from pegel.protocol.record_batch.batch import HEADER_SIZE, LENGTH_OVERHEAD, write_header
 from pegel.protocol.record_batch.compression import Buffer
@@ -41,3 +44,15 @@ def accepting_everything() -> Iterator[None]:
         patch.object(producing, "check_if_quick", accept),
     ):
         yield
+
+
+async def store_around_unreadable(client: AsyncClient, topic: str) -> None:
+    """Create a topic with b"0" and b"4" at these offsets, and an unreadable batch between them."""
+    await client.create_topic(topic, partitions=1, config={"retention.ms": -1})
+    await client.send(topic, b"0")
+    leader = client._cluster.metadata.view.leader(topic, 0)
+    assert leader is not None
+    request = produce_request(topic, memoryview(unreadable_batch(Codec.NONE, 1)))
+    with accepting_everything():
+        await client._cluster.pool.ask(leader, request, ProduceResponse, timeout=60, max_version=9)
+    await client.send(topic, b"4")

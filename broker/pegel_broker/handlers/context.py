@@ -181,6 +181,8 @@ class Request(NamedTuple):
     session: SaslSession | None = None
     principal: str = ANONYMOUS
     listener: str = ""  # the name of the listener it came through
+    # Closes the connection, for a handler that has returned and can no longer raise the error.
+    close: Callable[[Exception], None] | None = None
 
     @property
     def address(self) -> str:

@@ -105,10 +105,16 @@ def produce(request: Request) -> Answer:
                     assert records is not None
                     result = _in_transaction(request, message, name, partition.index, records)
                 else:
-                    result = replicas.produce(name, partition.index, records, acks, timeout_ms)
+                    result = replicas.produce(
+                        name, partition.index, records, acks, timeout_ms, request.peer
+                    )
             results.append(result)
             if isinstance(result, DelayedProduce):
                 pending.append(result)
+                if acks == 0 and not result.done:
+                    result.on_done = partial(_close_if_refused, request, topic)
+                elif acks == 0:
+                    _close_if_refused(request, topic, result.result)
             elif acks == 0 and result.error:
                 _count_failed(request, topic)
     if acks == 0:
@@ -125,6 +131,16 @@ def _closing(refused: PartitionProduceResult) -> CloseConnectionError:
     """There is no response: the client must notice the closed connection and find the leader."""
     why = refused.error.name + (f": {refused.message}" if refused.message else "")
     return CloseConnectionError(f"a write with acks=0 was refused, {why}")
+
+
+def _close_if_refused(
+    request: Request, topic: TopicProduceData, result: PartitionProduceResult
+) -> None:
+    """Handle the result of a batch with acks=0 that had to wait, for example to be checked."""
+    if result.error:
+        _count_failed(request, topic)
+        if request.close is not None:
+            request.close(_closing(result))
 
 
 def _refusal(request: Request, message: ProduceRequest) -> PartitionProduceResult | None:

@@ -225,12 +225,17 @@ class ClientConnection(FrameProtocol):
             else:
                 self._handle(frame)
         except (ProtocolError, CloseConnectionError) as error:
-            _log.warning("closing the connection of %s: %s", self.peer, error)
-            self._counters.protocol_errors += 1
-            self.abort()
+            self._close_for(error)
         except Exception:  # a bug in a handler must cost one connection, not the node
             _log.exception("closing the connection of %s: a request failed", self.peer)
             self.abort()
+
+    def _close_for(self, error: Exception) -> None:
+        if self.transport is None:
+            return
+        _log.warning("closing the connection of %s: %s", self.peer, error)
+        self._counters.protocol_errors += 1
+        self.abort()
 
     def pause_writing(self) -> None:
         super().pause_writing()
@@ -269,6 +274,7 @@ class ClientConnection(FrameProtocol):
             session=session,
             principal=self.principal if session is None else session.principal,
             listener=self.listener,
+            close=self._close_for,
         )
         accounting = self._accounting
         stats, allowed_wait = accounting.of(header.api_key, message)

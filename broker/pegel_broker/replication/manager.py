@@ -360,11 +360,17 @@ class ReplicaManager:
     # -- requests
 
     def produce(
-        self, topic: str, partition: int, records: memoryview | None, acks: int, timeout_ms: int
+        self,
+        topic: str,
+        partition: int,
+        records: memoryview | None,
+        acks: int,
+        timeout_ms: int,
+        peer: str = "",
     ) -> PartitionProduceResult | DelayedProduce:
         """Append one batch. Returns a delayed operation if the acknowledgement has to wait."""
         self.clients.on_records()
-        return self._producing.produce(topic, partition, records, acks, timeout_ms)
+        return self._producing.produce(topic, partition, records, acks, timeout_ms, peer)
 
     def is_checking(self, replica: LocalReplica) -> bool:
         """Whether a thread checks a batch for this partition, which will be appended later."""

@@ -9,9 +9,11 @@ import pytest
 
 from dev.support.node import produce_request, running_node
 from dev.support.replicas import TOPIC, WALL_MS, Replicas, batch, turns
+from dev.support.unreadable_batches import with_payload
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.produce import ProduceResponse
 from pegel.protocol.record_batch import Codec, decode_batch, encode_batch, iter_batches
+from pegel.protocol.record_batch.batch import HEADER_SIZE
 from pegel_broker.replication.leader import compression_queue
 from pegel_broker.replication.leader.check_budget import TURN_SECONDS, CheckBudget
 
@@ -177,5 +179,74 @@ def test_many_quick_checks_do_not_hold_up_the_event_loop(monkeypatch: pytest.Mon
             data = await replicas.until_identical(1)
             stored = [decode_batch(data, at).values for at, _ in iter_batches(data)]
             assert stored == [[b"%d" % number] for number in range(13)]
+
+    asyncio.run(main())
+
+
+@pytest.mark.parametrize("timeout_ms", [0, 30_000])
+def test_a_large_invalid_batch_without_acks_closes_the_connection(timeout_ms: int) -> None:
+    good = encode_batch([bytes(1 << 20)], timestamps=1, codec=Codec.ZSTD)
+    bad = memoryview(with_payload(good, good[HEADER_SIZE:], record_count=2, last_offset_delta=1))
+
+    async def main() -> None:
+        async with running_node() as node:
+            await node.create("t")
+            client = await node.connect()
+            requests = [produce_request("t", records, acks=0) for records in (good, bad)]
+            for request in requests:
+                request.timeout_ms = timeout_ms
+            await client.send(requests[0], 9)
+            last = await client.ask(produce_request("t", good), 9, ProduceResponse)
+            assert last.responses[0].partition_responses[0].base_offset == 1
+            await client.send(requests[1], 9)
+            async with asyncio.timeout(10):
+                assert await client.is_closed()
+
+    asyncio.run(main())
+
+
+def test_uncompressed_batches_of_a_few_kilobytes_count_too(monkeypatch: pytest.MonkeyPatch) -> None:
+    charge = CheckBudget.charge
+    monkeypatch.setattr(CheckBudget, "charge", lambda self, _: charge(self, 0.3 * TURN_SECONDS))
+
+    async def main() -> None:
+        async with Replicas(1) as replicas:
+            replicas.create(1)
+            replicas.tell()
+            member = replicas.members[1]
+            for _ in range(10):
+                member.manager.produce(TOPIC, 0, batch(bytes(2000)), 1, 15_000)
+            assert member.log.log_end_offset == 4
+            assert (await replicas.produce(1, b"last")).base_offset == 10
+
+    asyncio.run(main())
+
+
+def test_connections_take_turns_at_the_thread(monkeypatch: pytest.MonkeyPatch) -> None:
+    def large() -> memoryview:
+        return memoryview(encode_batch([bytes(1 << 20)], timestamps=1, codec=Codec.ZSTD))
+
+    few = large()
+    checked, check = [], compression_queue.check_client_batch
+
+    def note(records, *args, **options):
+        checked.append(records is few)
+        return check(records, *args, **options)
+
+    monkeypatch.setattr(compression_queue, "check_client_batch", note)
+
+    async def main() -> None:
+        async with running_node() as node:
+            await node.create("t", 11)
+            client = await node.connect()
+            await client.ask(produce_request("t", large()), 9, ProduceResponse)
+            checked.clear()
+            replicas = node.node.broker.replicas
+            waiting = [replicas.produce("t", p, large(), 1, 60_000, "a:1") for p in range(10)]
+            waiting.append(replicas.produce("t", 10, few, 1, 60_000, "b:1"))
+            while not all(operation.done for operation in waiting):
+                await asyncio.sleep(0.005)
+            assert [operation.result.error for operation in waiting] == [0] * 11
+            assert checked.index(True) == compression_queue.BATCHES_PER_TURN
 
     asyncio.run(main())

@@ -2,7 +2,8 @@
 
 Decompressing a large batch, reading its records, or recompressing it for ``compression.type`` takes
 milliseconds. A worker thread does it, one batch at a time. Other batches for the same partition
-wait behind it: idempotent producers depend on the order of their batches.
+wait behind it: idempotent producers depend on the order of their batches. Connections take turns
+at the thread, however many partitions they write to.
 """
 
 from __future__ import annotations
@@ -41,16 +42,23 @@ WAITING_BYTES_MAX = 64 << 20
 # From here on, the broker stops reading from producers, until half of it is left. Those with acks=0
 # would never learn of an error.
 CROWDED_BYTES = 16 << 20
+# Batches of one connection that the thread has at a time. With only one, the thread would wait for
+# the event loop after each batch.
+BATCHES_PER_TURN = 4
 _NOT_APPENDED = 2**63 - 1
 
 
 class _Waiting(NamedTuple):
-    """A batch in the queue. ``checked``: what to append; None if the thread has to check it."""
+    """A batch in the queue. ``checked``: what to append; None if the thread has to check it.
+
+    ``sender`` is the connection or, if that is unknown as in a transaction, the producer id.
+    """
 
     records: memoryview
     checked: CheckedBatch | memoryview | None
     acks: int
     operation: DelayedProduce
+    sender: str | int
 
 
 class CompressionQueue:
@@ -73,6 +81,9 @@ class CompressionQueue:
         self._appender = appender
         self._retried_batches = retried_batches
         self.lines: dict[LocalReplica, deque[_Waiting]] = {}
+        # By sender, the partitions whose first batch needs the thread. The thread has been given
+        # the first ``BATCHES_PER_TURN`` of them.
+        self._unchecked: dict[str | int, deque[LocalReplica]] = {}
         self._bytes = 0
         self._awaiting_room: list[Callable[[], None]] = []
         self._queue: DiskQueue | None = None
@@ -85,6 +96,7 @@ class CompressionQueue:
         checked: CheckedBatch | memoryview | None,
         acks: int,
         timeout_ms: int,
+        peer: str = "",
     ) -> DelayedProduce | PartitionProduceResult:
         """Queue a batch. The operation completes when the batch is acknowledged.
 
@@ -99,9 +111,11 @@ class CompressionQueue:
         self._bytes += len(records)
         deadline = self._world.clock.monotonic() + max(timeout_ms, 0) / 1000
         operation = DelayedProduce(deadline, _NOT_APPENDED, PartitionProduceResult())
-        self._purgatory.add(operation)
+        if acks != ACKS_NONE:  # no response is due, and a timeout would hide a later refusal
+            self._purgatory.add(operation)
+        sender = read_header(records).producer_id if not peer and _is_idempotent(records) else peer
         line = self.lines.setdefault(replica, deque())
-        line.append(_Waiting(records, checked, acks, operation))
+        line.append(_Waiting(records, checked, acks, operation, sender))
         if len(line) == 1:
             self._go_on(replica)
         return operation
@@ -131,20 +145,38 @@ class CompressionQueue:
         while line:
             waiting = line[0]
             if waiting.checked is None:
-                log, now_ms = replica.log, self._world.clock.wall_ms()
-                check = self._appender.check_for(log.config)
-                self._thread().run(
-                    partial(check_client_batch, waiting.records, log.config, now_ms, check=check),
-                    partial(self._on_checked, replica),
-                )
+                unchecked = self._unchecked.setdefault(waiting.sender, deque())
+                unchecked.append(replica)
+                if len(unchecked) <= BATCHES_PER_TURN:
+                    self._check(replica)
                 return
             self._append(replica, waiting.checked)
         del self.lines[replica]
+
+    def _check(self, replica: LocalReplica) -> None:
+        """Give the partition's first batch to the thread."""
+        records, config = self.lines[replica][0].records, replica.log.config
+        now_ms, check = self._world.clock.wall_ms(), self._appender.check_for(config)
+        self._thread().run(
+            partial(check_client_batch, records, config, now_ms, check=check),
+            partial(self._on_checked, replica),
+        )
+
+    def _pass_turn(self, replica: LocalReplica) -> None:
+        """The partition's first batch is checked: its sender may give the thread another one."""
+        sender = self.lines[replica][0].sender
+        unchecked = self._unchecked[sender]
+        unchecked.remove(replica)
+        if len(unchecked) >= BATCHES_PER_TURN:
+            self._check(unchecked[BATCHES_PER_TURN - 1])
+        elif not unchecked:
+            del self._unchecked[sender]
 
     def _on_checked(self, replica: LocalReplica, outcome: DiskResult[CheckedBatch]) -> None:
         error = outcome.error
         if self._closed:
             return
+        self._pass_turn(replica)
         if isinstance(error, LogError):
             waiting = self._leave(replica)
             self._answer(waiting, self._appender.refuse(replica, waiting.records, error))
@@ -166,7 +198,7 @@ class CompressionQueue:
     def _append(self, replica: LocalReplica, records: memoryview | CheckedBatch) -> None:
         waiting = self._leave(replica)
         operation, acks = waiting.operation, waiting.acks
-        if operation.done and acks != ACKS_NONE and not _is_idempotent(waiting.records):
+        if operation.done and not _is_idempotent(waiting.records):
             # The request has timed out, so the client retries it. If the producer is idempotent,
             # append it anyway: the retry is recognized, and without this batch the next one might
             # be taken for the producer's first.
@@ -196,7 +228,8 @@ class CompressionQueue:
         if not operation.done:
             operation.result = result
             operation.complete(ErrorCode.NONE)
-            self._purgatory.finished()
+            if waiting.acks != ACKS_NONE:
+                self._purgatory.finished()
 
     def close(self) -> None:
         """Queued batches time out or are never answered: the listener is already closed."""

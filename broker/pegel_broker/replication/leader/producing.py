@@ -10,7 +10,6 @@ from pegel_broker.log.results import AppendResult
 from pegel_broker.log.validation import (
     ATTRIBUTES_AT,
     CODEC_MASK,
-    SMALL_BYTES,
     CheckedBatch,
     check_if_quick,
 )
@@ -29,6 +28,9 @@ from pegel_broker.replication.results import (
     PartitionProduceResult,
     acknowledged,
 )
+
+# Checking a smaller, uncompressed batch costs about as much as appending it, so it is not timed.
+_TIMED_BYTES = 512
 
 
 class ProduceRequests:
@@ -52,11 +54,18 @@ class ProduceRequests:
         self._budget = CheckBudget()
 
     def produce(
-        self, topic: str, partition: int, records: memoryview | None, acks: int, timeout_ms: int
+        self,
+        topic: str,
+        partition: int,
+        records: memoryview | None,
+        acks: int,
+        timeout_ms: int,
+        peer: str = "",
     ) -> PartitionProduceResult | DelayedProduce:
         """Append a client's batch.
 
-        Returns a delayed operation if the acknowledgement has to wait.
+        Returns a delayed operation if the acknowledgement has to wait. ``peer`` is the host:port
+        of the client.
         """
         replica = self._partitions.get(topic, partition)
         if replica is None:
@@ -71,15 +80,14 @@ class ProduceRequests:
         replica.stats.produced[acks] += 1
         checked: CheckedBatch | memoryview | None = records
         size = len(records)
-        if size >= SMALL_BYTES or (size > ATTRIBUTES_AT and records[ATTRIBUTES_AT] & CODEC_MASK):
+        if size >= _TIMED_BYTES or (size > ATTRIBUTES_AT and records[ATTRIBUTES_AT] & CODEC_MASK):
             checked = self._check_if_quick(replica, records)
         now = self._clock.monotonic()
         if checked is None or replica in self._compression_queue.lines:
-            # With acks=0, only an immediate error closes the connection. Without that, the producer
-            # would not look for the new leader, and everything that it sends would be lost.
+            # A producer with acks=0 loses all that it sends until an error closes its connection.
             if acks == ACKS_NONE and not self._appender.accepts_writes(replica, now):
                 return PartitionProduceResult(ErrorCode.NOT_LEADER_OR_FOLLOWER)
-            return self._compression_queue.add(replica, records, checked, acks, timeout_ms)
+            return self._compression_queue.add(replica, records, checked, acks, timeout_ms, peer)
         if acks == ACKS_LEADER:
             acks = self._appender.acks_instead_of_one(now)
         appended = self._appender.append(replica, checked, acks, now)
