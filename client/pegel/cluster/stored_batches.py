@@ -11,6 +11,7 @@ from pegel.cluster.cluster import Cluster
 from pegel.cluster.list_offsets import EARLIEST, list_offsets
 from pegel.cluster.network.pool import FETCH, Endpoint
 from pegel.errors import (
+    CorruptResponseError,
     PegelError,
     RequestTimeoutError,
     TopicNotFoundError,
@@ -49,7 +50,8 @@ class Seen(Protocol):
 S = TypeVar("S", bound=Seen)
 
 # Called with the batches of a response, which may be none, the aborted transactions in them, and
-# the offsets to read from and up to. Raises CorruptBatchError.
+# the offsets to read from and up to. Raises CorruptBatchError if fetching again may help, and
+# CorruptResponseError if not.
 See = Callable[[Buffer, Sequence[AbortedTransaction] | None, int, int], S]
 # Called with a partition, where reading it began, and what was seen.
 Take = Callable[[TopicPartition, int, S], Awaitable[None]]
@@ -233,6 +235,8 @@ async def _read(
         return see(records or b"", data.aborted_transactions, start, end)
     except CorruptBatchError as error:
         return PegelError(f"{tp} at offset {start}: {error}", retriable=True)
+    except CorruptResponseError as error:
+        raise CorruptResponseError(f"{tp}: {error}") from None
 
 
 async def read_batch(

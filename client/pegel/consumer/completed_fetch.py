@@ -9,7 +9,7 @@ from pegel.consumer.aborted import AbortedTransactions
 from pegel.consumer.subscription import PartitionState
 from pegel.protocol.messages.fetch import AbortedTransaction
 from pegel.protocol.record_batch import BatchHeader, CorruptBatchError, RecordColumns
-from pegel.protocol.record_batch.batch import unreadable
+from pegel.protocol.record_batch.batch import explain_unreadable
 from pegel.protocol.record_batch.legacy import StoredReader, iter_stored, open_stored
 from pegel.protocol.record_batch.series import find_last, read_series
 from pegel.protocol.schema import Buffer
@@ -141,8 +141,7 @@ class CompletedFetch:
 
 def _named(header: BatchHeader, error: CorruptBatchError) -> CorruptBatchError:
     """The error, with the offsets of its batch and the way past it."""
-    message = f"{unreadable(header, error).message}; seek to offset {header.next_offset} to go on"
-    return CorruptBatchError(error.code, message)
+    return CorruptBatchError(error.code, explain_unreadable(header, error))
 
 
 def columns_from(columns: RecordColumns, position: int) -> RecordColumns:

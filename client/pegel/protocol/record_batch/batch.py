@@ -128,6 +128,14 @@ def unreadable(header: BatchHeader, error: CorruptBatchError) -> CorruptBatchErr
     )
 
 
+def explain_unreadable(header: BatchHeader, error: CorruptBatchError) -> str:
+    """For the user of a program that stops at a stored batch: its offsets, and what to do."""
+    return (
+        f"{unreadable(header, error).message}; seek to offset {header.next_offset} to go on, or "
+        'see "A batch that consumers cannot read" in the runbook'
+    )
+
+
 def read_header(buffer: Buffer, position: int = 0) -> BatchHeader:
     """The header at ``position``, without any checks.
 

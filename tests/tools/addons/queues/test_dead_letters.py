@@ -12,6 +12,7 @@ import pytest
 
 import pegel
 from dev.support.node import running_node
+from dev.support.unreadable_batches import store_around_unreadable
 from pegel.errors import PegelError
 from pegel.producer.producer import Producer
 from pegel.protocol import dead_letters as names
@@ -220,3 +221,16 @@ def test_any_headers_are_a_letter_or_not(seed: int) -> None:
         headers = tuple((name, random.choice(values)) for name in random.choices(known, k=6))
         letter = letter_of(TopicPartition("t", 0), Record(0, 0, None, None, headers))
         assert letter is None or 0 <= letter.origin.offset < 2**63
+
+
+def test_a_job_in_an_unreadable_batch_does_not_stop_the_others() -> None:
+    async def body(system: System) -> None:
+        await store_around_unreadable(system.client, "old")
+        for offset in (0, 2, 4):
+            await system.letter(offset, topic="old")
+        result = await system.topic().send_back()
+        ((origin, why),) = result.failed
+        assert (result.sent, origin) == (2, Place("old", 0, 2))
+        assert "offsets 1 to 3" in why
+
+    run(body)

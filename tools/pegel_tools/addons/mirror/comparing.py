@@ -7,7 +7,9 @@ from collections.abc import AsyncIterator, Callable
 from typing import NamedTuple
 
 from pegel.batches import BatchFetcher
-from pegel.protocol.record_batch import Record, decode_batch
+from pegel.errors import CorruptResponseError
+from pegel.protocol.record_batch import CorruptBatchError, Record, decode_batch
+from pegel.protocol.record_batch.batch import explain_unreadable
 from pegel.runtime.plurals import counted
 from pegel.types import TopicPartition
 
@@ -27,7 +29,12 @@ class Log(NamedTuple):
     async def records(self) -> AsyncIterator[Record]:
         async for batch in self.fetcher.read(self.tp, self.start, self.end):
             self.on_read(len(batch.data))
-            for record in decode_batch(batch.data, check=False).records():
+            try:
+                records = decode_batch(batch.data, check=False).records()
+            except CorruptBatchError as error:
+                why = explain_unreadable(batch.header, error)
+                raise CorruptResponseError(f"{self.tp}: {why}") from None
+            for record in records:
                 if self.start <= record.offset < self.end:
                     yield record
 

@@ -13,7 +13,8 @@ from typing import NamedTuple
 
 from pegel.batches import Batch
 from pegel.protocol.record_batch import Codec, RecordColumns, decode_batch, encode_batch
-from pegel.protocol.record_batch.compression import Buffer
+from pegel.protocol.record_batch.batch import unreadable
+from pegel.protocol.record_batch.compression import Buffer, CorruptBatchError
 from pegel_tools.addons.mirror.offset_map import Run
 
 _SMALL_BYTES = 8 << 10
@@ -53,6 +54,27 @@ def pack(batches: Iterable[Batch], start: int, max_bytes: int) -> Iterator[Packe
             records.extend(decode_batch(batch.data, check=False))
         codec = max(batch.header.codec for batch in group)
         yield from encode(records.part(bisect_left(records.offsets, start)), codec, max_bytes)
+
+
+def readable(batches: Iterable[Batch]) -> tuple[list[Batch], str]:
+    """The batches before the first one that cannot be decoded, and what is wrong with that one."""
+    before: list[Batch] = []
+    for batch in batches:
+        try:
+            decode_batch(batch.data, check=False)
+        except CorruptBatchError as error:
+            return before, unreadable(batch.header, error).message + give_up(
+                batch.header.next_offset
+            )
+        before.append(batch)
+    return before, ""
+
+
+def give_up(next_offset: int) -> str:
+    """The end of a message about a batch of the source that can never be copied."""
+    return (
+        f"; to give it up, run `pegel topics trim` with --before-offset {next_offset} in the source"
+    )
 
 
 def encode(records: RecordColumns, codec: Codec, max_bytes: int) -> Iterator[Packed]:

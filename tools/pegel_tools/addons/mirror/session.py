@@ -9,6 +9,7 @@ from dataclasses import dataclass, replace
 
 from pegel.batches import Appended, BatchFetcher, BatchProducer, Fetched
 from pegel.errors import PegelError
+from pegel.protocol.errors import ErrorCode
 from pegel.protocol.record_batch import CorruptBatchError
 from pegel.protocol.record_batch.compression import Buffer
 from pegel.runtime import Clock
@@ -25,7 +26,7 @@ from pegel_tools.addons.mirror.ledger import (
     settings_record,
 )
 from pegel_tools.addons.mirror.offset_map import Run, entries
-from pegel_tools.addons.mirror.packing import Packed, pack
+from pegel_tools.addons.mirror.packing import Packed, give_up, pack, readable
 from pegel_tools.addons.mirror.positions import Position, advance
 from pegel_tools.addons.mirror.routes import Route
 from pegel_tools.copying.pace import Pace
@@ -133,14 +134,22 @@ class Session:
                 continue
             if str(found.topic_id) != position.source_id:
                 continue  # another topic of the same name, for the next session
+            resume_at = None
             try:
                 batches = list(pack(found.batches, found.at.offset, target.max_batch_bytes))
             except CorruptBatchError as error:
-                self._stop(tp, f"a batch after offset {found.at.offset} is damaged: {error}")
-                continue
+                before, problem = readable(found.batches)
+                if not before or not problem:
+                    self._stop(tp, problem or f"offset {found.at.offset} cannot be copied: {error}")
+                    continue
+                # Copy these first: giving the unreadable batch up deletes them in the source.
+                batches = list(pack(before, found.at.offset, target.max_batch_bytes))
+                resume_at = before[-1].header.next_offset
             if found.next != found.at or not found.has_more:  # or else others filled the response
                 now_ms = self._clock.wall_ms()
                 self._positions[tp] = advance(position, found, now_ms, target.tombstones_kept_ms)
+            if resume_at is not None:
+                self._positions[tp] = replace(self._positions[tp], offset=resume_at, epoch=-1)
             if batches:
                 packed[tp] = batches
                 self._targets[tp] = self._targets.pop(tp)  # the others come first next time
@@ -181,12 +190,14 @@ class Session:
         if runs:
             self._positions[tp] = replace(position, end=runs[-1].end)
         if appended.refusal is not None:
-            offset = batches[len(appended.offsets)].offsets[0]
+            refused = batches[len(appended.offsets)].offsets
+            offset = refused[0]
+            is_invalid = appended.refusal.code == ErrorCode.INVALID_RECORD
             self._positions[tp] = replace(self._positions[tp], offset=offset, epoch=-1)
             self._stop(
                 tp,
                 f"the destination refuses the batch at offset {offset} of the source: "
-                f"{appended.refusal}",
+                f"{appended.refusal}{give_up(refused[-1] + 1) if is_invalid else ''}",
             )
         return mapped
 

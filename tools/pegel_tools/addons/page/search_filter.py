@@ -9,15 +9,16 @@ from __future__ import annotations
 import json
 import re
 from bisect import bisect_left
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from functools import lru_cache
-from typing import NamedTuple
+from typing import NamedTuple, TypeVar
 
+from pegel.errors import CorruptResponseError
 from pegel.protocol.messages.fetch import AbortedTransaction
 from pegel.protocol.record_batch import BatchHeader, RecordColumns, check_batch
-from pegel.protocol.record_batch.batch import MAGIC
-from pegel.protocol.record_batch.compression import Buffer
+from pegel.protocol.record_batch.batch import MAGIC, explain_unreadable
+from pegel.protocol.record_batch.compression import Buffer, CorruptBatchError
 from pegel.protocol.record_batch.decode import records_section
 from pegel.protocol.record_batch.legacy import decode_stored, iter_stored
 from pegel.protocol.record_batch.varint import encode as varint
@@ -29,6 +30,8 @@ _PLAIN = re.compile(r"[\w .,:;@-]*", re.ASCII)
 # Decompressed bytes to look through at once: this blocks the event loop of a broker, and a few
 # kilobytes may hold gigabytes.
 _AT_ONCE = 16 << 20
+
+_T = TypeVar("_T")
 
 
 class ScanResult(NamedTuple):
@@ -77,6 +80,7 @@ class SearchFilter:
 
         Raises:
             CorruptBatchError: a batch is damaged.
+            CorruptResponseError: the records of a batch cannot be read.
         """
         scanned, found, room = 0, [], _AT_ONCE
         for at, header in iter_stored(records):
@@ -93,13 +97,13 @@ class SearchFilter:
                 if header.is_control:
                     position = last
                     continue
-                section = records_section(records, at, header)
+                section = _read(records_section, records, at, header)
                 room -= len(section)
                 if not self._may_be_in(section):
                     scanned += _within(header, position, last)
                     position = last
                     continue
-            columns = decode_stored(records, at, header)
+            columns = _read(decode_stored, records, at, header)
             offsets = columns.offsets
             part = columns.part(bisect_left(offsets, position), bisect_left(offsets, end))
             scanned += len(part)
@@ -144,6 +148,16 @@ class SearchFilter:
                 return False
         text = found if isinstance(found, str) else json.dumps(found, ensure_ascii=False)
         return text == wanted.strip()
+
+
+def _read(
+    read: Callable[[Buffer, int, BatchHeader], _T], records: Buffer, at: int, header: BatchHeader
+) -> _T:
+    """Call ``read``; its error then names the offsets of the batch."""
+    try:
+        return read(records, at, header)
+    except CorruptBatchError as error:
+        raise CorruptResponseError(explain_unreadable(header, error)) from None
 
 
 def _within(header: BatchHeader, start: int, end: int) -> int:

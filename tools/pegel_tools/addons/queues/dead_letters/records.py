@@ -8,9 +8,10 @@ from typing import NamedTuple
 from pegel.cluster.cluster import Cluster
 from pegel.cluster.list_offsets import EARLIEST, LATEST, list_offsets
 from pegel.cluster.stored_batches import read_partitions
-from pegel.protocol.record_batch.batch import iter_batches
+from pegel.errors import CorruptResponseError
+from pegel.protocol.record_batch.batch import explain_unreadable, iter_batches
 from pegel.protocol.record_batch.columns import Record
-from pegel.protocol.record_batch.compression import Buffer
+from pegel.protocol.record_batch.compression import Buffer, CorruptBatchError
 from pegel.protocol.record_batch.decode import decode_batch
 from pegel.types import TopicPartition
 from pegel_tools.addons.queues.dead_letters.letter import Place
@@ -31,10 +32,15 @@ def _decoded(data: Buffer, _aborted: object, start: int, _end: int) -> _Response
     records: dict[int, Record] = {}
     next_offset = start
     for position, header in iter_batches(data):
-        next_offset = max(next_offset, header.last_offset + 1)
         if not header.is_control:
-            batch = decode_batch(data, position)
+            try:
+                batch = decode_batch(data, position)
+            except CorruptBatchError as error:
+                if next_offset > start:
+                    break  # the caller may need only the records before this batch
+                raise CorruptResponseError(explain_unreadable(header, error)) from None
             records |= {record.offset: record for record in batch.records()}
+        next_offset = max(next_offset, header.last_offset + 1)
     return _Response(start, next_offset, records)
 
 

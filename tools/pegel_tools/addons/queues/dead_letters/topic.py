@@ -13,6 +13,7 @@ from typing import NamedTuple
 
 from pegel.client import AsyncClient
 from pegel.errors import (
+    CorruptResponseError,
     LockTimeoutError,
     PegelError,
     RecordTooLargeError,
@@ -227,10 +228,16 @@ class DeadLetterTopic:
         if target is None:
             raise _UnsendableError(f"the topic {origin.topic} does not exist")
         is_there = origin.offset in (await self._extents_of(origin.topic)).get(origin.tp, ())
-        job = from_original(letter, await self._records.at(origin) if is_there else None)
-        job = job or from_copy(letter, await self._records.at(letter.place))
+        original, why_not = None, _GONE
+        try:
+            original = await self._records.at(origin) if is_there else None
+        except CorruptResponseError as error:
+            why_not = f"its letter has no copy, and the job is lost: {error}"
+        job = from_original(letter, original) or from_copy(
+            letter, await self._records.at(letter.place)
+        )
         if job is None:
-            raise _UnsendableError(_GONE)
+            raise _UnsendableError(why_not)
         marks = [(SENT_BACK, str(each.place).encode()) for each in letters]
         return await producer.send_soon(
             target.topic,
