@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import os
 from pathlib import Path
 from pwd import getpwuid
@@ -12,8 +13,10 @@ import click
 from pegel.runtime.clock import RealClock
 from pegel.runtime.disk import LockedError, RealDisk
 from pegel_broker.config import properties_file
+from pegel_broker.config.node_config import NodeConfig, NodeConfigError
 from pegel_broker.local_cluster.directory_lock import NODE_LOCK
 from pegel_broker.log.checkpoint_files import META_PROPERTIES_FILE
+from pegel_broker.membership.known_controllers import read_controllers
 from pegel_broker.node.server_command import read_config
 
 
@@ -45,7 +48,7 @@ def recover(
     changes that only the lost controllers had are gone; brokers set aside records that depend on
     them. If several controllers still have the metadata log, run this command on each of them
     without --apply, and use the one whose log ends at the highest epoch and, if those are equal,
-    at the highest offset.
+    at the highest offset. The command refuses while another controller answers and has a leader.
 
     \b
     pegel cluster quorum recover --config node-1/server.properties            show
@@ -60,7 +63,7 @@ def recover(
     from pegel_controller.raft.sole_voter import log_end
     from pegel_controller.raft.wal import WriteAheadLog
 
-    node_id, home, configured = _find_node(config_file, data_dir, node_id)
+    node_id, home, config = _find_node(config_file, data_dir, node_id)
     folder = home / "raft"
     _check_user(home)
     if not any(folder.glob("*.wal")):
@@ -82,12 +85,15 @@ def recover(
             raise click.ClickException(
                 f"the metadata log in {folder} is empty: run this on a controller that has one"
             )
-        voters = end.voters or configured
+        voters = end.voters or tuple(sorted(config.controllers if config else ()))
         click.echo(
             f"the metadata log of node {node_id} ends at epoch {end.term}, offset {end.index}; "
             f"its voters are {', '.join(map(str, voters)) or 'those in its settings'}"
         )
-        if voters == (node_id,) and not restored:
+        is_needed = voters != (node_id,) or restored
+        if is_needed:
+            _refuse_if_led(node_id, home, config, voters)
+        if not is_needed:
             click.echo(
                 f"node {node_id} is the only voter already: start it. If its data directory "
                 "was restored from a copy, run this with --restored first"
@@ -111,8 +117,8 @@ def recover(
         else:
             click.echo(
                 f"--apply makes node {node_id} the only voter. Do that only if a majority of these "
-                "controllers is lost for good: metadata changes that only they had are lost. This "
-                "command does not check that: `pegel cluster quorum` must find no leader"
+                "controllers is lost for good: metadata changes that only they had are lost. A "
+                "controller that does not answer may only be stopped or cut off"
             )
         log.close()
     except (RaftError, OSError, ValueError) as error:
@@ -121,13 +127,42 @@ def recover(
         lock.close()
 
 
+def _refuse_if_led(
+    node_id: int, home: Path, config: NodeConfig | None, voters: tuple[int, ...]
+) -> None:
+    """A recovery would stop a cluster that works, and discard its newest metadata."""
+    from pegel_broker.local_cluster.other_controllers import ask_for_leaders
+    from pegel_controller.node.controller_addresses import merge_controllers
+
+    joined = read_controllers(RealDisk(), str(home))
+    others = merge_controllers(config.controllers if config else {}, joined)
+    others.pop(node_id, None)
+    try:
+        leaders = asyncio.run(ask_for_leaders(node_id, others, config))
+    except NodeConfigError as error:
+        raise click.ClickException(f"the other controllers cannot be asked: {error}") from None
+    for other, leader in leaders.items():
+        if leader not in (-1, node_id):
+            raise click.ClickException(
+                f"controller {other} answers, and its leader is controller {leader}: the quorum "
+                f"works, so nothing was changed. Start node {node_id} as it is. If it does not "
+                "rejoin, start it without its directory `raft`. To give up the metadata of the "
+                "running controllers instead, stop them first"
+            )
+    if config is None and (unasked := sorted(set(voters) - {node_id} - set(leaders))):
+        click.echo(
+            f"without --config, it cannot be checked whether {', '.join(map(str, unasked))} still "
+            "have a leader: `pegel cluster quorum` must find none"
+        )
+
+
 def _find_node(
     config_file: str | None, data_dir: str | None, node_id: int | None
-) -> tuple[int, Path, tuple[int, ...]]:
-    """The node's id, its data directory, and the configured voters if they are known."""
+) -> tuple[int, Path, NodeConfig | None]:
+    """The node's id, its data directory, and its settings if they are known."""
     if config_file is not None and data_dir is None and node_id is None:
         config = read_config(config_file)
-        return config.node_id, Path(config.data_dir), tuple(sorted(config.controllers))
+        return config.node_id, Path(config.data_dir), config
     if config_file is not None or data_dir is None or node_id is None:
         raise click.UsageError("give either --config, or --data-dir and --node-id")
     meta = Path(data_dir, "log", META_PROPERTIES_FILE)
@@ -135,7 +170,8 @@ def _find_node(
         owner = properties_file.parse(meta.read_text(errors="replace")).get("node.id")
         if owner not in (None, str(node_id)):
             raise click.ClickException(f"{data_dir} belongs to node {owner}, not {node_id}")
-    return node_id, Path(data_dir), ()
+    beside = Path(data_dir, "server.properties")  # where `pegel up` keeps the settings
+    return node_id, Path(data_dir), read_config(str(beside)) if beside.exists() else None
 
 
 def _check_user(home: Path) -> None:

@@ -57,6 +57,7 @@ class ControllerPart:
             extension=context.controller_extension,
             is_cluster_id_chosen=bool(config.cluster_id),
             on_formed_again=self._on_formed_again,
+            on_history_lost=self._on_history_lost,
         )
 
     async def start(self) -> Address:
@@ -116,8 +117,10 @@ class ControllerPart:
         )
 
     def _on_formed_again(self, reason: str) -> None:
-        self._directory.save_formed_again(reason)
-        self._context.fail(reason)
+        self._context.fail(self._directory.save_formed_again(reason))
+
+    def _on_history_lost(self, reason: str) -> None:
+        self._context.fail(self._directory.save_history_lost(reason))
 
     def on_metadata_log_failed(self, error: Exception) -> None:
         """Without its metadata log a node stops, as without any log directory."""

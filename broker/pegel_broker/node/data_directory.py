@@ -31,6 +31,22 @@ _log = logging.getLogger("pegel.broker")
 LOCK_FILE = "node.lock"
 # Says why the node must not serve. Without it, each restart would serve until the next call.
 FORMED_AGAIN_FILE = "formed-again"
+# The same for a metadata log that a recovery has given up. It is in that log's directory.
+HISTORY_LOST_FILE = "history-lost"
+
+
+def _or_keep_new_cluster(reason: str, path: str) -> str:
+    return (
+        f"{reason}. To keep the new cluster instead, stop the nodes of the old one, move their "
+        f"data directories away, delete {path}, and start this node again"
+    )
+
+
+def _or_undo_recovery(reason: str, path: str) -> str:
+    return (
+        f"{reason}. If the recovery was a mistake, stop the controllers that have the recovered "
+        f"log instead, move their data directories away, and delete {path}"
+    )
 
 
 class DataDirectory:
@@ -44,7 +60,7 @@ class DataDirectory:
 
     Raises:
         NodeError: the directory is in use, belongs to another node or cluster, or to a cluster that
-            was formed by mistake.
+            was formed by mistake, or has a metadata log that a recovery has given up.
     """
 
     def __init__(self, world: World, config: NodeConfig) -> None:
@@ -64,6 +80,7 @@ class DataDirectory:
             ) from None
         try:
             self._refuse_if_formed_again()
+            self._refuse_if_history_lost()
             self.cluster_id = self._read_cluster_id()
             self.has_joined = has_joined(disk, self.log_path)
             self.log_id = read_log_id(disk, self.log_path)
@@ -79,16 +96,31 @@ class DataDirectory:
     def _refuse_if_formed_again(self) -> None:
         disk, path = self._world.disk, f"{self.path}/{FORMED_AGAIN_FILE}"
         if disk.exists(path):
-            reason = disk.read_file(path).decode(errors="replace").strip()
-            raise NodeError(
-                f"{reason}. To keep the new cluster instead, stop the nodes of the old one, and "
-                f"delete {path}"
-            )
+            raise NodeError(_or_keep_new_cluster(self._read_reason(path), path))
 
-    def save_formed_again(self, reason: str) -> None:
-        """Refuse all later starts with this ``reason``."""
+    def _refuse_if_history_lost(self) -> None:
+        path = f"{self.raft_path}/{HISTORY_LOST_FILE}"
+        if self._world.disk.exists(path):
+            raise NodeError(_or_undo_recovery(self._read_reason(path), path))
+
+    def save_formed_again(self, reason: str) -> str:
+        """Refuse all later starts with this ``reason``. Returns the message for the operator."""
+        path = f"{self.path}/{FORMED_AGAIN_FILE}"
+        self._save_reason(path, reason)
+        return _or_keep_new_cluster(reason, path)
+
+    def save_history_lost(self, reason: str) -> str:
+        """Refuse later starts with this metadata log. Returns the message for the operator."""
+        path = f"{self.raft_path}/{HISTORY_LOST_FILE}"
+        self._save_reason(path, reason)
+        return _or_undo_recovery(reason, path)
+
+    def _read_reason(self, path: str) -> str:
+        return self._world.disk.read_file(path).decode(errors="replace").strip()
+
+    def _save_reason(self, path: str, reason: str) -> None:
         try:
-            self._world.disk.write_file(f"{self.path}/{FORMED_AGAIN_FILE}", f"{reason}\n".encode())
+            self._world.disk.write_file(path, f"{reason}\n".encode())
         except OSError as error:  # after a restart, the next call stops the node again
             _log.error("cannot save why this node must not serve: %s", advise(error))
 

@@ -72,6 +72,11 @@ def is_part_of(image: MetadataImage, recovery: str) -> bool:
     return number == _parse(own)[0] + 1 and image.index <= commit_index
 
 
+def is_later(theirs: str, ours: str) -> bool:
+    """Whether the history with the recovery ``theirs`` was recovered more often than ``ours``."""
+    return _parse(theirs)[0] > _parse(ours)[0]
+
+
 def predates_recovery(batch_epoch: int, leader_epoch: int) -> bool:
     """Whether the quorum was recovered between a batch and its partition's ``leader_epoch``."""
     return max(batch_epoch, 0) // EPOCH_STEP < leader_epoch // EPOCH_STEP

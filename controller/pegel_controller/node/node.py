@@ -38,6 +38,7 @@ from pegel_controller.node.extension import ControllerExtension
 from pegel_controller.node.formation import Formation
 from pegel_controller.node.leadership import Leadership
 from pegel_controller.node.links_and_clocks import NodeLinks
+from pegel_controller.node.lost_history import LostHistory
 from pegel_controller.node.metadata_feed import MetadataFeed
 from pegel_controller.node.obstacles import other_log, why_no_leader
 from pegel_controller.node.propagation import MetadataPropagation
@@ -84,6 +85,7 @@ class ControllerNode:
             from other logs are ignored.
         extension: that of the add-on, if this node has it.
         is_cluster_id_chosen, on_formed_again: see ``Formation``.
+        on_history_lost: see ``LostHistory``.
     """
 
     def __init__(
@@ -108,6 +110,7 @@ class ControllerNode:
         extension: ControllerExtension | None = None,
         is_cluster_id_chosen: bool = False,
         on_formed_again: Callable[[str], None] = lambda _reason: None,
+        on_history_lost: Callable[[str], None] = lambda _reason: None,
     ) -> None:
         own = address or voters.get(node_id) or (known or {}).get(node_id)
         if own is None:
@@ -153,6 +156,8 @@ class ControllerNode:
             secrets=secrets,
             log_id=self.log_id,
             features=features,
+            recovery=self._recovery,
+            on_recovery=self._on_recovery_reported,
         )
         self.raft = RaftRunner(
             world,
@@ -174,6 +179,9 @@ class ControllerNode:
             new_log_id=self._new_log_id,
             is_cluster_id_chosen=is_cluster_id_chosen,
             on_formed_again=on_formed_again,
+        )
+        self._history = LostHistory(
+            self.raft, log_id=self.log_id, recovery=self._recovery, on_lost=on_history_lost
         )
         controller, clock = self.controller, world.clock
         propagation = MetadataPropagation(controller.brokers_behind)
@@ -304,6 +312,9 @@ class ControllerNode:
         """The id of this controller's metadata log; empty while it has none."""
         return log_id_of(self.image) or self.raft.log_id.hex() or self._wanted_log_id
 
+    def _recovery(self) -> str:
+        return recovery_of(self.image)
+
     def obstacle(self) -> str:
         """Why this controller has no leader, if only an operator can change that; else empty."""
         return why_no_leader(self.status(), self.raft.answering()) if self.raft.running else ""
@@ -327,6 +338,7 @@ class ControllerNode:
         else:
             self.feed.append(m.MetadataEntry(index, term, data))
         self._leadership.on_applied(index)
+        self._history.on_applied()
         if self.controller.active:
             log_events(before, records, self.world.clock.wall_ms())
             self.stats.on_records(before, records)
@@ -382,6 +394,7 @@ class ControllerNode:
             _log.info(Event("active_controller", controller=self.node_id, term=term))
             self._leadership.begin(now)
             self.node_links.on_leadership(now)
+            self.links.report_recovery()
             if not log_id_of(self.image):
                 # The Raft runner must not be re-entered from its own callback.
                 asyncio.get_running_loop().call_soon(self._bootstrap)
@@ -414,6 +427,7 @@ class ControllerNode:
                 ErrorCode.INCONSISTENT_CLUSTER_ID,
                 f"node {hello.node_id} belongs to cluster {hello.cluster_id}, but this is {ours}",
             )
+        self._history.on_reported(hello.node_id, hello.log_id, hello.recovery)
         if is_called_back:
             self._learn_controllers(hello)
         elif hello.role == ROLE_CONTROLLER:
@@ -435,7 +449,7 @@ class ControllerNode:
             *at,
             remembers=True,
             log_id=self.log_id(),
-            recovery=recovery_of(self.image),
+            recovery=self._recovery(),
         )
 
     def _learn_controllers(self, hello: HelloRequest) -> None:
@@ -472,7 +486,8 @@ class ControllerNode:
         own wherever index and term happen to be the same, and replace the others."""
         if log_id != self.log_id():
             self._formation.on_other_node(peer_id, log_id)
-        if self._formation.has_formed_again or self.is_second_process:
+        self._history.check()
+        if self._formation.has_formed_again or self._history.is_lost or self.is_second_process:
             return
         if not are_different(self.log_id(), log_id):
             self.raft.on_message(peer_id, payload)
@@ -495,6 +510,9 @@ class ControllerNode:
             self._request_extension.on_broker_suspected()
 
     # -- RaftLinks
+
+    def _on_recovery_reported(self, peer: int, log_id: str, recovery: str) -> None:
+        self._history.on_reported(peer, log_id, recovery)
 
     def _on_link(self, peer: int) -> None:
         if peer == self._dead_leader:

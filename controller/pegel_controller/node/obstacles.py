@@ -27,8 +27,20 @@ def formed_again(ours: str, caller: int, theirs: str) -> str:
     return (
         f"this node began a new cluster with an empty disk (metadata log {ours}), but node "
         f"{caller} expects a controller of an older one here (metadata log {theirs}). This node "
-        "serves nobody, because that cluster would never get the records. Move its data directory "
-        f'away, and start it while the others run ({_MANUAL}, "Two clusters with one id")'
+        "serves nobody, because that cluster would never get the records. To keep the old cluster, "
+        "move this node's data directory away, and start it while the others run "
+        f'({_MANUAL}, "Two clusters with one id")'
+    )
+
+
+def recovered_without(controller: int, other: int) -> str:
+    """For a voter whose log lacks a recovery that the controller ``other`` has."""
+    return (
+        f"controller {other} reports that the quorum was recovered, but this node still has its "
+        "metadata log from before, with which it could elect a rival leader. Move its directory "
+        "`raft` away (its records can stay), start it again, and run "
+        f"`pegel cluster quorum add {controller}@HOST:PORT` "
+        f'({_MANUAL}, "Most controllers are lost")'
     )
 
 

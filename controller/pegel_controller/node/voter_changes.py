@@ -163,7 +163,8 @@ class VoterChanges:
                     ErrorCode.REQUEST_TIMED_OUT,
                     f"Controller {new} at {where} did not catch up in time: "
                     "is it running there, with --controllers naming the current voters"
-                    f"{', and with this directory' if request.directory else ''}?",
+                    f"{', and with this directory' if request.directory else ''}? If it has a "
+                    "metadata log from before a recovery, move its directory `raft` away first.",
                 )
             await asyncio.sleep(POLL_INTERVAL)
         status = raft.status()

@@ -131,6 +131,19 @@ class RaftRunner:
         return node.membership_at(node.log.commit_index).log_id if node else b""
 
     @property
+    def has_applied_own_vote(self) -> bool:
+        """Whether all that is committed is applied, and gives a vote to this very directory."""
+        node = self._node
+        if node is None or self._closed or self._applied_index < node.log.commit_index:
+            return False
+        committed = node.membership_at(node.log.commit_index)
+        return (
+            bool(node.directory)
+            and self.node_id in committed.voters
+            and committed.directory_of(self.node_id) == node.directory
+        )
+
+    @property
     def running(self) -> bool:
         """Whether it has recovered, and is not closed."""
         return self._node is not None and not self._closed

@@ -42,6 +42,8 @@ class HelloRequest(Wire):
     The remaining fields tell a controller that has lost its disk about its cluster. ``log_id``: of
     the metadata log that the caller belongs to, if any. ``called_id``: the controller that the
     caller expects at this address. ``controllers``: id, host and port of each, from a controller.
+
+    ``recovery``: from a controller; as in the response.
     """
 
     node_id: int
@@ -53,6 +55,7 @@ class HelloRequest(Wire):
     log_id: str = ""
     called_id: int = -1
     controllers: tuple[tuple[int, str, int], ...] = ()
+    recovery: str = ""
 
 
 @immutable

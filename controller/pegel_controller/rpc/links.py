@@ -14,11 +14,12 @@ from collections.abc import Callable, Mapping, Sequence
 from itertools import cycle
 
 from pegel.errors import in_words
+from pegel.protocol.errors import ErrorCode
 from pegel.runtime import World
 from pegel.runtime.log_events import LogLimit
 from pegel.runtime.timeouts import end_tasks, retrieve
 from pegel.runtime.version import current_version
-from pegel_controller.rpc.framing import Frame, RpcConnection, RpcError
+from pegel_controller.rpc.framing import Frame, RpcConnection, RpcError, RpcRefusedError
 from pegel_controller.rpc.hello import (
     CONNECT_TIMEOUT,
     LONG_CONNECT_TIMEOUT,
@@ -51,10 +52,11 @@ def log_id_in(more: Sequence[object]) -> str:
 class _Link:
     """A connection, and whether the peer responds on it."""
 
-    __slots__ = ("_answer", "_asked_at", "connection", "is_suspected")
+    __slots__ = ("_answer", "_asked_at", "connection", "is_suspected", "recovery")
 
-    def __init__(self, connection: RpcConnection) -> None:
+    def __init__(self, connection: RpcConnection, recovery: str = "") -> None:
         self.connection = connection
+        self.recovery = recovery  # what this node reported in the handshake
         self.is_suspected = False  # it was silent at the last check
         self._asked_at = float("-inf")
         self._answer: asyncio.Future[list[object]] | None = None
@@ -86,6 +88,9 @@ class RaftLinks:
 
     Each message carries ``log_id()``, not only the handshake: a connection may be older than the
     metadata log of either end. ``features``: what this controller supports, for the handshake.
+
+    In the handshake, both ends also report their last ``recovery()`` of the quorum. The peer's goes
+    to ``on_recovery(peer, log_id, recovery)``.
     """
 
     def __init__(
@@ -102,6 +107,8 @@ class RaftLinks:
         secrets: NodeSecrets | None = None,
         log_id: Callable[[], str] = str,
         features: tuple[tuple[str, int], ...] = (),
+        recovery: Callable[[], str] = str,
+        on_recovery: Callable[[int, str, str], None] = lambda _peer, _log_id, _recovery: None,
     ) -> None:
         self._world = world
         self._node_id = node_id
@@ -110,6 +117,8 @@ class RaftLinks:
         self._cluster_id = cluster_id
         self._log_id = log_id
         self._features = features
+        self._recovery = recovery
+        self._on_recovery = on_recovery
         self._on_connected = on_connected
         self._on_refused = on_refused
         self._incoming = incoming
@@ -119,6 +128,7 @@ class RaftLinks:
         self._links: dict[int, _Link] = {}
         self._tasks: dict[int, asyncio.Task[None]] = {}
         self._lost: dict[int, asyncio.Event] = {}
+        self._rejecting: set[int] = set()  # peers that do not count this node as a controller
         self._started = False
         self._looked_at = float("-inf")
 
@@ -196,7 +206,7 @@ class RaftLinks:
     def unreachable(self) -> list[int]:
         """Peers that do not respond."""
         now = self._world.clock.monotonic()
-        peers = sorted(self._peers.keys() & self._controllers.keys())
+        peers = sorted(self._peers.keys() & self._controllers.keys() - self._rejecting)
         links = ((peer, self._links.get(peer)) for peer in peers)
         return [peer for peer, link in links if link is None or link.is_silent(now)]
 
@@ -209,6 +219,12 @@ class RaftLinks:
         if peer_id in self._lost and peer_id not in self._links:
             self._lost[peer_id].set()
 
+    def report_recovery(self) -> None:
+        """Repeat the handshakes that were made before the last recovery was applied."""
+        for peer, link in self._links.items():
+            if link.recovery != self._recovery():
+                self._lost[peer].set()
+
     async def _keep(self, peer: int) -> None:
         """Reconnect for as long as this node runs."""
         back_off, lost = BACK_OFF_MIN, self._lost[peer]
@@ -216,7 +232,11 @@ class RaftLinks:
         while True:
             lost.clear()
             link = self._links.get(peer)
-            if link is not None and not link.is_silent(self._world.clock.monotonic()):
+            if (
+                link is not None
+                and link.recovery == self._recovery()
+                and not link.is_silent(self._world.clock.monotonic())
+            ):
                 link.is_suspected = False
                 await lost.wait()
                 back_off = BACK_OFF_MIN
@@ -230,9 +250,10 @@ class RaftLinks:
                 log_id=self._log_id(),
                 called_id=peer,
                 controllers=tuple((i, *address) for i, address in self._controllers.items()),
+                recovery=self._recovery(),
             )
             try:
-                connection, _ = await open_rpc(
+                connection, response = await open_rpc(
                     self._world.network,
                     self,
                     self._peers[peer],
@@ -241,18 +262,25 @@ class RaftLinks:
                     self._secrets,
                 )
             except ConnectionRefusedError:
+                self._rejecting.discard(peer)
                 if link is not None and self._links.get(peer) is link:
                     del self._links[peer]
                     link.connection.drop("its process has ended")
                 self._on_refused(peer)
             except (OSError, RpcError) as error:
+                if isinstance(error, RpcRefusedError) and error.code == ErrorCode.INVALID_REQUEST:
+                    self._rejecting.add(peer)
+                else:
+                    self._rejecting.discard(peer)
                 stranger = isinstance(error, RpcStrangerError)
                 if stranger and self._log_limit.due(peer) is not None:
                     _log.warning("no connection to controller %d: %s", peer, error)
                 _log.debug("no connection to controller %d: %s", peer, in_words(error))
             else:
+                self._rejecting.discard(peer)
+                self._on_recovery(peer, response.log_id, response.recovery)
                 if not connection.closed:
-                    self._take(peer, connection)
+                    self._take(peer, connection, hello.recovery)
                 back_off = BACK_OFF_MIN
                 continue
             try:
@@ -261,14 +289,16 @@ class RaftLinks:
             except TimeoutError:
                 back_off = min(2 * back_off, BACK_OFF_MAX)
 
-    def _take(self, peer: int, connection: RpcConnection) -> None:
+    def _take(self, peer: int, connection: RpcConnection, recovery: str = "") -> None:
         """Switch to a new connection."""
         connection.peer_id = peer
-        silent = self._links.get(peer)
-        self._links[peer] = _Link(connection)
-        if silent is not None:
+        old = self._links.get(peer)
+        self._links[peer] = _Link(connection, recovery)
+        if old is not None and old.recovery != recovery:
+            old.connection.retire("the quorum was recovered")
+        elif old is not None:
             _log.info("controller %d was silent, but answers on another connection", peer)
-            silent.connection.retire("it was silent")
+            old.connection.retire("it was silent")
         self._on_connected(peer)
 
     def _is_current(self, connection: RpcConnection) -> bool:

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import socket
 from pathlib import Path
+from unittest.mock import patch
 
 from click.testing import CliRunner
 
@@ -21,10 +23,13 @@ def test_a_controller_that_joined_later_can_continue_alone(tmp_path: Path) -> No
     voters = Membership((2, 4)).encode()
     log.append(None, [Entry(1, 1, EntryKind.MEMBERSHIP, voters)], None, sync=False)
     log.close()
-    write_controllers(RealDisk(), str(tmp_path), {4: ("d", 9193)})
+    write_controllers(RealDisk(), str(tmp_path), {4: ("127.0.0.1", 9193)})
     config = tmp_path / "server.properties"
-    config.write_text(f"node.id=4\ndata.dir={tmp_path}\ncontrollers=2@b:9093\n")
-    done = CliRunner().invoke(recover, ["--config", str(config)])
+    with socket.create_server(("127.0.0.1", 0)) as silent:  # the other controller hangs
+        other = f"2@127.0.0.1:{silent.getsockname()[1]}"
+        config.write_text(f"node.id=4\ndata.dir={tmp_path}\ncontrollers={other}\n")
+        with patch("pegel_broker.local_cluster.other_controllers.TIMEOUT", 0.05):
+            done = CliRunner().invoke(recover, ["--config", str(config)])
     assert done.exit_code == 0, done.output
     assert "ends at epoch 1, offset 1; its voters are 2, 4" in done.output
 
@@ -53,6 +58,7 @@ def test_a_container_has_no_properties_file_and_names_its_data_directory(tmp_pat
     assert "belongs to node 3, not 2" in run("--node-id", "2", "--apply")
     said = run("--node-id", "3", "--apply")
     assert "node 3 is the only voter now" in said
+    assert "cannot be checked whether 1, 2 still have a leader" in said
     assert "move its directory `raft` away" in said
     assert "node 3 is the only voter already" in run("--node-id", "3")
     assert "the only voter now" in run("--node-id", "3", "--restored", "--apply")

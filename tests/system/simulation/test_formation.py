@@ -16,7 +16,7 @@ from dev.simulation.cluster.site_faults import give_votes_back, recover_quorum
 from dev.simulation.cluster.story import Story, story
 from pegel_broker.membership import log_id_file
 from pegel_broker.monitoring.http.views import why_not_ready
-from pegel_broker.node.data_directory import FORMED_AGAIN_FILE
+from pegel_broker.node.data_directory import FORMED_AGAIN_FILE, HISTORY_LOST_FILE
 from pegel_controller.metadata.log_id import log_id_of
 
 RECORDS = [b"%d" % n for n in range(20)]
@@ -244,3 +244,53 @@ def test_the_log_of_an_earlier_release_gets_the_id_that_its_voter_set_has(
             assert machine.node.controller is not None
             named = machine.node.controller.raft.log_id.hex()
             assert log_id_file.read_log_id(machine.disk, LOGS) == named != ""
+
+
+@pytest.mark.parametrize("old_voters", ["running", "stopped"])
+def test_voters_with_the_log_from_before_a_recovery_stop_until_it_is_moved_away(
+    old_voters: str, caplog: pytest.LogCaptureFixture
+) -> None:
+    with _unchecked() as told, caplog.at_level(logging.WARNING, "pegel"):
+        cluster = told.cluster
+        _start_with_records(told)
+        *old, survivor = cluster.nodes.values()
+        _kill(survivor)
+        _wait(told, 2.0)
+        if old_voters == "stopped":
+            _kill(*old)
+        recover_quorum(survivor)
+        survivor.release()
+        _wait(told, 1.0)
+        if old_voters == "stopped":
+            for machine in old:
+                machine.release()
+        _wait(told, 2.0)
+        assert all(machine.disk.exists(f"{DATA}/raft/{HISTORY_LOST_FILE}") for machine in old)
+        assert "Move its directory `raft` away" in caplog.text
+
+        _kill(survivor)
+        _wait(told, 3.0)
+        assert cluster.active_controller() is None, "they remember, however often they restart"
+
+        _kill(*old)
+        for machine in old:
+            machine.disk.remove_tree(f"{DATA}/raft")
+        for machine in cluster.nodes.values():
+            machine.release()
+        _wait(told, 2.0)
+        cluster.complete(told.loop, give_votes_back(cluster, told.client), 30.0)
+        _wait(told, 3.0)
+        assert [_why_not_ready(machine) for machine in cluster.nodes.values()] == [""] * 3
+
+
+def test_a_controller_that_was_removed_does_not_report_a_broken_link() -> None:
+    with _unchecked() as told:
+        cluster = told.cluster
+        _start_with_records(told)
+        removed = cluster.nodes[cluster.active_controller() % 3 + 1]
+        _kill(removed)
+        removing = told.client.admin.remove_controller(removed.config.node_id)
+        cluster.complete(told.loop, removing, 10.0)
+        removed.release()
+        _wait(told, 3.0)
+        assert removed.node.controller.unreachable() == set()

@@ -168,14 +168,26 @@ def test_the_outlook_counts_tolerated_failures(
         assert "writes with acks=all are refused" in found.sentences[-1]
 
 
+def test_an_only_replica_that_returns_without_its_disk_has_lost_the_records() -> None:
+    detail = "broker 1 has lost its disk; log ends are compared when a replica with records is back"
+    history = [
+        _change((-1, ()), (-1, ()), "page cache lost", detail=detail, sequence=8),
+        _change((-1, ()), (1, (1,)), "returned"),
+    ]
+    alone = replace(_partition(1, (1,)), replicas=(1,))
+    assert "earlier records are lost" in explain_partition("t", alone, 1, {1}, (), history).why
+
+
 def test_a_slow_replica_is_reported_with_its_lag() -> None:
     event = _change(
         (1, (1, 2, 3)), (1, (1, 2)), "too slow", detail="3 was 1,204 records and 31.0 s behind"
     )
     assert describe_event(event) == (
         "t-0: 3 left the in-sync replicas "
-        "(it fell behind: 3 was 1,204 records and 31.0 s behind); in sync: 1, 2"
+        "(it fell behind: broker 3 was 1,204 records and 31.0 s behind); in sync: 1, 2"
     )
+    held = _change((1, (1, 2, 3)), (1, (1, 2)), "too slow", detail="3 held up writes 6 times")
+    assert "(it fell behind: broker 3 held up writes 6 times)" in describe_event(held)
     back = _change((1, (1, 2)), (1, (1, 2, 3)), "caught up")
     assert describe_event(back) == (
         "t-0: 3 joined the in-sync replicas (it has caught up); in sync: 1, 2, 3"

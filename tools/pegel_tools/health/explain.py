@@ -5,6 +5,7 @@ Pure: all information is passed in as arguments, and times are returned as milli
 
 from __future__ import annotations
 
+import re
 import shlex
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import asdict, dataclass
@@ -57,6 +58,8 @@ LAST_REPLICA_DAMAGED = (
     "stop the broker and restore that file from a backup, or cut it at the damage and lose what "
     "follows (docs/runbook.md, PegelLogCorruption)"
 )
+# Leaders name each replica that fell behind by its bare number.
+_REPLICA_IN_DETAIL = re.compile(r"(?:^|(?<=, ))(?=\d+ (?:was|held up) )")
 # Causes with the same keyword for a broker and for the resulting partition changes.
 _OF_A_BROKER = {"killed", "hung", "restarted", "shutdown", "unregistered", "page cache lost"}
 _PAST = {
@@ -258,6 +261,9 @@ def _why(
         since = "since the topic was created" if made else "for as long as the history goes back"
         first = ", as the first replica of its list" if p.replicas[:1] == (p.leader,) else ""
         return f"{leads}: it has led {since}{first}"
+    before = [e for e in own if e.kind == PARTITION_CHANGED and e.sequence < elected.sequence]
+    if p.replicas == (p.leader,) and before and "has lost its disk" in before[-1].detail:
+        return f"{leads}: it has lost its disk with the only replica, so earlier records are lost"
     if elected.reason == "log ends compared":
         return f"{leads}: {CAUSES[elected.reason]} ({elected.detail})"
     if elected.reason in {
@@ -447,7 +453,8 @@ def _change(e: ClusterEvent) -> str:
         told.append(f"epoch {e.leader_epoch}")
     cause = CAUSES.get(e.reason, e.reason)
     if e.detail:
-        cause = f"{cause}: {e.detail}" if cause else e.detail
+        detail = _REPLICA_IN_DETAIL.sub("broker ", e.detail) if e.reason == "too slow" else e.detail
+        cause = f"{cause}: {detail}" if cause else detail
     after = f"; in sync: {_numbers(e.isr) or 'none'}"
     if e.eligible_leader_replicas:
         after += f", also eligible to lead: {_numbers(e.eligible_leader_replicas)}"
