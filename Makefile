@@ -52,6 +52,8 @@ $(VENV)/.compiled: $(STAMP)
 demo: $(INSTALLED) ## stream the standard library through three brokers, kill a leader, and check that nothing is lost
 	@exec $(BIN)/python -m pegel_bench.demo
 
+install: $(INSTALLED) ## install Pegel alone into .venv
+
 up: $(INSTALLED) ## run a three-broker cluster on port 9092 until Ctrl-C
 	@exec $(BIN)/pegel up --brokers 3 --base-port 9092
 

@@ -189,10 +189,10 @@ def document() -> str:
         CLIENTS.markdown(),
     ]
     lines += [
-        "## `pegel bench … --prometheus PORT`",
+        "## `pegel bench`",
         "",
-        "Available during a run. Latencies are measured from the time at which a record was",
-        "scheduled to be sent.",
+        "Served on port 9310 during a run, or on that of `--prometheus`. Latencies are measured",
+        "from the time at which a record was scheduled to be sent.",
         "",
         BENCH.markdown(),
     ]

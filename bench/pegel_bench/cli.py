@@ -62,12 +62,22 @@ def _client(*drivers: str) -> Callable[[F], F]:
     )
 
 
-@click.group(cls=Group)
+class _BenchGroup(Group):
+    """Runs ``acks`` if no command is named."""
+
+    def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
+        if not args or (args[0].startswith("-") and args[0] not in ctx.help_option_names):
+            args = ["acks", *args]
+        return super().parse_args(ctx, args)
+
+
+@click.group(cls=_BenchGroup)
 def bench() -> None:
     """Measure a Kafka-compatible cluster.
 
     \b
-    pegel bench throughput                      starts a cluster; for each acks mode
+    pegel bench                                 starts a cluster; compares the ack modes
+    pegel bench throughput                      more ways to measure throughput
     pegel bench latency --rate 600              open loop, so that stalls count
     pegel bench throughput --compare kafka      alternates with Apache Kafka in one run
     pegel bench failover --how kill             longest gap, timeline, lost records
@@ -91,6 +101,49 @@ def _spec(setup: dict[str, Any], seed: int, **more: Any) -> Any:
     names = ("record_bytes", "compression", "seconds", "warm_up")
     fields = {name: setup[name] for name in names if name in setup}
     return LoadSpec(bootstrap="", topic="", seed=seed, **(fields | more))
+
+
+@bench.command("acks")
+@click.option("--partitions", type=click.IntRange(min=1), default=3, show_default=True)
+@click.option(
+    "--batch-bytes",
+    type=click.IntRange(min=1),
+    default=16_384,
+    show_default=True,
+    help="Size of each batch while throughput is measured.",
+)
+@click.option(
+    "--rate",
+    type=Number(min=0.1),
+    default=200.0,
+    show_default=True,
+    help="Records per second while latency is measured.",
+)
+@click.option("--details", is_flag=True, help="Print tables with all figures instead of bars.")
+@load_options(record_bytes=100, seconds=5.0)
+@common
+def ack_modes(**options: Any) -> None:
+    """Compare acks 0, 1 and all in under a minute; this is what `pegel bench` alone does.
+
+    Throughput is measured with as much load as the brokers take, and latency with single records at
+    a fixed rate. With acks=0 there is no acknowledgement, and therefore no latency.
+    """
+    shared, setup = _split(options)
+    shared["at_a_glance"] = not setup.pop("details")
+    _check_processes(setup["processes"], setup["partitions"])
+    from pegel_bench.load.spec import records_in
+    from pegel_bench.workloads.acks import acks
+
+    spec = _spec(
+        setup,
+        shared["seed"],
+        partitions=setup["partitions"],
+        batch_records=records_in(setup["batch_bytes"], setup["record_bytes"]),
+        batch_bytes=setup["batch_bytes"],
+        in_flight=5,
+    )
+
+    run(shared, setup, lambda bench: acks(bench, spec, setup["rate"]))
 
 
 @bench.command()

@@ -21,6 +21,7 @@ F = TypeVar("F", bound=Callable[..., object])
 # For tables written to a file or a pipe.
 PLAIN_WIDTH = 160
 DRIVERS = ("raw", "pegel", "librdkafka")
+METRICS_PORT = 9310  # where Pegel's configuration of Prometheus looks for a benchmark
 INTERRUPTED = 130  # exit code, as of a shell
 
 
@@ -142,7 +143,8 @@ _COMMON = [
         "--prometheus",
         type=click.IntRange(0, 65535),
         metavar="PORT",
-        help="Serve the benchmark's metrics on this port while it runs (0 picks one).",
+        help="Serve the benchmark's metrics on this port while it runs (0 picks one).  "
+        f"[default: {METRICS_PORT}, if it is free]",
     ),
 ]
 
@@ -354,6 +356,9 @@ def run(
             if shared["prometheus"] is not None:
                 port = stack.enter_context(metrics.serving(shared["prometheus"]))
                 console.print(f"metrics on http://127.0.0.1:{port}/metrics", highlight=False)
+            else:
+                with contextlib.suppress(PegelError):  # another benchmark has the port
+                    stack.enter_context(metrics.serving(METRICS_PORT))
             with interrupt.at_once():
                 found = stack.enter_context(targets(plan, screen.say))
             replication, min_insync = _replication(shared, found)
@@ -470,14 +475,15 @@ def _explain(error: Exception) -> str:
 
 def _report(shared: dict[str, Any], console: Any, bench: Any) -> bool:
     """Write all reports; returns False if a file could not be written."""
-    from pegel_bench.report import costs, files, goals, markdown, page, picture, table
+    from pegel_bench.report import costs, files, glance, goals, markdown, page, picture, table
     from pegel_tools.cli.output import print_json
 
     report = bench.report
     if shared["as_json"]:
         print_json(files.document(report))
     else:
-        table.show(console, report)
+        at_a_glance = shared.get("at_a_glance") and report.rows
+        (glance if at_a_glance else table).show(console, report)
         costs.show(console, report)
         goals.show(console, report)
     told = True

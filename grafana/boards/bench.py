@@ -8,12 +8,28 @@ from grafana.panels import RATE, Dashboard, Panel, Row, q
 BENCH = Dashboard(
     uid="pegel-bench",
     title="Pegel / Bench",
-    about="What `pegel bench … --prometheus PORT` sends while it runs. Latencies count from the "
+    about="What `pegel bench` measures while it runs. Latencies count from the "
     "intended send time, so a stalled cluster cannot hide behind a stalled generator.",
     job="pegel-bench",
     probe="pegel_bench_records_sent_total",
     panels=(
         Row("Throughput"),
+        *(
+            Panel(
+                f"{what.capitalize()} written, by ack mode",
+                (
+                    q(
+                        f"sum by (acks) (rate(pegel_bench_written_{what}_total{{{N}}}{RATE}))",
+                        "acks={{acks}}",
+                    ),
+                ),
+                unit,
+                "the modes take turns, and acks=all is the slowest.",
+                "acks=all far below acks=1: a follower is slow.",
+                width=12,
+            )
+            for what, unit in (("records", "cps"), ("bytes", "Bps"))
+        ),
         Panel(
             "Records",
             (

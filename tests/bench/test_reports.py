@@ -229,6 +229,22 @@ def test_metrics_include_running_and_completed_loads() -> None:
         assert samples["ack_duration_seconds_bucket", "all", "0.002"] == 5
 
 
+def test_records_and_bytes_are_counted_for_each_ack_mode() -> None:
+    metrics = Metrics()
+    for acks, acknowledged in ((0, 0), (-1, 8), (-1, 8)):
+        metrics.begin([_load(acks)])
+        for part in (0.5, 1):
+            told = {"sent": 10 * part, "acknowledged": acknowledged * part, "bytes": 800 * part}
+            metrics.update("", "measure", [told])
+        metrics.begin([])
+    metrics.begin([LoadSpec(bootstrap="", topic="t", kind="consume")])
+    metrics.update("", "measure", [{"acknowledged": 5, "bytes": 500}])
+    samples = _samples(metrics)
+    modes = "0", "1", "all"
+    assert [samples["written_records_total", acks, ""] for acks in modes] == [10, 0, 16]
+    assert [samples["written_bytes_total", acks, ""] for acks in modes] == [800, 0, 1600]
+
+
 def test_latencies_are_reported_by_acks_and_by_outcome() -> None:
     metrics = Metrics()
     buckets = [1] * 17

@@ -226,6 +226,19 @@ def test_a_batch_with_other_content_counts_as_lost() -> None:
 
 
 @pytest.mark.process
+def test_without_a_command_the_ack_modes_are_compared() -> None:
+    async def body(cluster: FakeCluster) -> None:
+        short = "--seconds", "0.2", "--warm-up", "0"
+        code, out, err = await finished(await bench("-b", cluster.bootstrap, *short))
+        assert code == 0, err
+        bars = [line.split()[0] for line in out.splitlines() if "█" in line]
+        assert bars == ["acks=0", "acks=1", "acks=all", "acks=1", "acks=all"]
+        assert "What each mode risks" in out
+        assert "Every acknowledged record was found in the log." in out
+
+    with_brokers(body)
+
+
 def test_an_unreachable_bootstrap_address() -> None:
     async def body(cluster: FakeCluster) -> None:
         (broker,) = cluster.brokers.values()

@@ -7,9 +7,10 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 
 from rich.console import Console
-from rich.table import Table
+from rich.text import Text
 
 from pegel_bench.aged.trial import ALL_KILLED, COORDINATOR_KILLED, LEADER_KILLED, Result
+from pegel_tools.cli.tables import show_table
 
 PEGEL, KAFKA = "Pegel", "Apache Kafka"
 
@@ -124,19 +125,19 @@ def failures(result: Result) -> list[str]:
 def show(console: Console, results: Mapping[str, Result]) -> None:
     """Print the steps of each system, then the aims."""
     for system, result in results.items():
-        console.print(_steps(system, result))
+        _show_steps(console, system, result)
         console.print(
             f"{result.acknowledged:,} records acknowledged, {result.transactions:,} transactions, "
             f"passes of compaction: {', '.join(f'{n:,} in {s:.0f} s' for n, s in result.passes)}\n"
         )
-    console.print(_aims(results))
+    _show_aims(console, results)
 
 
-def _steps(system: str, result: Result) -> Table:
+def _show_steps(console: Console, system: str, result: Result) -> None:
     delays = "wait s", "pause ms", "no core ms", "client ms"
-    table = _table(system, "took s", *delays, "memory MB", "read MB", "read calls")
-    for step in result.steps.values():
-        table.add_row(
+    headings = system, "took s", *delays, "memory MB", "read MB", "read calls"
+    rows = [
+        (
             step.name,
             f"{step.ended - step.began:.1f}",
             f"{step.wait:.2f}",
@@ -147,11 +148,13 @@ def _steps(system: str, result: Result) -> Table:
             f"{step.reads.size / 1e6:,.1f}",
             f"{step.reads.calls:,}",
         )
-    return table
+        for step in result.steps.values()
+    ]
+    show_table(console, headings, rows, right=range(1, len(headings)))
 
 
-def _aims(results: Mapping[str, Result]) -> Table:
-    table = _table("", *results, "aim", "")
+def _show_aims(console: Console, results: Mapping[str, Result]) -> None:
+    rows: list[list[str | Text]] = []
     for aim in AIMS:
         values = [
             aim.text(result) if system == PEGEL or aim.of_kafka else ""
@@ -160,20 +163,13 @@ def _aims(results: Mapping[str, Result]) -> Table:
         limit = f"{'≥' if aim.at_least else '≤'} {aim.shown.format(aim.limit)}"
         is_measured = not math.isnan(aim.value(results[PEGEL]))
         verdict = _verdict(aim.is_met(results[PEGEL])) if is_measured else ""
-        table.add_row(aim.name, *values, limit, verdict)
+        rows.append([aim.name, *values, limit, verdict])
     if KAFKA in results:
         share = _answered(ALL_KILLED)(results[PEGEL]) / _answered(ALL_KILLED)(results[KAFKA])
         name = "all killed: share of Apache Kafka's time"
-        table.add_row(name, f"{share:.0%}", "", "≤ 20%", _verdict(share <= 0.2))
-    return table
+        rows.append([name, f"{share:.0%}", "", "≤ 20%", _verdict(share <= 0.2)])
+    show_table(console, ("", *results, "aim", ""), rows, right=range(1, len(results) + 3))
 
 
-def _verdict(is_met: bool) -> str:
-    return "met" if is_met else "[red]missed[/]"
-
-
-def _table(first: str, *figures: str) -> Table:
-    table = Table(first, box=None, pad_edge=False)
-    for name in figures:
-        table.add_column(name, justify="right", no_wrap=True)
-    return table
+def _verdict(is_met: bool) -> Text:
+    return Text("met") if is_met else Text("missed", "red")

@@ -2,12 +2,11 @@
 
 from __future__ import annotations
 
-from rich import box
 from rich.console import Console
-from rich.table import Table
 
 from pegel_bench.costs import KINDS, Costs
 from pegel_bench.result import Report, Row
+from pegel_tools.cli.tables import show_table
 
 # System calls listed in the table; all others are added up.
 _CALLS_SHOWN = 8
@@ -42,12 +41,7 @@ def tables(report: Report) -> list[tuple[str, list[str], list[list[str]]]]:
 def show(console: Console, report: Report) -> None:
     """Print the tables; nothing if ``--costs`` was not given."""
     for title, headings, lines in tables(report):
-        table = Table(title=title, title_justify="left", box=box.SIMPLE_HEAD)
-        for number, heading in enumerate(headings):
-            table.add_column(heading, justify="left" if number < 2 else "right")
-        for line in lines:
-            table.add_row(*line)
-        console.print(table)
+        show_table(console, headings, lines, title=title, right=range(2, len(headings)), keys=2)
 
 
 def _costs(row: Row) -> Costs:

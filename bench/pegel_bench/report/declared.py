@@ -1,4 +1,4 @@
-"""All metrics served by ``pegel bench … --prometheus``, declared in one place."""
+"""All metrics served by ``pegel bench``, declared in one place."""
 
 from __future__ import annotations
 
@@ -14,6 +14,10 @@ lost = BENCH.counter(
     "bench_records_lost_total", "Acknowledged records that were not found in the log afterwards."
 )
 duplicated = BENCH.counter("bench_records_duplicated_total", "Offsets acknowledged twice.")
+written_records = BENCH.counter(
+    "bench_written_records_total", "Records acknowledged or, with acks=0, sent.", "acks"
+)
+written_bytes = BENCH.counter("bench_written_bytes_total", "Bytes of these records.", "acks")
 ack_duration = BENCH.histogram(
     "bench_ack_duration_seconds",
     "Time from when a request was scheduled to its acknowledgement.",

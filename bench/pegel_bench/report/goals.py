@@ -4,14 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from rich import box
 from rich.console import Console
-from rich.table import Table
+from rich.text import Text
 
 from pegel_bench.goals import Against, Goal
 from pegel_bench.report.table import heading, number
 from pegel_bench.result import Report
 from pegel_bench.verdict import GoalVerdict, judge
+from pegel_tools.cli.tables import show_table
 
 HEADINGS = ("row", "figure", "goal", "median", "range", "rounds", "")
 _CONTEXT = "row"
@@ -64,19 +64,15 @@ def show(console: Console, report: Report) -> None:
     verdicts = judge(report)
     if not verdicts:
         return
-    table = Table(
+    colours = {"holds": "green", "missed": "yellow"}
+    numbers = {"goal", "median", "range", "rounds"}
+    show_table(
+        console,
+        HEADINGS,
+        [[*line[:-1], Text(line[-1], colours.get(line[-1], "dim"))] for line in lines(verdicts)],
         title="goals: median of the rounds",
-        title_justify="left",
-        box=box.SIMPLE_HEAD,
-        pad_edge=False,
+        right=[i for i, name in enumerate(HEADINGS) if name in numbers],
     )
-    right = {"goal", "median", "range", "rounds"}
-    for name in HEADINGS:
-        table.add_column(name, justify="right" if name in right else "left")
-    for line in lines(verdicts):
-        style = {"holds": "green", "missed": "yellow"}.get(line[-1], "dim")
-        table.add_row(*line[:-1], f"[{style}]{line[-1]}[/]")
-    console.print(table)
     console.print(tally(verdicts), highlight=False)
 
 

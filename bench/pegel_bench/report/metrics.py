@@ -46,6 +46,13 @@ class Metrics(Collector):
         # By metric and acks; for the current load by metric only.
         self._times: dict[Metric, dict[str, Histogram]] = {metric: {} for metric, *_ in _TIMED}
         self._now: dict[Metric, Histogram] = {}
+        # By metric and acks. All begin at 0, so that a rate includes the start of each load.
+        self._written = {
+            metric: dict.fromkeys(_ACKS.values(), 0.0)
+            for metric in (d.written_records, d.written_bytes)
+        }
+        # What the current load has added to them, by metric; empty if the load only reads.
+        self._added: dict[Metric, float] = {}
 
     @contextlib.contextmanager
     def serving(self, port: int) -> Iterator[int]:
@@ -69,6 +76,8 @@ class Metrics(Collector):
             self._keep()
             self._acks = _ACKS[specs[0].acks] if specs else self._acks
             self._rate = sum(spec.rate for spec in specs)
+            writes = any(spec.kind != "consume" for spec in specs)
+            self._added = dict.fromkeys(self._written, 0.0) if writes else {}
 
     def update(self, text: str, phase: str, workers: list[dict[str, Any]]) -> None:
         """The latest progress of the current load."""
@@ -78,10 +87,20 @@ class Metrics(Collector):
             self._running = {
                 name: sum(w.get(name, 0) for w in workers) for name in ("sent", "acknowledged")
             }
+            self._count_written(workers)
             for metric, buckets, total in _TIMED:
                 told = [(w[buckets], w[total]) for w in workers if w.get(buckets)]
                 if told:
                     self._now[metric] = _histogram(told)
+
+    def _count_written(self, workers: list[dict[str, Any]]) -> None:
+        totals = {
+            d.written_records: self._running["sent" if self._acks == "0" else "acknowledged"],
+            d.written_bytes: sum(w.get("bytes", 0) for w in workers),
+        }
+        for metric, before in self._added.items():
+            self._added[metric] = max(before, totals[metric])
+            self._written[metric][self._acks] += self._added[metric] - before
 
     def done(self, row: Row) -> None:
         """A measurement has ended."""
@@ -109,6 +128,8 @@ class Metrics(Collector):
                 now = self._done[key] + self._running.get(key, 0)
                 self._shown[key] = max(self._shown[key], now)
                 found.append((metric, [((), self._shown[key])]))
+            for metric, by_acks in self._written.items():
+                found.append((metric, [((acks,), total) for acks, total in by_acks.items()]))
             for metric, *_ in _TIMED:
                 names = set(self._times[metric])
                 if metric in self._now:

@@ -5,12 +5,11 @@ from __future__ import annotations
 from collections.abc import Sequence
 from pathlib import Path
 
-from rich import box
 from rich.console import Console
-from rich.table import Table
 
 from pegel_bench.report.flames import flames
 from pegel_bench.workloads.profile import Profile
+from pegel_tools.cli.tables import show_table
 
 
 def write_table(found: Sequence[Profile], console: Console | None = None) -> None:
@@ -20,17 +19,20 @@ def write_table(found: Sequence[Profile], console: Console | None = None) -> Non
     for column in columns:
         for part, cost in column.items():
             total[part] = total.get(part, 0.0) + cost
-    table = Table(box=box.SIMPLE, title="µs of processor time for each request")
-    table.add_column("", no_wrap=True)
-    for one in found:
-        table.add_column(f"acks={one.acks}, {one.role}", justify="right")
-    for part in sorted(total, key=lambda name: -total[name]):
-        table.add_row(part, *(f"{column.get(part, 0.0):,.0f}" for column in columns))
-    table.add_section()
-    table.add_row("all", *(f"{sum(column.values()):,.0f}" for column in columns))
+    rows = [
+        [part, *(f"{column.get(part, 0.0):,.0f}" for column in columns)]
+        for part in sorted(total, key=lambda name: -total[name])
+    ]
+    rows.append(["all", *(f"{sum(column.values()):,.0f}" for column in columns)])
     if any(one.least for one in found):
-        table.add_row("the bytes alone", *(f"{one.least:,.0f}" for one in found))
-    (console or Console()).print(table)
+        rows.append(["the bytes alone", *(f"{one.least:,.0f}" for one in found)])
+    show_table(
+        console or Console(),
+        ["", *(f"acks={one.acks}, {one.role}" for one in found)],
+        rows,
+        title="µs of processor time for each request",
+        right=range(1, len(found) + 1),
+    )
 
 
 def write_flames(found: Sequence[Profile], path: str) -> None:

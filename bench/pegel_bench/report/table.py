@@ -5,11 +5,11 @@ from __future__ import annotations
 import math
 from collections.abc import Sequence
 
-from rich import box
 from rich.console import Console
-from rich.table import Table
+from rich.text import Text
 
 from pegel_bench.result import Report, Row, figure_summary, grouped, ratio, summarize
+from pegel_tools.cli.tables import show_table
 
 # Workload → columns: figure, heading, format, whether less is better.
 Column = tuple[str, str, str, bool]
@@ -252,28 +252,24 @@ def show(console: Console, report: Report) -> None:
     for workload, headings, lines in summary_rows(report):
         rounds = summarize([row.round for row in report.rows if row.workload == workload]).high
         title = workload if rounds < 2 else f"{workload}: median of {rounds:.0f} rounds (range)"
-        table = Table(title=title, title_justify="left", box=box.SIMPLE_HEAD, pad_edge=False)
-        for name in headings:
-            left = any(name in row.case for row in report.rows) or name in {"target", "checked"}
-            table.add_column(name, justify="left" if left else "right", no_wrap=True)
-        for line in lines:
-            table.add_row(*line)
-        console.print(table)
-    ratios = ratio_rows(report)
-    if ratios:
-        table = Table(
+        rows = [row for row in report.rows if row.workload == workload]
+        keys = len({name for row in rows for name in row.case}) + ("target" in headings)
+        right = range(keys, len(headings) - 1)
+        show_table(console, headings, lines, title=title, right=right, keys=keys)
+    if ratios := ratio_rows(report):
+        show_table(
+            console,
+            ("workload", "case", "figure", "targets", "ratio", "range", "rounds", ""),
+            [[*r[:-1], Text(r[-1], "green" if r[-1] == "better" else "yellow")] for r in ratios],
             title="ratios, round by round: median and range",
-            title_justify="left",
-            box=box.SIMPLE_HEAD,
-            pad_edge=False,
+            right=(4, 5, 6),
+            keys=3,
         )
-        for name in ("workload", "case", "figure", "targets", "ratio", "range", "rounds", ""):
-            right = name in {"ratio", "range", "rounds"}
-            table.add_column(name, justify="right" if right else "left")
-        for line in ratios:
-            style = "green" if line[-1] == "better" else "yellow"
-            table.add_row(*line[:-1], f"[{style}]{line[-1]}[/]")
-        console.print(table)
+    show_findings(console, report)
+
+
+def show_findings(console: Console, report: Report) -> None:
+    """Print the notes and the failures."""
     for note in report.notes:
         console.print(f"note: {note}", highlight=False, soft_wrap=True)
     for failure in report.failures:

@@ -97,17 +97,13 @@ def _print_rich(
     columns: Sequence[str], rows: Sequence[Sequence[str]], title: str, right: set[int]
 ) -> None:
     # Imported here because loading rich takes longer than most commands take to run.
-    from rich import box
     from rich.console import Console
-    from rich.table import Table
     from rich.text import Text
 
-    table = Table(title=title or None, title_justify="left", box=box.SIMPLE_HEAD, pad_edge=False)
-    for i, name in enumerate(columns):
-        table.add_column(name, justify="right" if i in right else "left", overflow="fold")
-    for row in rows:
-        table.add_row(*(Text.from_ansi(cell) for cell in row))
-    Console().print(table)
+    from pegel_tools.cli.tables import show_table
+
+    cells = [[Text.from_ansi(cell) for cell in row] for row in rows]
+    show_table(Console(), columns, cells, title=title, right=right)
 
 
 def numbers(values: Iterable[int]) -> str:

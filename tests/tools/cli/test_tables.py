@@ -1,0 +1,59 @@
+"""No table cuts a number, or is wider than the terminal."""
+
+import io
+import random
+
+import pytest
+from rich.console import Console
+
+from pegel_bench.report import table
+from pegel_bench.result import Report, Row
+from pegel_tools.cli.tables import show_table
+
+
+def _lines(show, width=80):
+    console = Console(file=io.StringIO(), width=width)
+    show(console)
+    lines = console.file.getvalue().splitlines()
+    lines = [line for line in lines if not line.startswith("FAILED")]  # sentences, not tables
+    assert max(map(len, lines)) <= width
+    return lines
+
+
+@pytest.mark.parametrize("seed", range(30))
+def test_every_number_stays_whole_and_beside_the_name_of_its_row(seed):
+    rng = random.Random(seed)
+    count = rng.randint(1, 12)
+    headings = ["topic", *("some words " * rng.randint(1, 3) for _ in range(count)), "remark"]
+    rows = [
+        [f"row{n}", *(f"{rng.randrange(10 ** rng.randint(1, 18)):,}" for _ in range(count))]
+        for n in range(3)
+    ]
+    remark = "a sentence that has to wrap " * rng.randint(0, 9) + "x" * rng.randint(0, 200)
+    whole = [[*row, remark] for row in rows]
+    lines = _lines(lambda console: show_table(console, headings, whole, right=range(1, count + 1)))
+    for name, *numbers in rows:
+        words = [word for line in lines if name in line for word in line.split()]
+        assert [word for word in words if word[0].isdigit()] == numbers
+
+
+def test_a_table_that_fits_is_printed_in_one_part_and_markup_stays_text():
+    lines = _lines(lambda console: show_table(console, ["name", "n"], [["[red]a", "1"]], right=[1]))
+    assert [line.split() for line in lines if line.strip(" ─")] == [["name", "n"], ["[red]a", "1"]]
+
+
+@pytest.mark.parametrize("workload", table.COLUMNS)
+def test_the_tables_of_each_benchmark_fit_80_columns(workload):
+    figures = dict.fromkeys((column[0] for column in table.COLUMNS[workload]), 1_234_567.0)
+    case = {"mode": "open loop 600/s", "acks": "all"}
+    rows = [
+        Row(target=target, workload=workload, case=case, round=number, figures=figures)
+        for target in ("pegel", "kafka")
+        for number in (1, 2, 3)
+    ]
+    report = Report(command="", environment={}, setup={}, targets={}, rows=rows)
+    text = "\n".join(_lines(lambda console: table.show(console, report)))
+    assert "…" not in text
+    assert text.count("1,234,567") == sum(
+        2 if kind == "count" else 6 for _, _, kind, _ in table.COLUMNS[workload]
+    )
