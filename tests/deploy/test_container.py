@@ -25,7 +25,7 @@ from pegel_deploy import jaas
 from pegel_deploy.image.conventions import ContainerError
 from pegel_deploy.image.environment import CLUSTER_ID, prepare, setting_name
 from pegel_deploy.image.membership import membership
-from pegel_deploy.image.scripts.connecting import ScriptError
+from pegel_deploy.image.scripts.connecting import ScriptError, with_hosts
 from pegel_deploy.image.scripts.table import INSTEAD, SCRIPTS, run_script
 from pegel_deploy.image.volumes import EarlierRun
 from pegel_deploy.image.zookeeper import ZooKeeper
@@ -322,6 +322,12 @@ def test_the_image_keeps_the_user_of_earlier_releases() -> None:
     """Without capabilities, root can neither read that user's files nor become that user."""
     text = (IMAGE.parent / "Containerfile").read_text()
     assert re.findall(r"^USER (.*)", text, re.MULTILINE) == ["1000"]
+
+
+def test_an_address_without_a_host_is_the_local_one() -> None:
+    given = ":9092, :9093,PLAINTEXT://:9094,kafka:9092,[::1]:9092"
+    hosts = "localhost:9092,localhost:9093,PLAINTEXT://localhost:9094,kafka:9092,[::1]:9092"
+    assert with_hosts(given) == hosts
 
 
 def test_each_script_of_the_image_is_known() -> None:

@@ -8,7 +8,6 @@ is a number, so that the log shows afterwards which acknowledged records are mis
 from __future__ import annotations
 
 import asyncio
-import select
 import socket
 import time
 from collections import Counter, deque
@@ -21,6 +20,7 @@ from pegel.protocol.messages.produce import PartitionProduceData, ProduceRequest
 from pegel.protocol.record_batch.batch import iter_batches
 from pegel.protocol.record_batch.decode import decode_batch
 from pegel.protocol.record_batch.encode import encode_batch
+from pegel.runtime.readiness import readable
 from pegel_bench.load.access import access, of_librdkafka
 from pegel_bench.load.blocking_client import Address, BlockingClient
 from pegel_bench.load.control import Control
@@ -205,7 +205,7 @@ class _EveryNodeProbe(_Probe):
         while (left := end - time.monotonic()) > 0:
             if not self._links or (self.result.acknowledged > before and not forever):
                 break
-            ready, _, _ = select.select(list(self._links.values()), [], [], left)
+            ready = readable(self._links.values(), left)
             for address, link in list(self._links.items()):
                 if link in ready:
                     self._receive(address, link)

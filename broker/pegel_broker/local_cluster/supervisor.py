@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 import os
-import select
 import shlex
 import signal
 import sys
@@ -19,6 +18,7 @@ import click
 from pegel.runtime.disk import Lock
 from pegel.runtime.free_ports import Ports
 from pegel.runtime.plurals import span
+from pegel.runtime.readiness import readable
 from pegel_broker.extension.cluster_page import (
     ClusterContext,
     ClusterPage,
@@ -312,8 +312,7 @@ class Supervisor:
         pipes = {c.pipe: c for c in self._children.values() if c.pipe >= 0}
         watched = [self._wake[0], *pipes] + ([] if self.input is None else [self.input])
         wanted = [] if self._page is None else self._page.files()
-        readable, _, _ = select.select([*watched, *wanted], [], [], timeout)
-        for number in readable:
+        for number in readable([*watched, *wanted], timeout):
             if number in wanted:
                 assert self._page is not None
                 self._page.on_readable()

@@ -41,6 +41,7 @@ from pegel.admin.types import (
 )
 from pegel.admin.users import UserAdmin
 from pegel.cluster.list_offsets import EARLIEST, LATEST, list_offsets
+from pegel.cluster.network.pool import Endpoint
 from pegel.errors import (
     PegelError,
     TopicExistsError,
@@ -427,6 +428,9 @@ class Admin(
             BrokerDescription(b.broker_id, b.host, b.port, b.rack, b.is_fenced)
             for b in sorted(response.brokers, key=lambda b: b.broker_id)
         ]
+        self._cluster.metadata.remember(
+            Endpoint(b.node_id, b.host, b.port) for b in brokers if not b.fenced
+        )
         return ClusterDescription(response.cluster_id, response.controller_id, tuple(brokers))
 
     async def _describe_by_metadata(self, wait: float) -> ClusterDescription:

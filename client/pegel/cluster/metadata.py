@@ -77,6 +77,8 @@ class Metadata:
         self.outage: Outage | None = None  # who is told of attempts to reach a broker
         self._shut_out = 0
         self._bootstrap = [Endpoint(-1 - i, *address) for i, address in enumerate(bootstrap)]
+        # Brokers that admin calls have listed, which matter when the bootstrap brokers are gone.
+        self._listed: list[Endpoint] = []
         self._pool, self._clock, self._random, self._options = pool, clock, rng, options
         self._wanted: dict[str, None] = {}
         self._creating: set[str] = set()
@@ -349,7 +351,7 @@ class Metadata:
     async def fetch(
         self, topics: Iterable[str] | None, *, timeout: float, only_sure_epochs: bool = False
     ) -> MetadataResponse:
-        """Describe ``topics`` (``None``: all) once, without keeping the result.
+        """Describe ``topics`` (``None``: all) once, without adding them to the view.
 
         Args:
             only_sure_epochs: leader epochs that may be stale (``EPOCHS_COUNT_FROM``) become -1.
@@ -378,7 +380,12 @@ class Metadata:
         except TimeoutError:
             raise self.no_answer(timeout) from None
         assert described is not None
+        self.remember(Endpoint(b.node_id, b.host, b.port) for b in described.brokers)
         return described
+
+    def remember(self, brokers: Iterable[Endpoint]) -> None:
+        """Ask these brokers too, after the bootstrap addresses, while the view has none."""
+        self._listed = list(brokers) or self._listed
 
     async def learn(self, topic_ids: Iterable[uuid.UUID], *, timeout: float) -> None:
         """Add topics to the view that are known by their ids only; unknown ones are left out.
@@ -447,6 +454,9 @@ class Metadata:
         self._random.shuffle(known)
         addresses = {(e.host, e.port) for e in known}
         known += [e for e in self._bootstrap if (e.host, e.port) not in addresses]
+        if not self.view.brokers:
+            addresses = {(e.host, e.port) for e in known}
+            known += [e for e in self._listed if (e.host, e.port) not in addresses]
         pool = self._pool
 
         def rank(endpoint: Endpoint) -> int:

@@ -6,7 +6,6 @@ import base64
 import contextlib
 import json
 import os
-import select
 import shutil
 import signal
 import subprocess
@@ -23,6 +22,7 @@ from typing import Any
 
 from pegel.runtime.free_ports import Ports
 from pegel.runtime.plurals import span
+from pegel.runtime.readiness import readable
 from pegel.security.credentials import Scram512
 
 # Seconds, for machines that are busy with other tests too. The first two are longer than those of
@@ -421,8 +421,8 @@ def _ready_line(process: subprocess.Popen[str]) -> dict[str, Any]:
     assert process.stdout is not None
     assert process.stderr is not None
     watched, line, heard = [process.stdout, process.stderr], "", b""
-    while readable := select.select(watched, [], [], READY_TIMEOUT)[0]:
-        if process.stdout in readable:
+    while ready := readable(watched, READY_TIMEOUT):
+        if process.stdout in ready:
             line = process.stdout.readline()
             break
         more = os.read(process.stderr.fileno(), 1 << 16)

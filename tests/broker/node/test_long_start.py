@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import select
 import subprocess
 import sys
 
@@ -53,16 +52,16 @@ def test_a_start_that_hangs_reports_nothing_more(monkeypatch):
 def test_a_local_cluster_waits_anew_after_each_report(monkeypatch, hangs):
     program = "import os\nfor _ in range(3): input(); os.write(2, b'loading')"
     program += "\ninput(); print('{\"id\": 1}', flush=True); input()"
-    real, timeouts = select.select, []
+    real, timeouts = cluster.readable, []
 
-    def one_step(readable, writable, failing, timeout):
+    def one_step(files, timeout):
         timeouts.append(timeout)
         if hangs and len(timeouts) == 3:
-            return [], [], []
+            return []
         print(file=process.stdin, flush=True)
-        return real(readable, writable, failing)
+        return real(files)
 
-    monkeypatch.setattr(select, "select", one_step)
+    monkeypatch.setattr(cluster, "readable", one_step)
     pipes = dict.fromkeys(("stdin", "stdout", "stderr"), subprocess.PIPE)
     with subprocess.Popen([sys.executable, "-c", program], text=True, **pipes) as process:
         if hangs:

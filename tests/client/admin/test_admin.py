@@ -41,6 +41,18 @@ def _run(body: Body, brokers: int = 1) -> None:
     asyncio.run(main())
 
 
+@pytest.mark.parametrize("call", ["describe_cluster", "list_topics"])
+def test_admin_calls_go_on_when_the_bootstrap_broker_is_gone(call: str) -> None:
+    async def body(cluster: FakeCluster, _: AsyncClient) -> None:
+        first, *_ = cluster.brokers.values()
+        async with AsyncClient(f"127.0.0.1:{first.port}") as client:
+            await getattr(client.admin, call)()
+            first.stop()
+            assert not await client.admin.list_topics(timeout=2.0)
+
+    _run(body, brokers=2)
+
+
 def test_topics_are_created_described_extended_and_deleted() -> None:
     async def body(cluster: FakeCluster, client: AsyncClient) -> None:
         made = await client.create_topic("t", partitions=2, config={"retention.ms": 5, "x": True})

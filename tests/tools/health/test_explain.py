@@ -22,7 +22,7 @@ from pegel.admin.types import (
     TopicDescription,
 )
 from pegel.types import TopicPartition
-from pegel_tools.cli.explain import clock_time
+from pegel_tools.cli.explain import _sentence, clock_time
 from pegel_tools.cli.quorum import _print
 from pegel_tools.health.explain import (
     CAUSES,
@@ -201,6 +201,11 @@ def test_moved_replicas_and_unknown_causes() -> None:
     assert "(sunspots)" in describe_event(strange)
     config = ClusterEvent(1, 1, 1, "config changed", detail="a=b")
     assert describe_event(config) == "cluster: config changed (a=b)"
+
+
+def test_a_sentence_keeps_the_name_of_a_topic_as_it_is() -> None:
+    assert _sentence("orders-0 has no leader") == "orders-0 has no leader"
+    assert _sentence("broker 1 leads") == "Broker 1 leads"
 
 
 def test_every_cause_from_the_controller_has_a_sentence() -> None:

@@ -132,4 +132,6 @@ def _print_one(e: Explanation, obstacle: Obstacle | None, last: int) -> None:
 
 
 def _sentence(text: str) -> str:
-    return text[:1].upper() + text[1:]
+    """Capitalize the text, unless it begins with the name of a partition, such as orders-0."""
+    is_word = text.partition(" ")[0].rstrip(":,").isalpha()
+    return text[:1].upper() + text[1:] if is_word else text

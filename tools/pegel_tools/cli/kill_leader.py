@@ -14,7 +14,7 @@ from pegel.runtime.plurals import no_partition
 from pegel_tools.cli.options import cluster_options, connect
 from pegel_tools.cli.output import echo
 from pegel_tools.cli.value_types import Directory
-from pegel_tools.health.local_nodes import DATA_DIR, local_nodes
+from pegel_tools.health.local_nodes import DATA_DIR, LocalNodes, local_nodes
 
 if TYPE_CHECKING:
     from pegel.client import AsyncClient
@@ -64,6 +64,12 @@ async def kill_leader(
         pid = here.pid(leader)
         if pid is None:
             raise click.ClickException(f"broker {leader} leads {name}, but is not running here")
+        if await _is_needed_for_majority(client, leader, here, timeout):
+            echo(
+                f"warning: without node {leader}, the controllers have no majority, so no leader "
+                "can be elected until a node is started again",
+                err=True,
+            )
         os.kill(pid, signal.SIGKILL)
         echo(f"killed broker {leader}, the leader of {name}")
         echo(f"start it again with: {here.start(leader)}")
@@ -77,6 +83,19 @@ async def kill_leader(
                 "majority of the controllers"
             ) from None
         echo(f"broker {now} leads {name} now")
+
+
+async def _is_needed_for_majority(
+    client: AsyncClient, node_id: int, here: LocalNodes, timeout: float
+) -> bool:
+    from pegel.errors import NoControllerError
+
+    try:
+        voters = [v.node_id for v in (await client.admin.describe_quorum(timeout=timeout)).voters]
+    except NoControllerError:
+        return True
+    left = [voter for voter in voters if voter != node_id and here.pid(voter) is not None]
+    return 2 * len(left) <= len(voters)
 
 
 async def _leader(client: AsyncClient, topic: str, partition: int, timeout: float) -> int:

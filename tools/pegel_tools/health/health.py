@@ -46,6 +46,7 @@ __all__ = ["Health", "Problem", "worst"]
 
 # Never "replace it": a disk that is only slow may have the last copy of some records.
 _CHECK_DISK = "check its disk, and the kernel's log on its host (journalctl -k)"
+_CHECK_PROCESS = "check that it is running; if it is, it hangs, is overloaded or cut off"
 _CHECK_HOST = "check its disk, processors and network; it returns by itself once it is steady"
 # Why a broker is fenced, by the controller's keywords, and what helps.
 _GONE = {
@@ -114,10 +115,7 @@ def _broker_problems(
             command = brokers.way_back.get(b.node_id, command) if why != "disk stalled" else command
             kind, about["why"] = "broker down", why if why in _GONE else ""
         elif b.node_id in brokers.silent:
-            text, command = (
-                "does not respond",
-                "check its host: it hangs, is overloaded or cut off",
-            )
+            text, command = "does not respond", brokers.way_back.get(b.node_id, _CHECK_PROCESS)
             kind = "broker silent"
         elif b.node_id in brokers.stuck:
             text, command = "has a disk that does not respond", _CHECK_DISK

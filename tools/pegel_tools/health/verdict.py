@@ -193,7 +193,8 @@ def _brokers(facts: ClusterFacts, topics: Sequence[TopicDescription]) -> Brokers
         way_back={
             b.node_id: command
             for b in cluster.brokers
-            if b.fenced and (command := facts.here.way_back(b.node_id))
+            if (command := facts.here.way_back(b.node_id))
+            and (b.fenced or (b.node_id in facts.silent and facts.here.pid(b.node_id) is None))
         },
     )
 

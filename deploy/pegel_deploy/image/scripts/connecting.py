@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import argparse
+import re
 import time
 from collections.abc import Callable, Iterator
 from contextlib import closing, contextmanager, suppress
@@ -72,9 +73,15 @@ def client_for(chosen: argparse.Namespace, timeout: float = TIMEOUT) -> Iterator
         bootstrap = _broker_in(chosen.zookeeper, timeout)
     if not bootstrap:
         raise ScriptError("name a broker, such as localhost:9092")
+    bootstrap = with_hosts(bootstrap)
     options = pegel.ClientOptions(request_timeout=timeout, auto_create_topics=True)
     with pegel.Client(bootstrap, credentials=credentials, tls=tls, options=options) as client:
         yield client
+
+
+def with_hosts(bootstrap: str) -> str:
+    """Complete addresses such as ``:9092``: for Java, an empty host is the local one."""
+    return re.sub(r"(^|,|://)\s*(?=:\d)", r"\1localhost", bootstrap)
 
 
 def _broker_in(connect: str, timeout: float) -> str:

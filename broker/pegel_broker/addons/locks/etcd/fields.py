@@ -21,6 +21,9 @@ _INT64 = 1 << 63
 # Fields of a message, and items of a list. Reading very many would block the event loop.
 _PARTS_MAX = StateLimits().operations_max
 
+# A field with its default value means the same as no field. JSON has 64-bit numbers as text.
+_DEFAULTS: tuple[object, ...] = (0, "0", "", [], {})
+
 
 class Fields:
     """The fields of one message; ``where`` is its path in the request, for errors."""
@@ -92,7 +95,7 @@ class Fields:
 
     def finish(self) -> None:
         """Everything that matters has been read. Raises EtcdError if there is more."""
-        rest = [name for name, value in self._fields.items() if value not in (0, "", [], {})]
+        rest = [name for name, value in self._fields.items() if value not in _DEFAULTS]
         if rest:
             raise EtcdError(Code.UNIMPLEMENTED, f"{self._path(min(rest))} is not supported here")
 

@@ -340,6 +340,19 @@ def test_leases_with_unusual_ids_and_times_are_treated_as_in_etcd() -> None:
     play(scene)
 
 
+def test_a_zero_in_quotes_means_the_same_as_no_field() -> None:
+    async def scene(etcd: Etcd) -> None:
+        found = await etcd.ask(
+            "kv/txn",
+            compare=[{"key": b64("a"), "target": "CREATE", "version": "0"}],
+            success=[{"request_range": {"key": b64("a"), "revision": "0"}}],
+        )
+        assert found["succeeded"]
+        assert list(found["responses"][0]) == ["response_range"]
+
+    play(scene)
+
+
 def test_each_response_of_a_transaction_has_its_revision() -> None:
     async def scene(etcd: Etcd) -> None:
         found = await etcd.ask("kv/txn", success=[{"request_put": {"key": b64("a")}}])

@@ -21,7 +21,7 @@ export const en = {
   "verdict.more": ({ n }) => s(n, "more problem"),
   "sum.records": "records/s",
   "sum.partitions": "partitions",
-  "sum.behind": "need attention",
+  "sum.behind": "partitions at risk",
 
   "find": "Find a topic or partition",
   "internal": "internal topics",

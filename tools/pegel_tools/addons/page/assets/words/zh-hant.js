@@ -35,7 +35,7 @@ export const zh = {
   "verdict.more": ({ n }) => `還有 ${n3(n)} 個問題`,
   "sum.records": "筆／秒",
   "sum.partitions": "分割區",
-  "sum.behind": "需要注意",
+  "sum.behind": "有風險的分割區",
 
   "find": "尋找主題或分割區",
   "internal": "內部主題",
@@ -148,7 +148,7 @@ export const zh = {
 
   "next.undecided": "啟動停掉的 controller",
   "next.broker down": ({ why }) => (why === "hung" ? "檢查它的主機與網路，或重新啟動它" : why === "disk stalled" ? "檢查它的磁碟，以及主機的核心日誌（journalctl -k）" : "重新啟動它"),
-  "next.broker silent": "檢查它的主機：當掉、過載或斷線",
+  "next.broker silent": "確認它是否在執行；若是，則可能當掉、過載或斷線",
   "next.disk stuck": "檢查它的磁碟，以及主機的核心日誌（journalctl -k）",
   "next.disk slow": "檢查它的磁碟：可能快壞了，或有別的工作",
   "next.broker slow": "檢查它的磁碟、處理器與網路；穩定之後它會自行回來",
