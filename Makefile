@@ -57,7 +57,7 @@ install: $(INSTALLED) ## install Pegel alone into .venv
 up: $(INSTALLED) ## run a three-broker cluster on port 9092 until Ctrl-C
 	@exec $(BIN)/pegel up --brokers 3 --base-port 9092
 
-monitor: $(STAMP) ## run a cluster with Prometheus (and Alertmanager and Grafana, if installed); FETCH=1 unpacks Debian's packages; ARGS=--help
+monitor: $(INSTALLED) ## run a cluster with Prometheus (and Alertmanager and Grafana, if installed); FETCH=1 unpacks Debian's packages; ARGS=--help
 	@exec $(BIN)/python -m grafana.monitor $(if $(FETCH),--fetch) $(ARGS)
 
 quick: $(STAMP) ## run the tests of the core that start no process, in under a minute (ARGS='-k raft')

@@ -1,13 +1,14 @@
-# For those who have containers: docker compose -f grafana/compose.yml up
-# Grafana on http://localhost:3000 (no login), Prometheus on :9090, Alertmanager on :9393. Start the
-# cluster on the host with `make up`; host networking lets them reach its loopback listeners.
+# Grafana is at http://localhost:3000 (no login), Prometheus at :9090, Alertmanager at :9393.
+# For Docker Engine on Linux; `pegel monitor --compose` writes this file for either kind.
 services:
   prometheus:
     image: prom/prometheus:v2.55.1
     network_mode: host
     volumes:
       - ./prometheus:/etc/prometheus:ro
-    command: [--config.file=/etc/prometheus/prometheus.yml, --web.listen-address=127.0.0.1:9090]
+    command:
+      - --config.file=/etc/prometheus/prometheus.yml
+      - --web.listen-address=127.0.0.1:9090
   alertmanager:
     image: prom/alertmanager:v0.27.0
     network_mode: host

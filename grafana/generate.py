@@ -1,4 +1,4 @@
-"""Generates ``dashboards/*.json``: ``python -m grafana.generate``. A test compares them."""
+"""Generates the dashboards, and the Compose file for `pegel up`: ``python -m grafana.generate``."""
 
 from __future__ import annotations
 
@@ -7,17 +7,26 @@ from pathlib import Path
 
 from grafana.boards import BOARDS
 from grafana.panels import dashboard_json
+from pegel_deploy.monitor import configuration
 
 HERE = Path(__file__).resolve().parent
+_DEFAULT_PORTS = configuration.Targets(
+    nodes=["localhost:9098", "localhost:9099", "localhost:9100"],
+    exporters=[f"localhost:{configuration.EXPORTER_PORT}"],
+    apps=["localhost:9311"],
+)
 
 
 def files() -> dict[Path, str]:
     """What each committed file has to hold."""
-    return {
+    dashboards = {
         HERE / "dashboards" / f"{board.uid}.json": json.dumps(dashboard_json(board), indent=1)
         + "\n"
         for board in BOARDS
     }
+    compose = configuration.compose_files(_DEFAULT_PORTS, desktop=False)
+    names = "compose.yml", configuration.PROMETHEUS_FILE, configuration.ALERTMANAGER_FILE
+    return dashboards | {HERE / name: compose[name] for name in names}
 
 
 def main() -> None:

@@ -1,41 +1,26 @@
-"""Where the programs are that this folder configures: Prometheus, Alertmanager, Grafana.
+"""Unpacks Debian's Prometheus and Alertmanager into ``.tools/monitoring`` of the checkout.
 
-They are looked for on ``PATH``, in the directory that ``PEGEL_MONITORING_TOOLS`` names, and in
-``.tools/monitoring`` of the checkout, where ``fetch`` unpacks Debian's packages: nothing is
-installed, nothing is started, and no rights are needed for it.
+Nothing is installed or started, so this needs no special rights.
 """
 
 from __future__ import annotations
 
-import os
 import shutil
 import subprocess
 from pathlib import Path
+
+from pegel_deploy.monitor import programs
 
 ROOT = Path(__file__).resolve().parents[1]
 FETCHED = ROOT / ".tools" / "monitoring"
 PACKAGES = ("prometheus", "prometheus-alertmanager")
 # Of the packages for Prometheus' pages: 200 MB of history of time zones.
 _NOT_USED = "usr/share/javascript/moment-timezone/data"
-# Other names of the same program.
-_NAMES = {
-    "alertmanager": ("alertmanager", "prometheus-alertmanager"),
-    "grafana": ("grafana", "grafana-server"),
-}
 
 
 def find(name: str) -> str | None:
-    """The path of ``prometheus``, ``promtool``, ``alertmanager`` or ``grafana``."""
-    named = os.environ.get("PEGEL_MONITORING_TOOLS")
-    directories = [*([Path(named)] if named else []), FETCHED / "usr" / "bin"]
-    for candidate in _NAMES.get(name, (name,)):
-        found = shutil.which(candidate)
-        if found:
-            return found
-        for directory in directories:
-            if (directory / candidate).is_file():
-                return str(directory / candidate)
-    return None
+    """The path of an installed or unpacked program."""
+    return programs.find(name, [FETCHED / "usr" / "bin"])
 
 
 def fetch() -> str:
@@ -79,27 +64,3 @@ def _for_pages() -> list[str]:
     ]
     done = subprocess.run([*asked, PACKAGES[0]], capture_output=True, text=True, check=False)
     return sorted({x for x in done.stdout.splitlines() if x.startswith(("libjs-", "fonts-"))})
-
-
-# Debian's programs read their pages and templates from here, and nowhere else.
-_SHARE = Path("/usr/share")
-_OVERLAY = 'mount -t overlay pegel -o lowerdir="$0:/usr/share" /usr/share && exec "$@"'
-
-
-def in_its_place(program: str) -> tuple[list[str], str]:
-    """The command for a program that may only be unpacked, and why it cannot run, if so.
-
-    Only this program sees its files in the place where they would be installed.
-    """
-    share = Path(program).resolve().parents[1] / "share"
-    if share == _SHARE or not (share / "prometheus").is_dir():
-        return [program], ""
-    for rights in ([], ["--user", "--map-root-user"]):
-        wrapped = ["unshare", "--mount", *rights, "sh", "-c", _OVERLAY, str(share)]
-        try:
-            tried = subprocess.run([*wrapped, "true"], capture_output=True, text=True, check=False)
-        except FileNotFoundError:
-            return [program], "it is not installed, only unpacked, and there is no unshare"
-        if tried.returncode == 0:
-            return [*wrapped, program], ""
-    return [program], f"it is not installed, only unpacked: {tried.stderr.strip()}"

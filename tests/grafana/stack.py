@@ -22,10 +22,11 @@ from typing import Any
 import pytest
 
 from dev.support.node import free_port
-from grafana import configuration, programs
-from tests.grafana.tools import tool
+from pegel_deploy.monitor import programs
+from tests.grafana.tools import ROOT, tool
 
-RULES = configuration.PROMETHEUS / "rules"
+RULES = ROOT / "grafana" / "prometheus" / "rules"
+ALERTMANAGER_FILE = RULES.with_name("alertmanager.yml")
 SCRAPE_SECONDS = 1.0
 # A shorter range may contain only one sample, from which no rate can be computed.
 _LEAST_RANGE = 5 * SCRAPE_SECONDS
@@ -154,7 +155,7 @@ class Stack:
             pytest.skip(f"Alertmanager: {bare}")
         self._start(
             *command,
-            f"--config.file={configuration.ALERTMANAGER}",
+            f"--config.file={ALERTMANAGER_FILE}",
             f"--web.listen-address={address}",
             f"--storage.path={self._directory / 'alerts'}",
             "--cluster.listen-address=",

@@ -48,7 +48,7 @@ def test_the_committed_files_are_up_to_date() -> None:
     """``python -m grafana.generate`` writes them."""
     wanted = files()
     found = set((ROOT / "grafana" / "dashboards").glob("*.json"))
-    assert found == set(wanted)
+    assert found == {path for path in wanted if path.suffix == ".json"}
     for path, text in wanted.items():
         assert path.read_text() == text, path.name
 

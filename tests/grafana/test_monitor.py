@@ -1,13 +1,12 @@
-"""``make monitor``: its configuration is the committed one, and all its processes start and
-stop."""
+"""``pegel monitor`` and ``make monitor``: their files, and how their processes start and stop."""
 
 from __future__ import annotations
 
-import argparse
 import json
 import os
 import re
 import signal
+import socket
 import subprocess
 import sys
 import urllib.request
@@ -20,104 +19,97 @@ from typing import Any
 import psutil
 import pytest
 import yaml
+from click.testing import CliRunner
 
-from grafana import configuration, programs
-from grafana.monitor import Monitor
-from tests.grafana.stack import RULES, Stack
+from pegel_broker.local_cluster.layout import PASSWORD_FILE, Layout, NodeLayout
+from pegel_deploy.monitor import command, configuration, programs
+from tests.grafana.stack import ALERTMANAGER_FILE, RULES, Stack
 from tests.grafana.theatre import MARKS
 from tests.grafana.tools import ROOT, tool
 
-NODES = ["127.0.0.1:1", "127.0.0.1:2"]
-EXPORTER = ["127.0.0.1:3"]
-ALERTMANAGER = "127.0.0.1:4"
-TARGETS = {"pegel": NODES, "pegel-exporter": EXPORTER}
+
+@pytest.fixture
+def stopped_cluster(tmp_path, monkeypatch):
+    """The data directory of a `pegel up` with two nodes, in the current directory."""
+    monkeypatch.chdir(tmp_path)
+    directory = tmp_path / "pegel-data"
+    directory.mkdir()
+    Layout("id", {1: NodeLayout((1, 2, 3)), 2: NodeLayout((4, 5, 6))}).save(directory)
+    return directory
 
 
-def without_addresses(config: dict[str, Any]) -> dict[str, Any]:
-    """Everything that must be the same wherever the cluster runs."""
-    found: dict[str, Any] = yaml.safe_load(yaml.safe_dump(config))
-    for entry in (*found["scrape_configs"], *found["alerting"]["alertmanagers"]):
-        for static in entry["static_configs"]:
-            static["targets"] = len(static["targets"]) > 0
-    found["rule_files"] = [
-        sorted(
-            str(path)
-            for path in configuration.PROMETHEUS.glob(
-                pattern.removeprefix(f"{configuration.PROMETHEUS}/")
-            )
-        )
-        for pattern in found["rule_files"]
-    ]
-    return found
+def run(*arguments):
+    return CliRunner().invoke(command.monitor, arguments)
 
 
-def test_the_configuration_differs_from_the_committed_file_only_in_addresses() -> None:
-    committed = configuration.committed()
-    text = configuration.text(configuration.running(committed, TARGETS, ALERTMANAGER))
-    running = yaml.safe_load(text)
-    assert without_addresses(running) == without_addresses(committed)
-    found = {
-        job["job_name"]: job["static_configs"][0]["targets"] for job in running["scrape_configs"]
+def targets_in(folder):
+    config = yaml.safe_load((folder / configuration.PROMETHEUS_FILE).read_text())
+    jobs = {job["job_name"]: job for job in config["scrape_configs"]}
+    jobs["alertmanager"] = config["alerting"]["alertmanagers"][0]
+    return {name: job["static_configs"][0]["targets"] for name, job in jobs.items()}
+
+
+@pytest.mark.usefixtures("stopped_cluster")
+def test_docker_desktop_needs_no_host_network_and_publishes_only_on_loopback(tmp_path):
+    done = run("--compose", "out", "--docker", "desktop", "--app", "http://shop:8000/")
+    assert done.exit_code == 0, done.output
+    assert targets_in(tmp_path / "out") == {
+        "pegel": ["host.docker.internal:3", "host.docker.internal:6"],
+        "pegel-clients": ["shop:8000"],
+        "pegel-bench": ["host.docker.internal:9310"],
+        "alertmanager": ["alertmanager:9393"],
     }
-    was = {
-        job["job_name"]: job["static_configs"][0]["targets"] for job in committed["scrape_configs"]
-    }
-    assert found == was | TARGETS
-    (manager,) = running["alerting"]["alertmanagers"]
-    assert manager["static_configs"] == [{"targets": [ALERTMANAGER]}]
+    services = yaml.safe_load((tmp_path / "out" / "compose.yml").read_text())["services"]
+    assert services["grafana"]["environment"]["PEGEL_PROMETHEUS_URL"] == "http://prometheus:9090"
+    for service in services.values():
+        assert "network_mode" not in service
+        assert [port.split(":")[0] for port in service["ports"]] == ["127.0.0.1"]
+        assert all((tmp_path / "out" / v.split(":")[0]).exists() for v in service["volumes"])
+    assert len(list(tmp_path.glob("out/dashboards/*.json"))) == 9
 
 
-def test_changes_of_the_committed_file_take_effect() -> None:
-    """Not only its current content."""
-    changed = configuration.committed()
-    changed["global"]["scrape_timeout"] = "4s"
-    changed["rule_files"].append("more/*.yml")
-    changed["scrape_configs"][0]["metric_relabel_configs"] = [{"action": "drop"}]
-    changed["scrape_configs"][0]["static_configs"][0]["labels"]["site"] = "a"
-    changed["scrape_configs"].append(
-        {"job_name": "other", "static_configs": [{"targets": ["elsewhere:1"]}]}
-    )
-    running = configuration.running(changed, TARGETS, ALERTMANAGER)
-    assert without_addresses(running) == without_addresses(changed)
-    assert running["scrape_configs"][-1] == changed["scrape_configs"][-1]
+def test_a_password_is_readable_in_the_container_but_not_by_other_users(stopped_cluster, tmp_path):
+    (stopped_cluster / PASSWORD_FILE).write_text("secret\n")
+    assert run("--compose", "out", "--docker", "engine").exit_code == 0
+    assert targets_in(tmp_path / "out")["pegel"] == ["127.0.0.1:3", "127.0.0.1:6"]
+    password = tmp_path / "out" / "prometheus" / "password"
+    assert password.read_text() == "secret"
+    modes = [path.stat().st_mode & 0o777 for path in (password, *password.parents[:2])]
+    assert modes == [0o644, 0o755, 0o700]
 
 
-def test_without_alertmanager_prometheus_is_not_configured_to_use_one() -> None:
-    committed = configuration.committed()
-    running = configuration.running(committed, TARGETS, None)
-    assert set(committed) - set(running) == {"alerting"}
-
-
-def test_a_job_missing_in_the_file_is_rejected() -> None:
-    with pytest.raises(ValueError, match=r"prometheus\.yml has no job pegels"):
-        configuration.running(configuration.committed(), {"pegels": NODES}, None)
+@pytest.mark.usefixtures("stopped_cluster")
+@pytest.mark.parametrize(
+    ("arguments", "advice"),
+    [
+        ([], "apt install prometheus"),
+        (["--data-dir", "elsewhere"], "run `pegel up` in this directory first"),
+        (["--compose", "."], "is not empty"),
+        (["--node", "9098"], "has no host"),
+        (["-b", "kafka:9092"], "--bootstrap needs --node"),
+        (["--docker", "desktop"], "--docker needs --compose"),
+    ],
+)
+def test_a_mistake_is_reported_with_what_to_do(monkeypatch, arguments, advice):
+    monkeypatch.setattr(programs, "find", lambda _name: None)
+    done = run(*arguments)
+    assert done.exit_code != 0
+    assert advice in done.output
 
 
 @pytest.mark.prometheus
-@pytest.mark.parametrize("alertmanager", [ALERTMANAGER, None])
+@pytest.mark.parametrize("alertmanager", ["127.0.0.1:4", None])
 def test_promtool_accepts_the_configuration(tmp_path: Path, alertmanager: str | None) -> None:
-    path = tmp_path / "prometheus.yml"
-    running = configuration.running(configuration.committed(), TARGETS, alertmanager)
-    path.write_text(configuration.text(running))
+    targets = configuration.Targets(["[::1]:1"], alertmanager=alertmanager, login=('a"b', "c"))
+    configuration.write(tmp_path, configuration.program_files(targets))
     done = subprocess.run(
-        [tool("promtool"), "check", "config", str(path)],
+        [tool("promtool"), "check", "config", str(tmp_path / configuration.PROMETHEUS_FILE)],
         capture_output=True,
         text=True,
         check=False,
     )
     assert done.returncode == 0, done.stdout + done.stderr
     assert f"{len(list(RULES.glob('*.yml')))} rule files found" in done.stdout
-
-
-def test_a_missing_program_is_reported_with_how_to_install_it(
-    monkeypatch: pytest.MonkeyPatch, tmp_path: Path
-) -> None:
-    monkeypatch.setattr(programs, "find", lambda _name: None)
-    monitor = Monitor(tmp_path, argparse.Namespace(), lambda: False)
-    address, told = monitor._start_alertmanager()
-    assert address is None
-    assert "make monitor FETCH=1" in told
-    assert "grafana/dashboards" in monitor._start_grafana("127.0.0.1:9090")
 
 
 # -- all of it
@@ -144,7 +136,7 @@ def monitor(directory: Path) -> Iterator[Running]:
             "make",
             f"VENV={sys.prefix}",
             "-o",
-            f"{sys.prefix}/.complete",
+            f"{sys.prefix}/.installed",
             "monitor",
             f"ARGS={ports} --data-dir {directory / 'data'}",
         ],
@@ -208,14 +200,11 @@ class TestRuns:
                 return found
 
             Stack.until(
-                # Nothing measures it, and there is no application.
-                lambda: (
-                    up() == {"pegel": 3, "pegel-exporter": 1, "pegel-bench": 0, "pegel-clients": 0}
-                ),
+                lambda: up().items() >= {("pegel", 3), ("pegel-exporter", 1)},
                 "all targets are up",
             )
+            assert up().keys() == {"pegel", "pegel-exporter", "pegel-bench"}
             self._rules_are_ours(prometheus)
-            self._configuration_is_ours(prometheus)
             self._alertmanager_is_known(prometheus, addresses["Alertmanager"][0])
             for node in addresses["nodes"]:
                 assert read(f"{node}readyz") == {"ready": True}
@@ -238,19 +227,6 @@ class TestRuns:
 
         Stack.until(healthy, "every rule was evaluated")
 
-    def _configuration_is_ours(self, prometheus: str) -> None:
-        """As Prometheus itself reports it, with defaults."""
-        told = yaml.safe_load(read(f"{prometheus}api/v1/status/config")["data"]["yaml"])
-        committed = configuration.committed()
-        assert committed["global"].items() <= told["global"].items()
-        labels = [
-            (job["job_name"], job["static_configs"][0]["labels"]) for job in told["scrape_configs"]
-        ]
-        assert labels == [
-            (job["job_name"], job["static_configs"][0]["labels"])
-            for job in committed["scrape_configs"]
-        ]
-
     def _alertmanager_is_known(self, prometheus: str, address: str) -> None:
         def known() -> list[str]:
             found = read(f"{prometheus}api/v1/alertmanagers")["data"]["activeAlertmanagers"]
@@ -258,7 +234,7 @@ class TestRuns:
 
         Stack.until(lambda: known() == [f"{address}api/v2/alerts"], "Prometheus knows it")
         told = yaml.safe_load(read(f"{address}api/v2/status")["config"]["original"])
-        ours = yaml.safe_load(configuration.ALERTMANAGER.read_text())
+        ours = yaml.safe_load(ALERTMANAGER_FILE.read_text())
         assert told["route"]["receiver"] == ours["route"]["receiver"]
         assert len(told["inhibit_rules"]) == len(ours["inhibit_rules"])
 
@@ -292,25 +268,17 @@ class TestRuns:
         assert not alive
         assert not list(tmp_path.glob("pegel-monitor-*"))
 
-    def test_a_program_that_cannot_start_is_named_and_ends_the_rest(self, tmp_path: Path) -> None:
-        done = subprocess.run(
-            # An invalid port.
-            [
-                sys.executable,
-                "-m",
-                "grafana.monitor",
-                "--base-port=0",
-                "--exporter-port=99999",
-                "--data-dir",
-                str(tmp_path / "data"),
-            ],
-            cwd=ROOT,
-            env={**os.environ, "TMPDIR": str(tmp_path)},
-            capture_output=True,
-            text=True,
-            check=False,
-        )
+    def test_a_port_in_use_is_named_and_ends_the_rest(self, tmp_path: Path) -> None:
+        with socket.create_server(("127.0.0.1", 0)) as other:
+            port = other.getsockname()[1]
+            options = "--base-port=0", f"--exporter-port={port}", f"--data-dir={tmp_path / 'data'}"
+            done = subprocess.run(
+                [sys.executable, "-m", "grafana.monitor", *options],
+                cwd=ROOT,
+                env={**os.environ, "TMPDIR": str(tmp_path)},
+                capture_output=True,
+                text=True,
+                check=False,
+            )
         assert done.returncode == 1
-        assert re.search(r"monitor: exporter did not start: .+; logs are in ", done.stderr)
-        (logs,) = tmp_path.glob("pegel-monitor-*")
-        assert (logs / "exporter.log").read_text()
+        assert re.search(rf"port {port} cannot be used .*--exporter-port", done.stderr)

@@ -58,6 +58,8 @@ START_NOTICE = STOP_NOTICE = 3.0
 # Further signals within this time belong to the same Ctrl-C: some programs forward it, although the
 # whole group gets it anyway.
 SAME_SIGNAL = 0.5
+# Seconds between checks of nodes that were restarted separately, whose exit sends no signal here.
+SUCCESSOR_CHECK = 1.0
 
 
 # The signal for each command, and the resulting state of the node.
@@ -248,8 +250,8 @@ class Supervisor:
             remarks = [c.remarks for c in self._children.values() if c.line and c.line["client"]]
             for line in min(remarks, key=len, default=()):
                 self._say(line)
-        while not self._stopping and (self._alive() or self._may_come_back()):
-            self._wait(None)
+        while not self._stopping and (self._any_node_runs() or self._may_come_back()):
+            self._wait(None if self._alive() else SUCCESSOR_CHECK)
         failed = not self._stopping
         if failed:
             self._say(
@@ -278,6 +280,11 @@ class Supervisor:
 
     def _alive(self) -> list[ChildProcess]:
         return [c for c in self._children.values() if c.exit_status is None]
+
+    def _any_node_runs(self) -> bool:
+        """Including nodes that were restarted separately, as this command suggests."""
+        self._look_for_successors()
+        return bool(self._alive()) or any(child.successor for child in self._children.values())
 
     def _may_come_back(self) -> bool:
         """Whether all nodes were killed on the page, where they can be restarted."""

@@ -6,7 +6,7 @@ import time
 from pathlib import Path
 
 import pegel
-from pegel_bench.chaos.stutter import stuttering
+from pegel_bench.stutter import stuttering
 from pegel_broker.log.checkpoint_files import HIGH_WATERMARK_FILE, decode_offsets
 from tests.grafana.load import TOPIC
 from tests.grafana.runbook.conftest import network

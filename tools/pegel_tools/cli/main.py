@@ -32,6 +32,7 @@ _ORDER = (
     "quotas",
     "certificates",
     "bench",
+    "monitor",
     "explain",
 )
 

@@ -1,0 +1,1 @@
+"""``pegel monitor``: Prometheus, Alertmanager and Grafana for a cluster that is running."""

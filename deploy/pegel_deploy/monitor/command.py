@@ -1,0 +1,190 @@
+"""``pegel monitor``: its options, and how it finds the cluster."""
+
+from __future__ import annotations
+
+import shlex
+import shutil
+import signal
+import sys
+import tempfile
+import threading
+from collections.abc import Callable, Mapping, Sequence
+from contextlib import closing, suppress
+from dataclasses import replace
+from pathlib import Path
+from typing import Any
+
+import click
+
+from pegel.runtime.free_ports import HOST, Ports
+from pegel.runtime.parsing.addresses import parse_address, write_address
+from pegel_broker.local_cluster import layout
+from pegel_deploy.monitor import configuration
+from pegel_deploy.monitor.configuration import Targets
+from pegel_deploy.monitor.processes import MonitorError, Processes, fetch
+from pegel_deploy.monitor.stack import Cluster, Stack, prometheus_program
+from pegel_tools.cli.output import echo
+from pegel_tools.cli.value_types import Directory
+
+_PORTS = {
+    "prometheus": configuration.PROMETHEUS_PORT,
+    "grafana": configuration.GRAFANA_PORT,
+    "alertmanager": configuration.ALERTMANAGER_PORT,
+    "exporter": configuration.EXPORTER_PORT,
+}
+
+
+def _port_options(function: Callable[..., None]) -> Callable[..., None]:
+    for name, port in reversed(_PORTS.items()):
+        function = click.option(
+            f"--{name}-port",
+            name,
+            type=click.IntRange(0, 65535),
+            default=port,
+            show_default=True,
+            help="0 picks a free port.",
+        )(function)
+    return function
+
+
+def _addresses(_context: click.Context, _option: click.Parameter, texts: Any) -> list[str]:
+    parts = [part.strip() for text in texts for part in text.split(",")]
+    try:
+        return [
+            write_address(*parse_address(part.removeprefix("http://").rstrip("/")))
+            for part in parts
+            if part
+        ]
+    except ValueError as error:
+        raise click.BadParameter(str(error)) from None
+
+
+@click.command()
+@click.option(
+    "--data-dir",
+    default="pegel-data",
+    show_default=True,
+    type=Directory(),
+    help="Data directory of the cluster, as given to `pegel up`.",
+)
+@click.option(
+    "--node",
+    "nodes",
+    multiple=True,
+    callback=_addresses,
+    metavar="HOST:PORT",
+    help="For any other cluster: the http.listener of a node. May be repeated.",
+)
+@click.option(
+    "-b",
+    "--bootstrap",
+    metavar="HOST:PORT,…",
+    help="With --node: brokers for the exporter, which adds the lag of consumer groups.",
+)
+@click.option(
+    "--app",
+    "apps",
+    multiple=True,
+    callback=_addresses,
+    metavar="HOST:PORT",
+    help="A program that serves the metrics of Pegel's client. May be repeated.",
+)
+@click.option(
+    "--compose",
+    type=click.Path(file_okay=False, path_type=Path),
+    metavar="DIRECTORY",
+    help="Start nothing, but write a Compose file and all configuration into this directory.",
+)
+@click.option(
+    "--docker",
+    type=click.Choice(["desktop", "engine"]),
+    help="With --compose: the kind of Docker.  [default: engine on Linux, otherwise desktop]",
+)
+@_port_options
+def monitor(
+    data_dir: str,
+    nodes: list[str],
+    bootstrap: str | None,
+    apps: list[str],
+    compose: Path | None,
+    docker: str | None,
+    **ports: int,
+) -> None:
+    """Run Prometheus and Grafana for a cluster, with Pegel's alerts and dashboards.
+
+    Grafana and Alertmanager are started if they are installed. All run until Ctrl-C, and keep no
+    data afterwards.
+
+    \b
+    pegel monitor                               for the `pegel up` of this directory
+    pegel monitor --node a:9098 --node b:9098   for another cluster
+    pegel monitor --compose pegel-monitoring    files for `docker compose up`
+    """
+    if bootstrap and not nodes:
+        raise click.UsageError("--bootstrap needs --node: the address of each node's HTTP listener")
+    if docker and not compose:
+        raise click.UsageError("--docker needs --compose")
+    if compose and (bootstrap or ports != _PORTS):
+        raise click.UsageError("--compose takes no ports and no --bootstrap: edit its files")
+    cluster = Cluster(Targets(nodes), bootstrap) if nodes else _local_cluster(Path(data_dir))
+    cluster = replace(cluster, targets=replace(cluster.targets, apps=apps))
+    if compose:
+        desktop = docker == "desktop" if docker else sys.platform != "linux"
+        _write_compose(compose, cluster.targets, desktop)
+        return
+    prometheus_program()
+    _check_running(cluster.targets.nodes)
+    _run(cluster, ports)
+
+
+def _local_cluster(directory: Path) -> Cluster:
+    found = layout.load(directory)
+    if found is None:
+        raise MonitorError(
+            f"there is no cluster in {directory}: run `pegel up` in this directory first, or give "
+            "its --data-dir, or each --node of another cluster"
+        )
+    nodes = [f"{HOST}:{node.http}" for _, node in sorted(found.nodes.items())]
+    login = None
+    access: dict[str, str] = {}
+    if (password := directory.resolve() / layout.PASSWORD_FILE).exists():
+        login = layout.ADMIN, password.read_text().strip()
+        access |= {"PEGEL_USER": layout.ADMIN, "PEGEL_PASSWORD_FILE": str(password)}
+    if (authority := directory.resolve() / layout.AUTHORITY_FILE).exists():
+        access["PEGEL_TLS_CA"] = str(authority)
+    return Cluster(Targets(nodes, login=login), found.bootstrap, access)
+
+
+def _write_compose(folder: Path, targets: Targets, desktop: bool) -> None:
+    try:
+        if folder.exists() and any(folder.iterdir()):
+            raise MonitorError(f"{folder} is not empty: name a new directory, or remove this one")
+        configuration.write(folder, configuration.compose_files(targets, desktop=desktop))
+    except OSError as error:
+        raise MonitorError(f"{folder} cannot be written: {error.strerror}") from None
+    echo(f"wrote {folder}, for Docker {'Desktop' if desktop else 'Engine'} (see --docker)")
+    echo(f"start it with: docker compose -f {shlex.quote(str(folder / 'compose.yml'))} up")
+    echo(f"then open Grafana at http://localhost:{configuration.GRAFANA_PORT}")
+
+
+def _check_running(nodes: Sequence[str]) -> None:
+    if all(fetch(f"http://{node}/healthz") is None for node in nodes):
+        raise MonitorError(f"no node responds at {', '.join(nodes)}: start the cluster first")
+
+
+def _run(cluster: Cluster, ports: Mapping[str, int]) -> None:
+    stopped = threading.Event()
+    for number in (signal.SIGINT, signal.SIGTERM):
+        signal.signal(number, lambda *_: stopped.set())
+    folder = Path(tempfile.mkdtemp(prefix="pegel-monitor-"))  # stays after an error, for its logs
+    processes = Processes(folder, stopped.is_set)
+    try:
+        with suppress(KeyboardInterrupt), closing(Ports()) as free:
+            echo(f"{'nodes':<14}{', '.join(f'http://{n}/' for n in cluster.targets.nodes)}")
+            for name, where in Stack(processes, folder, ports, free).start(cluster):
+                echo(f"{name:<14}{where}")
+            echo("Ctrl-C stops the monitoring")
+            processes.watch()
+    finally:
+        processes.stop()
+    shutil.rmtree(folder, ignore_errors=True)

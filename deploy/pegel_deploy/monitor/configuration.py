@@ -1,0 +1,186 @@
+"""The files that Prometheus, Alertmanager and Grafana read, and a Compose file for all three."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, replace
+from pathlib import Path
+
+from pegel.runtime.parsing.addresses import parse_address
+from pegel_deploy.files import packaged
+
+BENCH = "localhost:9310"
+PROMETHEUS_PORT, ALERTMANAGER_PORT, GRAFANA_PORT, EXPORTER_PORT = 9090, 9393, 3000, 9308
+PROMETHEUS_FILE = "prometheus/prometheus.yml"
+ALERTMANAGER_FILE = "prometheus/alertmanager.yml"
+_PASSWORD_FILE = "password"  # Prometheus resolves it against the folder of its configuration
+# The name under which Docker Desktop's containers reach the host, including its loopback ports.
+_DESKTOP_HOST = "host.docker.internal"
+_LOOPBACK = {"localhost", "127.0.0.1", "::1"}
+
+_ALERTMANAGER = """\
+# One receiver that keeps everything: replace it by yours.
+route:
+  receiver: keep
+  group_by: [alertname, cluster]
+  group_wait: 5s
+  group_interval: 30s
+  repeat_interval: 4h
+receivers:
+  - name: keep
+inhibit_rules:
+  # A cause that is known says more than what follows from it.
+  - source_matchers: [alertname="PegelBrokerDown"]
+    target_matchers: [alertname=~"PegelUnderReplicated|PegelFencedBrokers"]
+    equal: [cluster]
+  - source_matchers: [alertname="PegelRaftWithoutLeader"]
+    target_matchers: [alertname="PegelNoActiveController"]
+    equal: [cluster]
+"""
+
+
+@dataclass(frozen=True, slots=True)
+class Targets:
+    """The addresses that Prometheus uses, as host:port.
+
+    Attributes:
+        nodes: the HTTP listeners of the cluster's nodes.
+        apps: programs that serve the metrics of Pegel's client.
+        login: the user and password for nodes that require authentication.
+    """
+
+    nodes: Sequence[str]
+    exporters: Sequence[str] = ()
+    apps: Sequence[str] = ()
+    benches: Sequence[str] = (BENCH,)
+    alertmanager: str | None = None
+    login: tuple[str, str] | None = None
+
+
+def prometheus_yml(targets: Targets) -> str:
+    lines = [
+        "global:",
+        "  scrape_interval: 5s",
+        "  evaluation_interval: 5s",
+        "rule_files: [rules/*.yml]",
+    ]
+    if targets.alertmanager is not None:
+        lines += ["alerting:", "  alertmanagers:", "    - static_configs:"]
+        lines.append(f"        - targets: {json.dumps([targets.alertmanager])}")
+    lines += ["scrape_configs:", *_job("pegel", targets.nodes)]
+    if targets.login is not None:
+        user = json.dumps(targets.login[0])
+        lines.append(f"    basic_auth: {{username: {user}, password_file: {_PASSWORD_FILE}}}")
+    lines += _job("pegel-exporter", targets.exporters)
+    lines += _job("pegel-clients", targets.apps)
+    lines += ["  # Up while `pegel bench` runs.", *_job("pegel-bench", targets.benches)]
+    return "\n".join(lines) + "\n"
+
+
+def _job(name: str, addresses: Sequence[str]) -> list[str]:
+    if not addresses:
+        return []
+    return [
+        f"  - job_name: {name}",
+        "    static_configs:",
+        f"      - targets: {json.dumps(list(addresses))}",
+        "        labels: {cluster: local}",
+    ]
+
+
+def program_files(targets: Targets) -> dict[str, str]:
+    """What the three programs read, by path."""
+    files = {PROMETHEUS_FILE: prometheus_yml(targets), ALERTMANAGER_FILE: _ALERTMANAGER}
+    if targets.login is not None:
+        files[f"prometheus/{_PASSWORD_FILE}"] = targets.login[1]
+    for source, folder in (
+        ("rules", "prometheus/rules"),
+        ("dashboards", "dashboards"),
+        ("provisioning/dashboards", "provisioning/dashboards"),
+        ("provisioning/datasources", "provisioning/datasources"),
+    ):
+        files |= {f"{folder}/{name}": text for name, text in packaged(source).items()}
+    return files
+
+
+def compose_files(targets: Targets, *, desktop: bool) -> dict[str, str]:
+    """``program_files`` as containers need them, and ``compose.yml``.
+
+    Local nodes listen on loopback. With Docker Engine, only containers in the host's network reach
+    them there. Docker Desktop has no host network by default, but a name for the host.
+    """
+    if desktop:
+        targets = Targets(
+            nodes=_from_desktop(targets.nodes),
+            exporters=_from_desktop(targets.exporters),
+            apps=_from_desktop(targets.apps),
+            benches=_from_desktop(targets.benches),
+            login=targets.login,
+        )
+    alertmanager = f"{'alertmanager' if desktop else 'localhost'}:{ALERTMANAGER_PORT}"
+    files = program_files(replace(targets, alertmanager=alertmanager))
+    return files | {"compose.yml": _compose_yml(desktop)}
+
+
+def _from_desktop(addresses: Sequence[str]) -> list[str]:
+    parsed = [(address, *parse_address(address)) for address in addresses]
+    return [f"{_DESKTOP_HOST}:{port}" if host in _LOOPBACK else it for it, host, port in parsed]
+
+
+def _compose_yml(desktop: bool) -> str:
+    def network(port: int) -> str:
+        return f'ports: ["127.0.0.1:{port}:{port}"]' if desktop else "network_mode: host"
+
+    listen = "0.0.0.0" if desktop else "127.0.0.1"
+    return f"""\
+# Grafana is at http://localhost:{GRAFANA_PORT} (no login), Prometheus at :{PROMETHEUS_PORT}, \
+Alertmanager at :{ALERTMANAGER_PORT}.
+# For Docker {"Desktop" if desktop else "Engine on Linux"}; \
+`pegel monitor --compose` writes this file for either kind.
+services:
+  prometheus:
+    image: prom/prometheus:v2.55.1
+    {network(PROMETHEUS_PORT)}
+    volumes:
+      - ./prometheus:/etc/prometheus:ro
+    command:
+      - --config.file=/etc/{PROMETHEUS_FILE}
+      - --web.listen-address={listen}:{PROMETHEUS_PORT}
+  alertmanager:
+    image: prom/alertmanager:v0.27.0
+    {network(ALERTMANAGER_PORT)}
+    volumes:
+      - ./{ALERTMANAGER_FILE}:/etc/alertmanager/alertmanager.yml:ro
+    command:
+      - --config.file=/etc/alertmanager/alertmanager.yml
+      - --web.listen-address={listen}:{ALERTMANAGER_PORT}
+      - --cluster.listen-address=
+  grafana:
+    image: grafana/grafana:11.3.0
+    {network(GRAFANA_PORT)}
+    environment:
+      GF_SERVER_HTTP_ADDR: {listen}
+      GF_AUTH_ANONYMOUS_ENABLED: "true"
+      GF_AUTH_ANONYMOUS_ORG_ROLE: Editor
+      PEGEL_PROMETHEUS_URL: http://{"prometheus" if desktop else "localhost"}:{PROMETHEUS_PORT}
+      PEGEL_DASHBOARDS: /etc/pegel/dashboards
+    volumes:
+      - ./provisioning:/etc/grafana/provisioning:ro
+      - ./dashboards:/etc/pegel/dashboards:ro
+"""
+
+
+def write(folder: Path, files: Mapping[str, str]) -> None:
+    """Write the files into a folder that only this user may enter. Raises OSError.
+
+    Everything inside is readable by all, because the containers run as users of their own.
+    """
+    folder.mkdir(parents=True, exist_ok=True)
+    folder.chmod(0o700)
+    for name, text in files.items():
+        for parent in reversed(Path(name).parents[:-1]):
+            (folder / parent).mkdir(exist_ok=True)
+            (folder / parent).chmod(0o755)
+        (folder / name).write_text(text)
+        (folder / name).chmod(0o644)

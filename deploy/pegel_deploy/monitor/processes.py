@@ -1,0 +1,102 @@
+"""Runs several programs, each with a log of its own, and ends them together."""
+
+from __future__ import annotations
+
+import os
+import subprocess
+import time
+import urllib.request
+from collections.abc import Callable, Mapping, Sequence
+from pathlib import Path
+
+import click
+
+from pegel.runtime.tether import Tether
+
+_READY_SECONDS = 60.0
+_STOP_SECONDS = 10.0
+_POLL_SECONDS = 0.2
+# The programs are on this machine, so a proxy from the environment must not be used.
+_DIRECT = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+
+
+class MonitorError(click.ClickException):
+    """A program is missing, did not start, or has ended."""
+
+
+def fetch(url: str) -> bytes | None:
+    """The beginning of a page; None if it cannot be read."""
+    try:
+        with _DIRECT.open(url, timeout=2) as response:
+            return bytes(response.read(1_000))
+    except OSError:
+        return None
+
+
+class Processes:
+    """Waiting raises KeyboardInterrupt once ``is_stopped`` returns true."""
+
+    def __init__(self, logs: Path, is_stopped: Callable[[], bool]) -> None:
+        self._logs = logs
+        self._is_stopped = is_stopped
+        self._running: dict[str, subprocess.Popen[bytes]] = {}
+        self._tethers: list[Tether] = []
+
+    def start(
+        self,
+        name: str,
+        command: Sequence[str],
+        ready_url: str,
+        environment: Mapping[str, str] | None = None,
+    ) -> None:
+        """Start a program, and wait until it serves ``ready_url``. Raises MonitorError."""
+        with self._log_of(name).open("wb") as log:
+            process = self._running[name] = subprocess.Popen(
+                command,
+                stdin=subprocess.DEVNULL,
+                stdout=log,
+                stderr=log,
+                start_new_session=True,
+                env={**os.environ, **(environment or {})},
+            )
+        self._tethers.append(Tether(process.pid))
+        deadline = time.monotonic() + _READY_SECONDS
+        while process.poll() is None and time.monotonic() < deadline:
+            self._pause()
+            if fetch(ready_url) is not None:
+                return
+        raise MonitorError(self._failure(name, "did not start"))
+
+    def watch(self) -> None:
+        """Wait until a program ends (MonitorError), or until the user stops them all."""
+        while True:
+            self._pause()
+            for name, process in self._running.items():
+                if process.poll() is not None:
+                    raise MonitorError(self._failure(name, "has ended"))
+
+    def stop(self) -> None:
+        for process in self._running.values():
+            process.terminate()
+        deadline = time.monotonic() + _STOP_SECONDS
+        for process in self._running.values():
+            try:
+                process.wait(max(0.0, deadline - time.monotonic()))
+            except subprocess.TimeoutExpired:
+                process.kill()
+                process.wait()
+        for tether in self._tethers:
+            tether.cut()
+
+    def _pause(self) -> None:
+        if self._is_stopped():
+            raise KeyboardInterrupt
+        time.sleep(_POLL_SECONDS)
+
+    def _log_of(self, name: str) -> Path:
+        return self._logs / f"{name.lower()}.log"
+
+    def _failure(self, name: str, what: str) -> str:
+        lines = self._log_of(name).read_text(errors="replace").strip().splitlines()
+        said = lines[-1] if lines else "it printed nothing"
+        return f"{name} {what}: {said}; logs are in {self._logs}"

@@ -1,0 +1,140 @@
+"""Starts the exporter, Alertmanager, Prometheus and Grafana, and says where they are."""
+
+from __future__ import annotations
+
+import socket
+import sys
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, field, replace
+from pathlib import Path
+
+from pegel.runtime.free_ports import HOST, Ports
+from pegel_deploy.monitor import configuration, programs
+from pegel_deploy.monitor.configuration import Targets
+from pegel_deploy.monitor.processes import MonitorError, Processes, fetch
+
+_GRAFANA_HOMES = ("/usr/share/grafana", "/opt/homebrew/share/grafana", "/usr/local/share/grafana")
+
+
+@dataclass(frozen=True, slots=True)
+class Cluster:
+    """What is monitored. ``access`` has the environment variables with which a command logs in."""
+
+    targets: Targets
+    bootstrap: str | None
+    access: Mapping[str, str] = field(default_factory=dict)
+
+
+def prometheus_program() -> str:
+    """Raises MonitorError."""
+    if program := programs.find("prometheus"):
+        return program
+    raise MonitorError(
+        "Prometheus is not installed. Get it with `apt install prometheus` or `brew install "
+        "prometheus`, or use containers: pegel monitor --compose pegel-monitoring"
+    )
+
+
+class Stack:
+    """``ports`` are by the name of the program in lower case; 0 picks a free one."""
+
+    def __init__(
+        self, processes: Processes, folder: Path, ports: Mapping[str, int], free: Ports
+    ) -> None:
+        self._processes = processes
+        self._folder = folder
+        self._ports = ports
+        self._free = free
+
+    def start(self, cluster: Cluster) -> Iterator[tuple[str, str]]:
+        """Yields each program's name, and where it is or why it is not. Raises MonitorError."""
+        targets = cluster.targets
+        configuration.write(self._folder, configuration.program_files(targets))
+        if cluster.bootstrap is not None:
+            exporter = self._start_exporter(cluster.bootstrap, cluster.access)
+            targets = replace(targets, exporters=[exporter])
+            yield "exporter", f"http://{exporter}/metrics"
+        alertmanager, about = self._start_alertmanager()
+        yield "Alertmanager", about
+        prometheus, about = self._start_prometheus(replace(targets, alertmanager=alertmanager))
+        yield "Prometheus", about
+        yield "Grafana", self._start_grafana(prometheus)
+
+    def _address(self, name: str) -> str:
+        """Raises MonitorError if the port is in use: another program would answer in our place."""
+        port = self._ports[name]
+        if not port:
+            return f"{HOST}:{self._free.find(1)[0]}"
+        try:
+            socket.create_server((HOST, port)).close()
+        except OSError as error:
+            raise MonitorError(
+                f"port {port} cannot be used ({error.strerror}): choose another with --{name}-port"
+            ) from None
+        return f"{HOST}:{port}"
+
+    def _start_exporter(self, bootstrap: str, access: Mapping[str, str]) -> str:
+        address = self._address("exporter")
+        command = [sys.executable, "-m", "pegel", "exporter", "-b", bootstrap, "--listen", address]
+        self._processes.start("exporter", command, f"http://{address}/metrics", access)
+        return address
+
+    def _start_alertmanager(self) -> tuple[str | None, str]:
+        program = programs.find("alertmanager")
+        if program is None:
+            return None, "not installed, so only Prometheus shows the alerts"
+        command, obstacle = programs.in_its_place(program)
+        if obstacle:
+            return None, f"not started: {obstacle}"
+        address = self._address("alertmanager")
+        command += [
+            f"--config.file={self._folder / configuration.ALERTMANAGER_FILE}",
+            f"--web.listen-address={address}",
+            f"--storage.path={self._folder / 'alertmanager-data'}",
+            "--cluster.listen-address=",
+            "--log.level=warn",
+        ]
+        self._processes.start("Alertmanager", command, f"http://{address}/-/ready")
+        return address, f"http://{address}/"
+
+    def _start_prometheus(self, targets: Targets) -> tuple[str, str]:
+        file = self._folder / configuration.PROMETHEUS_FILE
+        file.write_text(configuration.prometheus_yml(targets))
+        address = self._address("prometheus")
+        command, obstacle = programs.in_its_place(prometheus_program())
+        command += [
+            f"--config.file={file}",
+            f"--web.listen-address={address}",
+            f"--storage.tsdb.path={self._folder / 'prometheus-data'}",
+            "--log.level=warn",
+        ]
+        self._processes.start("Prometheus", command, f"http://{address}/-/ready")
+        # Debian's build has its pages under /classic, and reports a missing one with status 200.
+        for alerts in f"http://{address}/alerts", f"http://{address}/classic/alerts":
+            if b"<html" in (fetch(alerts) or b""):
+                return address, f"http://{address}/ (alerts: {alerts})"
+        return address, f"http://{address}/ (only its API: {obstacle or 'it has no pages'})"
+
+    def _start_grafana(self, prometheus: str) -> str:
+        program = programs.find("grafana")
+        if program is None:
+            return "not installed: get it from grafana.com, or use --compose"
+        command = [program, *(["server"] if Path(program).name == "grafana" else [])]
+        homes = Path(program).resolve().parents[1], *map(Path, _GRAFANA_HOMES)
+        if home := next((home for home in homes if (home / "public").is_dir()), None):
+            command += ["--homepath", str(home)]
+        address = self._address("grafana")
+        environment = {
+            "GF_SERVER_HTTP_ADDR": HOST,
+            "GF_SERVER_HTTP_PORT": address.rpartition(":")[2],
+            "GF_PATHS_DATA": str(self._folder / "grafana-data"),
+            "GF_PATHS_LOGS": str(self._folder / "grafana-logs"),
+            "GF_PATHS_PROVISIONING": str(self._folder / "provisioning"),
+            "GF_AUTH_ANONYMOUS_ENABLED": "true",
+            "GF_AUTH_ANONYMOUS_ORG_ROLE": "Editor",
+            "GF_ANALYTICS_REPORTING_ENABLED": "false",
+            "PEGEL_PROMETHEUS_URL": f"http://{prometheus}",
+            "PEGEL_DASHBOARDS": str(self._folder / "dashboards"),
+        }
+        self._processes.start("Grafana", command, f"http://{address}/api/health", environment)
+        return f"http://{address}/dashboards"
