@@ -10,8 +10,8 @@ from dataclasses import replace
 import pegel
 from pegel.testing import LocalCluster
 from pegel_bench.bench import Bench, administer
-from pegel_bench.chaos.stutter import stuttering
 from pegel_bench.load.spec import LoadSpec
+from pegel_bench.stutter import stuttering
 from pegel_bench.targets import Target, check_own
 
 NOTHING, NO_MAJORITY, SLOW_BROKER = FAULTS = ("nothing", "no-majority", "slow-broker")
@@ -43,7 +43,7 @@ def impaired(bench: Bench, spec: LoadSpec, faults: Sequence[str]) -> None:
 def _injected(fault: str, target: Target, round_number: int) -> Iterator[None]:
     cluster = target.cluster
     assert cluster is not None
-    brokers = [node_id for node_id, node in sorted(cluster.nodes.items()) if node.client]
+    brokers = [node_id for node_id in sorted(cluster.nodes) if cluster.nodes[node_id].client]
     with contextlib.ExitStack() as stack:
         if fault == SLOW_BROKER:
             stack.enter_context(stuttering(cluster, brokers[-round_number % len(brokers)]))

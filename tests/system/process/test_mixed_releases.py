@@ -12,7 +12,7 @@ from dev.support.load import PATIENCE, Load
 from dev.support.upgrades import ROOT, Nodes, sources_of
 from pegel.runtime.free_ports import Ports
 from pegel_bench.chaos.releases import LATEST
-from pegel_bench.chaos.stutter import stuttering
+from pegel_bench.stutter import stuttering
 
 pytestmark = [pytest.mark.process, pytest.mark.long]
 
