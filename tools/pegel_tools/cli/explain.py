@@ -118,8 +118,7 @@ def _in_words(obstacle: Obstacle) -> str:
 
 def _print_one(e: Explanation, obstacle: Obstacle | None, last: int) -> None:
     since = "" if e.leader_since_ms < 0 else f" (since {clock_time(e.leader_since_ms)})"
-    starts_with_name = e.why.startswith(f"{e.topic}-{e.partition} ")
-    echo((e.why if starts_with_name else _sentence(e.why)) + since)
+    echo(_sentence(e.why) + since)
     for sentence in e.outlook.sentences:
         echo(highlight(_sentence(sentence), _colour(e)))
     if obstacle is not None:
