@@ -3,6 +3,7 @@ start."""
 
 from __future__ import annotations
 
+import contextlib
 import json
 import os
 import re
@@ -448,31 +449,33 @@ def test_the_reported_reason_for_an_exit_is_from_the_current_process(tmp_path: P
 
 
 def test_up_goes_on_while_a_node_runs_that_was_restarted_separately(tmp_path: Path) -> None:
-    pegel = [sys.executable, "-m", "pegel"]
-    options = ["--brokers=2", "--base-port=0", "--json", f"--data-dir={tmp_path}"]
-    pipes = {"stdout": subprocess.PIPE, "stderr": subprocess.PIPE, "text": True}
-    with subprocess.Popen([*pegel, "up", *options], **pipes) as up:
-        ready = json.loads(up.stdout.readline())
-        first, second = ready["nodes"]
+    with contextlib.ExitStack() as stack:
+
+        def start(*arguments):
+            pipes = {"stdout": subprocess.PIPE, "stderr": subprocess.PIPE, "text": True}
+            process = subprocess.Popen([sys.executable, "-m", "pegel", *arguments], **pipes)
+            stack.enter_context(process)
+            stack.callback(process.kill)
+            return process
 
         def kill(node):
             os.kill(node["pid"], signal.SIGKILL)
             while f"(pid {node['pid']}) was killed" not in (line := up.stderr.readline()):
                 assert line
 
+        up = start("up", "--base-port=0", "--json", f"--data-dir={tmp_path}")
+        ready = json.loads(up.stdout.readline())
+        first, *others = ready["nodes"]
         kill(first)
-        config = f"--config={tmp_path / 'node-1' / 'server.properties'}"
-        with subprocess.Popen([*pegel, "server", config], **pipes) as again:
-            try:
-                assert again.stdout.readline()
-                kill(second)
-                with urllib.request.urlopen(
-                    f"http://{ready['page']}/page/api/about", timeout=WAIT
-                ) as page:
-                    assert json.load(page)["workshop"]
-                assert up.poll() is None
-            finally:
-                again.kill()
+        again = start("server", "--json", f"--config={tmp_path / 'node-1' / 'server.properties'}")
+        assert again.stdout.readline()
+        for node in others:
+            kill(node)
+        with urllib.request.urlopen(f"http://{ready['page']}/page/api/about", timeout=WAIT) as page:
+            assert json.load(page)["workshop"]
+        assert up.poll() is None
+        again.kill()
+        again.wait()
         assert "all nodes have exited" in up.communicate(timeout=WAIT)[1]
 
 
