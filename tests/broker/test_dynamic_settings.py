@@ -166,6 +166,7 @@ SETTINGS: dict[str, tuple[str, Callable[[NodeUnderTest], object]]] = {
     "reassignment.throttled.rate": ("7", lambda n: _replicas(n)._fetchers.limit.rate),
     "replica.replacement.moves.max": ("7", _moves_at_a_time),
     "replica.replacement.timeout.ms": ("7", _lost_after),
+    "replica.slow.threshold.ms": ("7", lambda n: _replicas(n)._pace._threshold()),
     "request.slow.log.ms": ("7", _slow_requests),
     "ssl.cipher.suites": (
         "TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256",

@@ -21,7 +21,6 @@ REMOVED = (
     "pegel.producer.loan",
     "pegel.protocol.record_batch.plain",
     "pegel.protocol.record_batch.varied",
-    "pegel.protocol.record_batch.walk",
     "pegel_broker.coordinator.state.seats",
     "pegel_broker.log.maintenance",
     "pegel_broker.log.sealing",

@@ -18,6 +18,7 @@ from pegel_broker.local_cluster.directory_lock import NODE_LOCK
 from pegel_broker.log.checkpoint_files import META_PROPERTIES_FILE
 from pegel_broker.membership.known_controllers import read_controllers
 from pegel_broker.node.server_command import read_config
+from pegel_tools.cli.value_types import Directory
 
 
 @click.command(short_help="Continue with one controller if a majority is lost for good.")
@@ -29,7 +30,7 @@ from pegel_broker.node.server_command import read_config
 )
 @click.option(
     "--data-dir",
-    type=click.Path(file_okay=False),
+    type=Directory(),
     help="Instead of --config, as in a container: its data directory. Needs --node-id.",
 )
 @click.option("--node-id", type=click.IntRange(min=0), help="Its id, with --data-dir.")

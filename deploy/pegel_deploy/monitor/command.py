@@ -91,7 +91,7 @@ def _addresses(_context: click.Context, _option: click.Parameter, texts: Any) ->
 )
 @click.option(
     "--compose",
-    type=click.Path(file_okay=False, path_type=Path),
+    type=Directory(path_type=Path),
     metavar="DIRECTORY",
     help="Start nothing, but write a Compose file and all configuration into this directory.",
 )

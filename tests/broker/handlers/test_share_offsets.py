@@ -285,7 +285,7 @@ def test_a_group_whose_progress_cannot_be_deleted_stays(monkeypatch: pytest.Monk
     run(main)
 
 
-def test_a_group_opens_again_although_its_coordinator_had_no_lease_for_a_moment(
+def test_a_group_is_deleted_and_opens_again_although_its_coordinator_had_no_lease(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     async def main(node: NodeUnderTest) -> None:
@@ -301,8 +301,8 @@ def test_a_group_opens_again_although_its_coordinator_had_no_lease_for_a_moment(
                 return ErrorCode.NONE
 
             patch.setattr(Persister, "delete", lose_the_lease)
-            failed = await client.ask(request, 2, dg.DeleteGroupsResponse)
-        assert failed.results[0].error_code == ErrorCode.NOT_COORDINATOR
+            deleted = await client.ask(request, 2, dg.DeleteGroupsResponse)
+        assert deleted.results[0].error_code == ErrorCode.NONE
         async with asyncio.timeout(20):
             assert (await beat(client, 0, topics=["jobs"])).error_code == 0
 

@@ -42,7 +42,7 @@ def _leader(isr: tuple[int, ...], **ends: int) -> Leader:
 def _manager(replica: list[LocalReplica], topics: int = 1) -> ReplicaManager:
     stats = {f"t{i}": TopicStats(f"t{i}") for i in range(topics)}
     fake: Any = SimpleNamespace(
-        unsorted=lambda: list(replica), topic_stats=stats, stats=ReplicationStats()
+        unsorted=lambda: list(replica), topic_stats=stats, stats=ReplicationStats(), held_up_by={}
     )
     return cast(ReplicaManager, fake)
 
