@@ -17,16 +17,20 @@ _DEFAULT_PORTS = configuration.Targets(
 )
 
 
-def files() -> dict[Path, str]:
-    """What each committed file has to hold."""
-    dashboards = {
+def dashboards() -> dict[Path, str]:
+    """The JSON file of each dashboard."""
+    return {
         HERE / "dashboards" / f"{board.uid}.json": json.dumps(dashboard_json(board), indent=1)
         + "\n"
         for board in BOARDS
     }
+
+
+def files() -> dict[Path, str]:
+    """What each committed file has to hold."""
     compose = configuration.compose_files(_DEFAULT_PORTS, desktop=False)
     names = "compose.yml", configuration.PROMETHEUS_FILE, configuration.ALERTMANAGER_FILE
-    return dashboards | {HERE / name: compose[name] for name in names}
+    return dashboards() | {HERE / name: compose[name] for name in names}
 
 
 def main() -> None:

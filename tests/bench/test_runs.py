@@ -239,6 +239,7 @@ def test_without_a_command_the_ack_modes_are_compared() -> None:
     with_brokers(body)
 
 
+@pytest.mark.process
 def test_an_unreachable_bootstrap_address() -> None:
     async def body(cluster: FakeCluster) -> None:
         (broker,) = cluster.brokers.values()

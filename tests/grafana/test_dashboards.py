@@ -15,7 +15,7 @@ import pytest
 
 import pegel_broker.node.installed  # noqa: F401 (add-ons declare metrics too)
 from grafana.boards import BOARDS
-from grafana.generate import files
+from grafana.generate import dashboards, files
 from grafana.panels import Dashboard, Panel
 from pegel.metrics.clients import CLIENTS
 from pegel_bench.report.declared import BENCH
@@ -116,7 +116,7 @@ def test_thresholds_increase_and_shares_start_at_zero() -> None:
 
 def test_titles_and_ids_are_unique() -> None:
     assert len({board.uid for board in BOARDS}) == len(BOARDS)
-    for text in files().values():
+    for text in dashboards().values():
         panels = json.loads(text)["panels"]
         assert len({p["id"] for p in panels}) == len(panels)
         titles = [p["title"] for p in panels]
@@ -124,7 +124,7 @@ def test_titles_and_ids_are_unique() -> None:
 
 
 def test_no_panels_overlap() -> None:
-    for path, text in files().items():
+    for path, text in dashboards().items():
         taken: dict[tuple[int, int], str] = {}
         for panel in json.loads(text)["panels"]:
             at = panel["gridPos"]
@@ -168,7 +168,7 @@ def test_every_selector_uses_the_dashboard_variables() -> None:
 
 def test_by_default_all_nodes_are_shown_even_without_a_cluster_label() -> None:
     """``up`` would count the other targets of the same Prometheus too."""
-    for text in files().values():
+    for text in dashboards().values():
         _, *variables = json.loads(text)["templating"]["list"]
         assert all(re.fullmatch(variable["allValue"], "") for variable in variables)
     assert not [panel.title for _, panel in _panels() for q in panel.queries if "up{" in q.expr]
@@ -280,7 +280,7 @@ def test_grafanas_own_types_accept_every_dashboard(tmp_path: Path) -> None:
     home = _schema(tmp_path)
     folder = home / "check"
     folder.mkdir(exist_ok=True)
-    for number, text in enumerate(files().values()):
+    for number, text in enumerate(dashboards().values()):
         program = _typescript(number, json.loads(text))
         (folder / f"board{number}.ts").write_text(program)
     (folder / "tsconfig.json").write_text(

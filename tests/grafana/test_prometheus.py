@@ -131,8 +131,12 @@ def test_alerts_use_existing_series(stack: Stack) -> None:
         for name in re.findall(r"\b(?:pegel|process|kafka)_\w+|\b\w+:pegel_[\w:]+", rule["expr"])
     }
     assert len(names) > 25
-    # This cluster has no certificates, no backups and no mirror.
-    absent = {"pegel_certificate_expiry_timestamp_seconds", "pegel_last_backup_timestamp_seconds"}
+    # This cluster has no certificates, no backups, no slow broker and no mirror.
+    absent = {
+        "pegel_certificate_expiry_timestamp_seconds",
+        "pegel_last_backup_timestamp_seconds",
+        "pegel_slow_broker_held_up_seconds",
+    }
     absent |= names & {metric.name for metric in MIRROR}
     assert {name for name in names if not stack.query(name)} == absent
 
