@@ -315,8 +315,9 @@ def test_a_callback_of_each_record_in_a_batch_that_the_broker_finds_too_large() 
                 assert where is not None
                 told[number] = where.offset
 
-            async with client.producer(linger_ms=5) as producer:
-                await producer.send("t", b"")
+            async with client.producer(linger_ms=60_000) as producer:
+                await producer.send_soon("t", b"")
+                await producer.flush()
                 cluster.script(ApiKey.PRODUCE, ErrorCode.MESSAGE_TOO_LARGE)
                 for i in range(20):
                     await producer.send_soon("t", b"x", on_delivery=partial(note, i))
