@@ -20,6 +20,7 @@ import pegel
 from dev.campaigns.exactly_once import judging
 from dev.campaigns.exactly_once.applications import ROOT, Application
 from dev.support.processes import WAIT
+from pegel.admin.types import TransactionListing
 from pegel.protocol.partitioning import partition_for
 from pegel.runtime.tether import Tether
 from pegel.testing import LocalCluster
@@ -236,8 +237,16 @@ class Run:
             self._wait(self._whole, lambda: "replicas in sync")
 
     def _transaction_coordinator(self) -> int:
+        """While a coordinator moves, neither the old broker nor the new one may list its state."""
+        listed: list[TransactionListing] = []
         with pegel.Client(self._cluster.bootstrap) as client:
-            return client.admin.list_transactions()[0].coordinator
+
+            def is_listed() -> bool:
+                listed.extend(client.admin.list_transactions())
+                return bool(listed)
+
+            self._wait(is_listed, lambda: "a transaction is listed")
+        return listed[0].coordinator
 
     def _group_coordinator(self) -> int:
         partition = partition_for(self._application.group, _OFFSETS_PARTITIONS)
