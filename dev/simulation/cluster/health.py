@@ -10,6 +10,7 @@ from dev.simulation.cluster.cluster import Cluster
 from dev.simulation.cluster.machine import LOGS
 from dev.support.compaction_history import records_of, table_of
 from pegel_controller.metadata.image import PartitionState
+from pegel_controller.metadata.quorum_recovery import recovery_of
 
 
 def _damaged(cluster: Cluster) -> set[tuple[int, str, int]]:
@@ -109,10 +110,14 @@ def _unequal(cluster: Cluster) -> str | None:
 
 
 def _left_over(cluster: Cluster) -> str | None:
-    """Files of a replica that its broker no longer has: a slow disk deletes them late."""
+    """Files of a replica that its broker no longer has: a slow disk deletes them late.
+
+    After a recovery of the quorum, records that would be truncated are set aside on purpose.
+    """
     replica = {(n, f"{h.core.topic}-{h.core.partition}") for n, h in cluster.replica()}
     for n, folder in sorted({(n, folder) for n, folder, _ in _segments(cluster)} - replica):
-        return f"broker {n} still has the files of {folder}"
+        if not (folder.endswith("-stray") and recovery_of(cluster.image())):
+            return f"broker {n} still has the files of {folder}"
     return None
 
 

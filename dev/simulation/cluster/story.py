@@ -51,19 +51,23 @@ class Story:
     def waits_for_writes(
         self, seconds: float, *, acks: Any = "all", topic: str = "t"
     ) -> list[float]:
-        """Write to each partition in turn for so many seconds; returns how long each write took."""
+        """Write to each partition for so many seconds; returns how long each write took."""
+        waits: list[float] = []
+        end = self.cluster.now + seconds
 
-        async def keep_writing() -> list[float]:
-            waits, end = [], self.cluster.now + seconds
-            partitions = len(self.cluster.image().topics_by_name[topic].partitions)
+        async def keep_writing(partition: int) -> None:
             async with self.client.producer(acks=acks, linger_ms=0) as producer:
                 while (began := self.cluster.now) < end:
-                    await producer.send(topic, b"value", partition=len(waits) % partitions)
+                    await producer.send(topic, b"value", partition=partition)
                     waits.append(self.cluster.now - began)
                     await asyncio.sleep(WRITE_PAUSE)
-            return waits
 
-        return self.run(keep_writing(), seconds + 60.0)
+        async def write_to_all() -> None:
+            partitions = self.cluster.image().topics_by_name[topic].partitions
+            await asyncio.gather(*map(keep_writing, range(len(partitions))))
+
+        self.run(write_to_all(), seconds + 60.0)
+        return waits
 
     @property
     def leader(self) -> int:
