@@ -201,6 +201,10 @@ class CoordinatorManager:
         state = self.image.topics_by_name.get(topic)
         return None if state is None else state.topic_id
 
+    def is_loading(self) -> bool:
+        """Whether clients have to wait for a coordinator that replays its log."""
+        return any(runtime.is_loading() for runtime in self.runtimes)
+
     def loading(self) -> tuple[tuple[UUID, int], ...]:
         """The partitions, by topic id, for which the controller should prefer other leaders."""
         return tuple(

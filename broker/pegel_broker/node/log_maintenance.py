@@ -24,6 +24,7 @@ class LogMaintenance:
             interval=self.compaction_interval,
             bytes_per_second=self.compaction_limit,
             topic_stats=replicas.topic_stats,
+            must_wait=broker.coordinators.is_loading,
         )
 
     def start(self, caught_up: asyncio.Event) -> None:

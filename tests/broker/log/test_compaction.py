@@ -97,6 +97,29 @@ def _updates(seed: int, count: int, keys: int) -> list[tuple[bytes, bytes | None
     return [(b"key-%d" % r.randrange(keys), b"value-%d" % n) for n in range(count)]
 
 
+def test_compaction_waits_for_more_urgent_work(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("pegel_broker.log.compaction.cleaner.WAIT_CHECK", 0)
+
+    async def main() -> None:
+        h = Harness()
+        manager = await h.manager(_compacted())
+        log = manager.create("t", 0, TOPIC_ID)
+        await _fill(log, _updates(1, 300, 20), Codec.NONE)
+        cleaned_while_waiting: list[int] = []
+
+        def must_wait() -> bool:
+            if len(cleaned_while_waiting) == 1_000:
+                return False
+            cleaned_while_waiting.append(log.cleaned_offset)
+            return True
+
+        assert await Cleaner(h.world, manager, must_wait=must_wait).clean_dirtiest()
+        assert cleaned_while_waiting == [0] * 1_000
+        assert log.cleaned_offset == log.segments[-1].base_offset
+
+    asyncio.run(main())
+
+
 @pytest.mark.parametrize("codec", [Codec.NONE, Codec.GZIP, Codec.LZ4, Codec.ZSTD, Codec.SNAPPY])
 def test_the_newest_record_of_each_key_remains_at_its_offset(codec: Codec) -> None:
     async def main() -> None:

@@ -45,6 +45,7 @@ from pegel_broker.coordinator.runtime.effects import (
     Transaction,
     Write,
 )
+from pegel_broker.coordinator.runtime.load_order import LoadOrder
 from pegel_broker.coordinator.runtime.standby import Standbys
 
 _log = logging.getLogger("pegel.broker")
@@ -53,8 +54,6 @@ _log = logging.getLogger("pegel.broker")
 NO_LEASE_RETRY = 0.1
 # State machines whose timers run in one iteration of the event loop.
 TIMERS_AT_ONCE = 4
-# Partitions being loaded at the same time.
-MAX_LOADING = 4
 # After this many committed records, further writes wait for the next iteration of the event loop.
 REPLAYED_AT_ONCE = 1_000
 # Uncommitted writes of one partition; more are rejected.
@@ -211,10 +210,10 @@ class CoordinatorRuntime(Generic[S]):
         self._commit_timeout = commit_timeout
         self._on_loaded = on_loaded
         self._shards: dict[int, LoadedShard[S]] = {}
-        self._loading = asyncio.Semaphore(MAX_LOADING)
+        self._load_order = LoadOrder()
         # Clients wait for the partitions that are being replayed, so standbys give way to them.
         self._replaying = 0
-        self.standbys = Standbys(topic, clock, make, lambda: self._replaying > 0)
+        self.standbys = Standbys(topic, clock, make, self.is_loading)
         self._timer: asyncio.TimerHandle | None = None
         self._timer_at = float("inf")
 
@@ -225,6 +224,10 @@ class CoordinatorRuntime(Generic[S]):
 
     def partitions(self) -> list[int]:
         return sorted(self._shards)
+
+    def is_loading(self) -> bool:
+        """Whether clients have to wait for a partition whose log is being replayed."""
+        return self._replaying > 0
 
     def check(self, partition: int) -> ErrorCode:
         """Whether this broker is the coordinator for ``partition`` now."""
@@ -274,9 +277,9 @@ class CoordinatorRuntime(Generic[S]):
         self._replaying += 1
         try:
             while offset < end:
-                # The lock is taken for each chunk, so that a short log does not wait for long ones.
-                async with self._loading:
-                    pieces, offset = await log.read(offset, replaying.LOAD_CHUNK_BYTES)
+                records_left = end - offset
+                pieces, offset = await log.read(offset, replaying.LOAD_CHUNK_BYTES)
+                async with self._load_order.turn(records_left):
                     count += await replaying.replay_batches(shard.machine, pieces)
         except Exception as error:
             # Without this record the state would be wrong, so there is no coordinator.

@@ -4,8 +4,8 @@ A broker has dozens of state machines, and all of them may have such work at the
 takes one step, waits until its tombstones are committed, and looks at its state again.
 """
 
-# Tombstones that one step writes: about a millisecond to encode, and another to replay.
-TOMBSTONES_PER_STEP = 100
+# Tombstones that one step writes: about a millisecond to encode and to replay.
+TOMBSTONES_PER_STEP = 25
 # A step ends when it has looked at this many offsets, groups or transactional ids.
 CHECKS_PER_STEP = 1_000
 # Groups that one step restores or gives up, when their partition moves.

@@ -41,6 +41,8 @@ SMALL_MULTIPLE = 2
 RETRY_AFTER = 600.0
 # Compaction is behind once it has used so many seconds of processor time and still has work.
 BEHIND_AFTER = 1.0
+# Seconds between two checks whether compaction still has to wait for other work.
+WAIT_CHECK = 0.25
 
 
 def _always(_topic: str, _partition: int) -> bool:
@@ -53,7 +55,8 @@ class Cleaner:
     ``all_in_sync(topic, partition)``: whether every replica is in the ISR. ``table_bytes`` returns
     the current limit of the memory for keys, ``bytes_per_second`` that of what is read and written,
     and ``interval`` the seconds between two looks for work. ``topic_stats``: where to count, by
-    topic; others are not counted.
+    topic; others are not counted. Compaction waits while ``must_wait()``: clients are waiting for
+    other work, which would get only half of the interpreter.
     """
 
     def __init__(
@@ -66,6 +69,7 @@ class Cleaner:
         interval: Callable[[], float] = lambda: math.inf,
         bytes_per_second: Callable[[], float] = lambda: math.inf,
         topic_stats: Mapping[str, TopicStats] = MappingProxyType({}),
+        must_wait: Callable[[], bool] = lambda: False,
     ) -> None:
         self._world = world
         self._logs = logs
@@ -75,6 +79,7 @@ class Cleaner:
         self._interval = interval
         self._bytes_per_second = bytes_per_second
         self._topic_stats = topic_stats
+        self._must_wait = must_wait
         self._queue: DiskQueue | None = None
         self._began_ms = world.clock.wall_ms()
         # Logs that have yet to get their pass in this round.
@@ -272,6 +277,8 @@ class Cleaner:
 
         After ``size`` bytes the pause is longer if the limit requires it.
         """
+        while self._must_wait():  # noqa: ASYNC110 (the other work knows nothing of the cleaner)
+            await asyncio.sleep(WAIT_CHECK)
         if self._queue is None:
             self._queue = self._world.new_disk_queue("log-cleaner")
         result, used = await self._queue.submit(partial(_timed, call, self._world.thread_time))

@@ -161,7 +161,7 @@ def test_the_state_of_a_deleted_topic_is_removed_in_steps_until_none_is_left() -
         sizes += [len(write.records) for write in effects.writes]
         log.perform(effects)
         log.commit_all()
-    assert (sizes, len(log.shard)) == ([100, 100, 51], 0)
+    assert (sizes, len(log.shard)) == ([25] * 10 + [1], 0)
 
 
 def test_deleting_a_topic_costs_the_same_however_much_state_other_topics_have() -> None:

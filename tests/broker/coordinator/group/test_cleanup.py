@@ -63,7 +63,7 @@ def test_offsets_of_a_deleted_topic_stop_counting_at_once_and_go_in_steps(groups
         sizes.append([len(write.records) for write in c.held])
         c.commit()
         c.advance(0)
-    assert sizes == [[100], [100], [100], [50]]
+    assert sizes == [[25]] * 14
     assert stored(c) == 0
 
 

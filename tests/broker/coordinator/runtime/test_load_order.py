@@ -1,0 +1,48 @@
+"""Coordinators load one at a time, the one with the fewest records left first."""
+
+import asyncio
+
+import pytest
+
+from pegel_broker.coordinator.runtime.load_order import LoadOrder
+
+
+async def waiting_behind_a_turn(order, records_left, log):
+    async def load(left):
+        async with order.turn(left):
+            log.append(("begins", left))
+            await asyncio.sleep(0)
+            log.append(("ends", left))
+
+    tasks = [asyncio.create_task(load(left)) for left in records_left]
+    await asyncio.sleep(0)
+    return tasks
+
+
+def test_the_shortest_load_goes_first_and_alone():
+    async def main():
+        order, log = LoadOrder(), []
+        async with order.turn(5):
+            tasks = await waiting_behind_a_turn(order, [900, 3, 40], log)
+            assert log == []
+        await asyncio.gather(*tasks)
+        return log
+
+    expected = [(what, left) for left in (3, 40, 900) for what in ("begins", "ends")]
+    assert asyncio.run(main()) == expected
+
+
+@pytest.mark.parametrize("has_its_turn", [False, True])
+def test_a_coordinator_that_is_unloaded_does_not_hold_up_the_others(has_its_turn):
+    async def main():
+        order, log = LoadOrder(), []
+        async with order.turn(5):
+            unloaded, other = await waiting_behind_a_turn(order, [1, 2], log)
+            if not has_its_turn:
+                unloaded.cancel()
+        unloaded.cancel()
+        await other
+        async with order.turn(7):
+            return log
+
+    assert asyncio.run(main()) == [("begins", 2), ("ends", 2)]
