@@ -34,6 +34,7 @@ def small_thresholds(seed: int) -> Iterator[None]:
         (timestamp_lookup, "STEP_BYTES", 200),
         (replaying, "LOAD_CHUNK_BYTES", random.choice((300, 5_000))),
         (replaying, "LOAD_SLICE", 3),
+        (replaying, "DECODE_SLICE", 3),
         (replica_log, "ROLL_BYTES", random.choice((500, 5_000))),
         (steps, "TOMBSTONES_PER_STEP", 2),
         (metadata_feed, "MAX_FETCHED", random.choice((3, 250))),

@@ -18,12 +18,13 @@ from pegel_broker.coordinator.runtime.effects import (
 from pegel_broker.coordinator.runtime.loading import NO_TRANSACTION, Stretch
 
 LOAD_CHUNK_BYTES = 256 * 1024
-# Records decoded or replayed before other work of the event loop gets a turn: a millisecond or two.
-# A chunk has thousands, and the broker has to keep its session with the controller meanwhile.
+# Records that are replayed, or only decoded, before other work of the event loop gets a turn: two
+# or three milliseconds. A chunk has thousands, and the broker has to serve its clients meanwhile.
 LOAD_SLICE = 128
-# Turns of the event loop between two slices. A replicated write needs about so many on each broker.
-# With a slice of every loading partition in each of them, it would take tenths of a second.
-TURNS_BETWEEN_SLICES = 8
+DECODE_SLICE = 768
+# Turns of the event loop between two slices. A replicated write needs about eight on each broker.
+# With more, a busy broker would take minutes to load its coordinators.
+TURNS_BETWEEN_SLICES = 2
 
 
 async def replay_batches(machine: StateMachine, pieces: Sequence[memoryview]) -> int:
@@ -85,14 +86,14 @@ async def _decoded(pieces: Sequence[memoryview]) -> AsyncIterator[RecordColumns]
     data = b"".join(pieces)
     position = in_slice = 0
     while position < len(data):
-        if in_slice >= LOAD_SLICE:
+        if in_slice >= DECODE_SLICE:
             in_slice = 0
             await _give_way()
         columns = decode_batch(data, position)
         header = columns.header
         position += header.size
         if not header.is_transactional and not header.is_control:
-            most = LOAD_SLICE - in_slice - len(columns)
+            most = DECODE_SLICE - in_slice - len(columns)
             position, _ = read_series(
                 data, position, header.next_offset, most, columns, aborts=True
             )

@@ -28,7 +28,7 @@ from pegel_broker.coordinator.runtime.effects import (
     Write,
 )
 from pegel_broker.coordinator.runtime.loading import Stretch
-from pegel_broker.coordinator.runtime.replaying import LOAD_SLICE
+from pegel_broker.coordinator.runtime.replaying import DECODE_SLICE
 from pegel_broker.coordinator.runtime.runtime import CoordinatorRuntime
 
 TIMEOUT = 10.0
@@ -253,7 +253,7 @@ def test_replaying_thousands_of_commits_does_not_block_the_event_loop(
 
     monkeypatch.setattr(Stretch, "add", counted)
     run(main)
-    assert longest == LOAD_SLICE
+    assert longest == DECODE_SLICE
 
 
 def test_only_the_last_record_of_a_key_is_replayed() -> None:
