@@ -38,10 +38,15 @@ function weight(item) {
   return ["", ORDINARY.has(item.kind) ? "·" : "•"];
 }
 
+/** Internal topics matter only when they fail, or when a partition has a leader again. */
+function isRoutineOfInternalTopic(item) {
+  if (!cluster.internal.has(item.topic)) return false;
+  if (item.kind === "partition changed") return item.leader >= 0 && item.old_leader >= 0;
+  return ORDINARY.has(item.kind);
+}
+
 export function News({ onChoose }) {
-  // Nobody asked for the topics that the cluster makes for itself.
-  const isOwn = (item) => ORDINARY.has(item.kind) && cluster.internal.has(item.topic);
-  const items = cluster.news.filter((item) => !isOwn(item)).slice(-60).reverse();
+  const items = cluster.news.filter((item) => !isRoutineOfInternalTopic(item)).slice(-60).reverse();
   return html`
     <section class="news" aria-labelledby="news">
       <h2 id="news">${t("news")}</h2>
