@@ -14,8 +14,8 @@ from pegel_bench.load.control import Control
 from pegel_bench.load.ledger import Ledger
 from pegel_bench.load.replication import await_replicas
 from pegel_bench.load.spec import LoadResult, LoadSpec
+from pegel_bench.load.values import values_of
 from pegel_bench.load.verification import check
-from pegel_bench.load.wire import values_of
 
 _CHUNK = 2_000
 _CLOSE_WAIT = 30.0

@@ -108,6 +108,7 @@ class RawProduce:
                 record_bytes=spec.record_bytes,
                 compression=spec.compression,
                 seed=spec.seed,
+                as_json=spec.json_values,
             )
         self._assign(self._asker.leaders(spec.topic, spec.partitions))
         highest = max(link.socket.fileno() for link in self._links)

@@ -34,6 +34,7 @@ class LoadSpec:
         doing, records: for "client": what to do, and with how many records; for "rebalance": the
             protocol.
         lines: for "client": records are lines of the standard library, with their files as keys.
+        json_values: for "raw": values are JSON events of varying length, like most real traffic.
         max_bytes: end the measurement early after this many record bytes; 0 means never.
     """
 
@@ -68,6 +69,7 @@ class LoadSpec:
     doing: str = ""
     records: int = 0
     lines: bool = False
+    json_values: bool = False
 
     @property
     def own_partitions(self) -> list[int]:

@@ -17,8 +17,8 @@ from pegel_bench.load.control import Control
 from pegel_bench.load.latencies import Latencies
 from pegel_bench.load.ledger import Ledger
 from pegel_bench.load.spec import LoadResult, LoadSpec
+from pegel_bench.load.values import values_of
 from pegel_bench.load.verification import check
-from pegel_bench.load.wire import values_of
 from pegel_bench.processes import total_cpu_seconds
 
 

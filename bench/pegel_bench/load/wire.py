@@ -22,6 +22,7 @@ from pegel.protocol.record_batch import Codec
 from pegel.protocol.record_batch.batch import read_header
 from pegel.protocol.record_batch.encode import encode_batch
 from pegel_bench.load.access import entered
+from pegel_bench.load.values import json_values, values_of
 
 PRODUCE_VERSION = 9
 FETCH_VERSION = 12
@@ -64,12 +65,16 @@ def prepare(
     compression: str,
     seed: int,
     timeout_ms: int = 30_000,
+    as_json: bool = False,
 ) -> list[Prepared]:
-    """Encode ``VARIANTS`` requests with random values of ``record_bytes`` each."""
+    """Encode ``VARIANTS`` requests with random values of ``record_bytes`` each.
+
+    ``as_json``: the values are JSON events, and have that size only on average.
+    """
     made = []
     for variant in range(VARIANTS):
         rng = random.Random(f"{seed}/{partition}/{variant}")
-        values = values_of(rng, records, record_bytes)
+        values = (json_values if as_json else values_of)(rng, records, record_bytes)
         batch = bytes(
             encode_batch(
                 values, timestamps=int(time.time() * 1000), codec=Codec[compression.upper()]
@@ -89,24 +94,11 @@ def prepare(
                 bytearray(whole[:at]),
                 whole[at:],
                 records,
-                records * record_bytes,
+                sum(map(len, values)),
                 read_header(batch).crc,
             )
         )
     return made
-
-
-def values_of(rng: random.Random, records: int, record_bytes: int) -> list[bytes]:
-    """Random values: half noise, half text, so that they compress like typical logs."""
-    noise = rng.randbytes(max(1, record_bytes // 2) * min(records, 1024))
-    text = b"level=info service=checkout region=eu-central-1 status=200 path=/orders "
-    values = []
-    half = record_bytes // 2
-    for i in range(records):
-        at = (i * half) % max(1, len(noise) - half)
-        value = noise[at : at + half] + text * (1 + (record_bytes - half) // len(text))
-        values.append(value[:record_bytes])
-    return values
 
 
 def answer_offset(topic: str) -> int:

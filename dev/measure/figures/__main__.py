@@ -1,0 +1,113 @@
+"""``make figures``: measures the comparison with Apache Kafka, and publishes it in the manual."""
+
+from __future__ import annotations
+
+import subprocess
+import sys
+import tempfile
+import time
+from pathlib import Path
+
+import click
+from rich.console import Console
+
+from dev.measure.figures.catalogue import FIGURES
+from dev.measure.figures.machine import IN_MEMORY, LoadMeter, OtherLoad, file_system_of
+from dev.measure.figures.measuring import Effort, measure
+from dev.measure.figures.publish import publish
+from dev.measure.figures.result import ROOT, IncompleteError, Result, values_of
+from dev.measure.figures.tables import table
+from dev.support.command import INTERRUPTED
+from pegel.errors import PegelError
+from pegel.protocol.record_batch.fields import IS_COMPILED
+from pegel.testing import ClusterError
+from pegel_bench.fleet import Interrupt
+from pegel_bench.kafka import missing_tools
+from pegel_bench.report.screen import Screen
+from pegel_bench.result import Report
+
+FULL = Effort(rounds=5, seconds=3.0, first_warm_up=8.0)
+TRIAL = Effort(rounds=1, seconds=0.5, first_warm_up=0.0)
+_FIRST_LOOK = 3.0  # seconds for which the machine is watched before anything starts
+
+
+@click.command()
+@click.option("--trial", is_flag=True, help="One short round without warm-up; publishes nothing.")
+def figures(trial: bool) -> None:
+    """Measure Pegel and Apache Kafka in turns, which takes about 25 minutes.
+
+    Writes docs/reference/performance.json, and from it the tables of the README and of the
+    performance page. Nothing is written if the machine is busy, or if a record is lost.
+    """
+    if missing := missing_tools():
+        raise click.ClickException(f"Apache Kafka needs {' and '.join(missing)}: install that")
+    if not trial and (objection := _first_objection()):
+        raise click.ClickException(objection)
+    effort, commit, meter = TRIAL if trial else FULL, _commit(), LoadMeter()
+    try:
+        with Interrupt() as interrupt, Screen(Console()) as screen:
+            report = measure(effort, screen, interrupt)
+        other_load = meter.read()
+        result = _result(report, effort, commit, other_load)
+    except (PegelError, ClusterError, OSError, IncompleteError) as error:
+        raise click.ClickException(f"nothing was published: {error}") from None
+    except KeyboardInterrupt:
+        click.echo("interrupted: nothing was published", err=True)
+        sys.exit(INTERRUPTED)
+    click.echo(table(FIGURES, result))
+    if trial:
+        return
+    if objection := other_load.objection():
+        raise click.ClickException(f"nothing was published, because {objection}")
+    result.write()
+    publish()
+
+
+def _first_objection() -> str:
+    """Why a run would not be published; empty if nothing speaks against it so far."""
+    if not IS_COMPILED:
+        return "the published figures are those of compiled modules: install a C compiler"
+    if _git("status", "--porcelain", "--", "*.py"):
+        return "the result names a commit, so commit your changes to the code first"
+    if _file_system() in IN_MEMORY:
+        return f"{tempfile.gettempdir()} is in memory: set TMPDIR to a directory on a disk"
+    meter = LoadMeter()
+    time.sleep(_FIRST_LOOK)
+    return meter.read().objection()
+
+
+def _result(report: Report, effort: Effort, commit: str, other_load: OtherLoad) -> Result:
+    environment = report.environment
+    machine = {name: str(environment[name]) for name in ("cpu", "cores", "memory_gib", "system")}
+    return Result(
+        date=environment["at"][:10],
+        commit=commit,
+        machine=machine | {"file_system": _file_system()},
+        systems={name: target["version"] for name, target in report.targets.items()},
+        rounds=effort.rounds,
+        seconds=effort.seconds,
+        other_programs=other_load.programs,
+        stolen=other_load.stolen,
+        figures=values_of(report.rows, effort.rounds),
+    )
+
+
+def _file_system() -> str:
+    return file_system_of(Path(tempfile.gettempdir()).resolve())
+
+
+def _commit() -> str:
+    return _git("rev-parse", "--short=8", "HEAD")
+
+
+def _git(*arguments: str) -> str:
+    done = subprocess.run(
+        ["git", *arguments], cwd=ROOT, capture_output=True, text=True, check=False
+    )
+    if done.returncode:
+        raise click.ClickException(f"this needs a git checkout; git said: {done.stderr.strip()}")
+    return done.stdout.strip()
+
+
+if __name__ == "__main__":
+    figures()

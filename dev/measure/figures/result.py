@@ -1,0 +1,75 @@
+"""The result file: every round of every published figure, and how it was measured."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Sequence
+from dataclasses import asdict, dataclass
+from pathlib import Path
+
+from dev.measure.figures.catalogue import FIGURES, Figure
+from pegel_bench.result import Row
+
+ROOT = Path(__file__).resolve().parents[3]
+RESULT_FILE = ROOT / "docs" / "reference" / "performance.json"
+PEGEL, KAFKA = SYSTEMS = ("pegel", "kafka")
+
+
+class IncompleteError(Exception):
+    """A figure could not be measured; the message names it."""
+
+
+@dataclass(frozen=True, slots=True)
+class Result:
+    """One run of ``make figures``.
+
+    Attributes:
+        systems: the version of each system, in words.
+        seconds: the length of one round.
+        other_programs, stolen: the shares of the machine's processor time that went to other
+            programs, and to other virtual machines.
+        figures: for each figure and system, the values of the rounds.
+    """
+
+    date: str
+    commit: str
+    machine: dict[str, str]
+    systems: dict[str, str]
+    rounds: int
+    seconds: float
+    other_programs: float
+    stolen: float
+    figures: dict[str, dict[str, list[float]]]
+
+    @classmethod
+    def read(cls, path: Path = RESULT_FILE) -> Result:
+        return cls(**json.loads(path.read_text(encoding="utf-8")))
+
+    def write(self, path: Path = RESULT_FILE) -> None:
+        path.write_text(json.dumps(asdict(self), indent=1) + "\n", encoding="utf-8")
+
+
+def values_of(rows: Sequence[Row], rounds: int) -> dict[str, dict[str, list[float]]]:
+    """Pick the published figures from the rows of the bench. Raises IncompleteError."""
+    return {
+        figure.key: {system: _rounds(figure, system, rows, rounds) for system in SYSTEMS}
+        for figure in FIGURES
+    }
+
+
+def _rounds(figure: Figure, system: str, rows: Sequence[Row], rounds: int) -> list[float]:
+    values = []
+    for row in rows:
+        is_selected = row.workload == figure.workload and figure.case.items() <= row.case.items()
+        if not is_selected or row.target != system:
+            continue
+        name = next((name for name in figure.names if name in row.figures), None)
+        if not row.ok:
+            raise IncompleteError(f"{system}, {figure.title}: records were refused or lost")
+        if name is not None and name not in row.lower_bounds:
+            values.append(float(f"{row.figures[name] * figure.scale:.4g}"))
+    if len(values) != rounds:
+        raise IncompleteError(
+            f"{system}, {figure.title}: {len(values)} of {rounds} rounds gave a figure"
+        )
+    return values
