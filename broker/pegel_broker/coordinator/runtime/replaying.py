@@ -33,6 +33,8 @@ async def replay_batches(machine: StateMachine, pieces: Sequence[memoryview]) ->
     Raises:
         CorruptBatchError, ValueError: a batch or a record is invalid.
     """
+    # A chunk of large records has less than a slice, and reading it may not have waited either.
+    await _give_way()
     if isinstance(machine, Cumulative):
         return await _replay_all(machine, pieces)
     stretch = Stretch()

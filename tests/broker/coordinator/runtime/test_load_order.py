@@ -5,6 +5,7 @@ import asyncio
 import pytest
 
 from pegel_broker.coordinator.runtime.load_order import LoadOrder
+from pegel_broker.coordinator.runtime.replaying import replay_batches
 
 
 async def waiting_behind_a_turn(order, records_left, log):
@@ -46,3 +47,13 @@ def test_a_coordinator_that_is_unloaded_does_not_hold_up_the_others(has_its_turn
             return log
 
     assert asyncio.run(main()) == [("begins", 2), ("ends", 2)]
+
+
+def test_other_work_gets_a_turn_even_if_a_chunk_has_less_than_a_slice():
+    async def main():
+        other = asyncio.create_task(asyncio.Event().wait())
+        other.cancel()
+        await replay_batches(object(), [])
+        return other.done()
+
+    assert asyncio.run(main())
