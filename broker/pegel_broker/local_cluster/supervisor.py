@@ -481,7 +481,7 @@ class Supervisor:
 
     def _way_back(self, child: ChildProcess) -> str:
         """The command to restart a node, if others are running; otherwise, this command exits."""
-        if not child.line or not self._alive():
+        if not child.line or not self._any_node_runs():
             return ""
         config = shlex.quote(str(self._directory / f"node-{child.node_id}" / "server.properties"))
         return f"; to start it again: pegel server --config {config}"
