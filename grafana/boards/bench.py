@@ -19,7 +19,7 @@ BENCH = Dashboard(
                 f"{what.capitalize()} written, by ack mode",
                 (
                     q(
-                        f"sum by (acks) (rate(pegel_bench_written_{what}_total{{{N}}}{RATE}))",
+                        f"sum by (acks) (irate(pegel_bench_written_{what}_total{{{N}}}{RATE}))",
                         "acks={{acks}}",
                     ),
                 ),
@@ -37,7 +37,7 @@ BENCH = Dashboard(
                 q(f"sum(rate(pegel_bench_records_acked_total{{{N}}}{RATE}))", "acknowledged"),
             ),
             "cps",
-            "acknowledged stays close to sent.",
+            "acknowledged stays close to sent, except with acks=0, which has no acknowledgements.",
             "it falls behind: the cluster is overloaded.",
             width=12,
         ),

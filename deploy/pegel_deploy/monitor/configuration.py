@@ -75,6 +75,8 @@ def prometheus_yml(targets: Targets) -> str:
     lines += _job("pegel-exporter", targets.exporters)
     lines += _job("pegel-clients", targets.apps)
     lines += ["  # Up while `pegel bench` runs.", *_job("pegel-bench", targets.benches)]
+    if targets.benches:
+        lines.append("    scrape_interval: 1s")  # each ack mode is measured for a few seconds only
     return "\n".join(lines) + "\n"
 
 
