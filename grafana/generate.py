@@ -10,11 +10,7 @@ from grafana.panels import dashboard_json
 from pegel_deploy.monitor import configuration
 
 HERE = Path(__file__).resolve().parent
-_DEFAULT_PORTS = configuration.Targets(
-    nodes=["localhost:9098", "localhost:9099", "localhost:9100"],
-    exporters=[f"localhost:{configuration.EXPORTER_PORT}"],
-    apps=["localhost:9311"],
-)
+_DEFAULT_PORTS = configuration.Targets(["localhost:9098", "localhost:9099", "localhost:9100"])
 
 
 def dashboards() -> dict[Path, str]:

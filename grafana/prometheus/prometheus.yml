@@ -11,16 +11,9 @@ scrape_configs:
     static_configs:
       - targets: ["localhost:9098", "localhost:9099", "localhost:9100"]
         labels: {cluster: local}
-  - job_name: pegel-exporter
-    static_configs:
-      - targets: ["localhost:9308"]
-        labels: {cluster: local}
-  - job_name: pegel-clients
-    static_configs:
-      - targets: ["localhost:9311"]
-        labels: {cluster: local}
   # Up while `pegel bench` runs.
   - job_name: pegel-bench
     static_configs:
       - targets: ["localhost:9310"]
         labels: {cluster: local}
+    scrape_interval: 1s

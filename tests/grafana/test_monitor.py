@@ -68,6 +68,14 @@ def test_docker_desktop_needs_no_host_network_and_publishes_only_on_loopback(tmp
     assert len(list(tmp_path.glob("out/dashboards/*.json"))) == 9
 
 
+@pytest.mark.usefixtures("stopped_cluster")
+def test_the_files_can_be_written_again_unless_one_was_edited(tmp_path):
+    assert [run("--compose", "out").exit_code for _ in range(2)] == [0, 0]
+    (tmp_path / "out" / "compose.yml").write_text("edited")
+    assert "is not empty" in run("--compose", "out").output
+    assert (tmp_path / "out" / "compose.yml").read_text() == "edited"
+
+
 def test_a_password_is_readable_in_the_container_but_not_by_other_users(stopped_cluster, tmp_path):
     (stopped_cluster / PASSWORD_FILE).write_text("secret\n")
     assert run("--compose", "out", "--docker", "engine").exit_code == 0

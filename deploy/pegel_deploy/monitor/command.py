@@ -22,7 +22,7 @@ from pegel_broker.local_cluster import layout
 from pegel_deploy.monitor import configuration
 from pegel_deploy.monitor.configuration import Targets
 from pegel_deploy.monitor.processes import MonitorError, Processes, fetch
-from pegel_deploy.monitor.stack import Cluster, Stack, prometheus_program
+from pegel_deploy.monitor.stack import Cluster, Stack, check_ports, prometheus_program
 from pegel_tools.cli.output import echo
 from pegel_tools.cli.value_types import Directory
 
@@ -116,9 +116,9 @@ def monitor(
     data afterwards.
 
     \b
-    pegel monitor                               for the `pegel up` of this directory
-    pegel monitor --node a:9098 --node b:9098   for another cluster
-    pegel monitor --compose pegel-monitoring    files for `docker compose up`
+    pegel monitor                              for this directory's `pegel up`
+    pegel monitor --node a:9098 --node b:9098  for another cluster
+    pegel monitor --compose pegel-monitoring   files for `docker compose up`
     """
     if bootstrap and not nodes:
         raise click.UsageError("--bootstrap needs --node: the address of each node's HTTP listener")
@@ -134,6 +134,7 @@ def monitor(
         return
     prometheus_program()
     _check_running(cluster.targets.nodes)
+    check_ports(cluster, ports)
     _run(cluster, ports)
 
 
@@ -156,15 +157,22 @@ def _local_cluster(directory: Path) -> Cluster:
 
 
 def _write_compose(folder: Path, targets: Targets, desktop: bool) -> None:
+    files = configuration.compose_files(targets, desktop=desktop)
     try:
-        if folder.exists() and any(folder.iterdir()):
+        if folder.exists() and any(folder.iterdir()) and not _has_all(folder, files):
             raise MonitorError(f"{folder} is not empty: name a new directory, or remove this one")
-        configuration.write(folder, configuration.compose_files(targets, desktop=desktop))
+        configuration.write(folder, files)
     except OSError as error:
         raise MonitorError(f"{folder} cannot be written: {error.strerror}") from None
     echo(f"wrote {folder}, for Docker {'Desktop' if desktop else 'Engine'} (see --docker)")
     echo(f"start it with: docker compose -f {shlex.quote(str(folder / 'compose.yml'))} up")
     echo(f"then open Grafana at http://localhost:{configuration.GRAFANA_PORT}")
+
+
+def _has_all(folder: Path, files: Mapping[str, str]) -> bool:
+    """Whether writing these files would change nothing."""
+    paths = {folder / name: text.encode() for name, text in files.items()}
+    return all(path.is_file() and path.read_bytes() == data for path, data in paths.items())
 
 
 def _check_running(nodes: Sequence[str]) -> None:

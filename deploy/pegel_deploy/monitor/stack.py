@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import socket
 import sys
 from collections.abc import Iterator, Mapping
@@ -35,6 +36,21 @@ def prometheus_program() -> str:
     )
 
 
+def check_ports(cluster: Cluster, ports: Mapping[str, int]) -> None:
+    """Raises MonitorError if a needed port is in use: another program would answer in our place."""
+    for name, port in ports.items():
+        is_needed = cluster.bootstrap if name == "exporter" else programs.find(name)
+        if not (port and is_needed):
+            continue
+        try:
+            socket.create_server((HOST, port)).close()
+        except OSError as error:
+            reason = os.strerror(error.errno or 0)
+            raise MonitorError(
+                f"port {port} cannot be used ({reason}): choose another with --{name}-port"
+            ) from None
+
+
 class Stack:
     """``ports`` are by the name of the program in lower case; 0 picks a free one."""
 
@@ -61,17 +77,7 @@ class Stack:
         yield "Grafana", self._start_grafana(prometheus)
 
     def _address(self, name: str) -> str:
-        """Raises MonitorError if the port is in use: another program would answer in our place."""
-        port = self._ports[name]
-        if not port:
-            return f"{HOST}:{self._free.find(1)[0]}"
-        try:
-            socket.create_server((HOST, port)).close()
-        except OSError as error:
-            raise MonitorError(
-                f"port {port} cannot be used ({error.strerror}): choose another with --{name}-port"
-            ) from None
-        return f"{HOST}:{port}"
+        return f"{HOST}:{self._ports[name] or self._free.find(1)[0]}"
 
     def _start_exporter(self, bootstrap: str, access: Mapping[str, str]) -> str:
         address = self._address("exporter")
