@@ -27,7 +27,7 @@ def result_with(**figures):
     }
     machine = dict.fromkeys(("cpu", "cores", "system", "file_system"), "")
     systems = dict.fromkeys(SYSTEMS, "")
-    return Result("2026-01-01", "0123abcd", machine, systems, 1, 3.0, 0.0, 0.0, equal | given)
+    return Result("2026-01-01", "0123abcd", machine, systems, 1, 3.0, 0.0, 0.0, 0.0, equal | given)
 
 
 def rows_of_one_round():
@@ -60,6 +60,13 @@ def test_the_summary_has_every_figure_in_which_pegel_loses():
     assert "**2.0 × more**" in text
 
 
+def test_a_close_result_is_not_told_in_pegels_favour():
+    result = result_with(read=([92.0, 93.0], [99.0, 101.0]), tools_read=([5.0, 20.0], [9.0, 11.0]))
+    assert BY_KEY["read"] in tables.summary(result)
+    assert "**1.1 × slower**" in tables.table([BY_KEY["read"]], result)
+    assert "faster, but the ranges overlap" in tables.table([BY_KEY["tools-read"]], result)
+
+
 def test_values_are_converted_to_the_unit_of_their_figure():
     values = values_of(rows_of_one_round(), rounds=1)
     assert values["leader-killed"] == {"pegel": [0.05], "kafka": [0.05]}
@@ -78,6 +85,7 @@ def test_a_round_without_an_exact_figure_is_not_published(spoiled):
 def test_a_busy_machine_is_refused():
     assert OtherLoad(programs=0.01, stolen=0.02).objection() == ""
     assert "other programs took 50%" in OtherLoad(programs=0.5, stolen=0.0).objection()
+    assert "50% of the processor time for a while" in OtherLoad(0.01, 0.0, peak=0.5).objection()
     assert "other virtual machines took 30%" in OtherLoad(programs=0.0, stolen=0.3).objection()
 
 

@@ -21,13 +21,16 @@ from dev.support.command import INTERRUPTED
 from pegel.errors import PegelError
 from pegel.protocol.record_batch.fields import IS_COMPILED
 from pegel.testing import ClusterError
+from pegel_bench.bench import Watcher
 from pegel_bench.fleet import Interrupt
 from pegel_bench.kafka import missing_tools
+from pegel_bench.report import picture
 from pegel_bench.report.screen import Screen
-from pegel_bench.result import Report
+from pegel_bench.result import Report, Row
 
 FULL = Effort(rounds=5, seconds=3.0, first_warm_up=8.0)
 TRIAL = Effort(rounds=1, seconds=0.5, first_warm_up=0.0)
+_FAILOVER_PICTURE = ROOT / "docs" / "images" / "killed-leader.svg"
 _FIRST_LOOK = 3.0  # seconds for which the machine is watched before anything starts
 
 
@@ -46,7 +49,12 @@ def figures(trial: bool) -> None:
     effort, commit, meter = TRIAL if trial else FULL, _commit(), LoadMeter()
     try:
         with Interrupt() as interrupt, Screen(Console()) as screen:
-            report = measure(effort, screen, interrupt)
+
+            def done(row: Row) -> None:
+                screen.done(row)
+                meter.look()
+
+            report = measure(effort, Watcher(screen.say, screen.update, done), interrupt)
         other_load = meter.read()
         result = _result(report, effort, commit, other_load)
     except (PegelError, ClusterError, OSError, IncompleteError) as error:
@@ -60,6 +68,7 @@ def figures(trial: bool) -> None:
     if objection := other_load.objection():
         raise click.ClickException(f"nothing was published, because {objection}")
     result.write()
+    picture.write(report, str(_FAILOVER_PICTURE))
     publish()
 
 
@@ -87,6 +96,7 @@ def _result(report: Report, effort: Effort, commit: str, other_load: OtherLoad) 
         rounds=effort.rounds,
         seconds=effort.seconds,
         other_programs=other_load.programs,
+        other_programs_peak=other_load.peak,
         stolen=other_load.stolen,
         figures=values_of(report.rows, effort.rounds),
     )

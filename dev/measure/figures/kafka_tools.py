@@ -27,13 +27,15 @@ def kafka_tools(bench: Bench, records: int, record_bytes: int) -> None:
         payloads.write(b"\n".join(values))
         payloads.flush()
         for number, target in bench.turns():
-            bench.watcher.say(f"round {number}: {target.name}, with Kafka's load tools")
+            bench.watcher.update(f"{target.name}, Kafka's load tools", "measure", [])
             with bench.topic(target, PARTITIONS) as topic:
                 written = _write(target, topic, records, payloads.name)
                 read = _read(target, topic, records)
             for tool, figures in (("producer-perf-test", written), ("consumer-perf-test", read)):
-                bench.report.rows.append(
-                    Row(target=target.name, workload=tool, case={}, round=number, figures=figures)
+                figures["mb_per_s"] = figures["records_per_s"] * record_bytes / 1e6
+                case = {"tool": tool}
+                bench.add(
+                    Row(target=target.name, workload=tool, case=case, round=number, figures=figures)
                 )
 
 

@@ -13,7 +13,6 @@ from pegel_bench.bench import Bench, Watcher
 from pegel_bench.fleet import Interrupt
 from pegel_bench.kafka import DEFAULT_HEAP
 from pegel_bench.load.spec import LoadSpec, records_in
-from pegel_bench.report.screen import Screen
 from pegel_bench.result import Report
 from pegel_bench.targets import Plan, kill_own, targets
 from pegel_bench.workloads.consume import consume
@@ -41,7 +40,7 @@ class Effort:
     first_warm_up: float
 
 
-def measure(effort: Effort, screen: Screen, interrupt: Interrupt) -> Report:
+def measure(effort: Effort, watcher: Watcher, interrupt: Interrupt) -> Report:
     """Raises PegelError, ClusterError, OSError, KeyboardInterrupt."""
     spec = LoadSpec(
         bootstrap="",
@@ -51,7 +50,7 @@ def measure(effort: Effort, screen: Screen, interrupt: Interrupt) -> Report:
         json_values=True,
         seconds=effort.seconds,
     )
-    with _bench(effort, screen, interrupt, separate_roles=False) as bench:
+    with _bench(effort, watcher, interrupt, separate_roles=False) as bench:
         footprint(bench, replace(spec, seconds=1.0), [], [])
         for size, batch_bytes in BATCH_BYTES.items():
             bench.context = {"batches": size}
@@ -64,7 +63,7 @@ def measure(effort: Effort, screen: Screen, interrupt: Interrupt) -> Report:
         probing = replace(spec, partitions=1, rate=_FAULT_RATE, seconds=_FAILOVER_SECONDS)
         failover(bench, probing, ["kill"], ["raw"])
     report = bench.report
-    with _bench(effort, screen, interrupt, separate_roles=True) as bench:
+    with _bench(effort, watcher, interrupt, separate_roles=True) as bench:
         impaired(bench, replace(spec, rate=_FAULT_RATE), [NO_MAJORITY, SLOW_BROKER])
     report.rows += bench.report.rows
     return report
@@ -76,20 +75,20 @@ def _in_batches(spec: LoadSpec, batch_bytes: int) -> LoadSpec:
 
 @contextlib.contextmanager
 def _bench(
-    effort: Effort, screen: Screen, interrupt: Interrupt, *, separate_roles: bool
+    effort: Effort, watcher: Watcher, interrupt: Interrupt, *, separate_roles: bool
 ) -> Iterator[Bench]:
     plan = Plan(None, ("kafka",), 3, {}, {}, DEFAULT_HEAP, separate_roles=separate_roles)
     with contextlib.ExitStack() as stack:
         with interrupt.at_once():
-            found = stack.enter_context(targets(plan, screen.say))
+            found = stack.enter_context(targets(plan, watcher.say))
         yield Bench(
             found,
-            Watcher(screen.say, screen.update, screen.done),
+            watcher,
             interrupt,
             {"first_warm_up": effort.first_warm_up},
             rounds=effort.rounds,
             topic_config=dict(TOPIC_CONFIG),
         )
         if interrupt.asked:
-            kill_own(found, screen.say)
+            kill_own(found, watcher.say)
             raise KeyboardInterrupt

@@ -28,6 +28,7 @@ class Result:
         seconds: the length of one round.
         other_programs, stolen: the shares of the machine's processor time that went to other
             programs, and to other virtual machines.
+        other_programs_peak: the share of other programs in their busiest period.
         figures: for each figure and system, the values of the rounds.
     """
 
@@ -38,6 +39,7 @@ class Result:
     rounds: int
     seconds: float
     other_programs: float
+    other_programs_peak: float
     stolen: float
     figures: dict[str, dict[str, list[float]]]
 

@@ -24,7 +24,18 @@ def fill(page: str, result: Result) -> str:
 
 def summary(result: Result) -> list[Figure]:
     """The headline figures, and every figure in which Pegel loses."""
-    return [f for f in FIGURES if f.is_headline or advantage(f, result) <= 1 / EQUAL_BELOW]
+    return [f for f in FIGURES if f.is_headline or _loses(f, result)]
+
+
+def _loses(figure: Figure, result: Result) -> bool:
+    """By a clear ratio, or in every round."""
+    ratio = advantage(figure, result)
+    return ratio <= 1 / EQUAL_BELOW or (ratio < 1 and not _overlap(figure, result))
+
+
+def _overlap(figure: Figure, result: Result) -> bool:
+    ours, theirs = (result.figures[figure.key][system] for system in (PEGEL, KAFKA))
+    return min(ours) <= max(theirs) and min(theirs) <= max(ours)
 
 
 def advantage(figure: Figure, result: Result) -> float:
@@ -50,8 +61,9 @@ def _cell(values: Sequence[float]) -> str:
 def _verdict(figure: Figure, result: Result) -> str:
     ratio = advantage(figure, result)
     if ratio >= EQUAL_BELOW:
-        return f"{_number(ratio)} × {figure.better}"
-    if ratio <= 1 / EQUAL_BELOW:
+        doubt = ", but the ranges overlap" if _overlap(figure, result) else ""
+        return f"{_number(ratio)} × {figure.better}{doubt}"
+    if _loses(figure, result):
         return f"**{_number(1 / ratio)} × {figure.worse}**"
     return "about equal"
 
