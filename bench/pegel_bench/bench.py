@@ -21,7 +21,7 @@ from pegel_bench.kafka import KafkaCluster
 from pegel_bench.load.access import access
 from pegel_bench.load.blocking_client import BlockingClient
 from pegel_bench.load.latencies import curve_ms, merge, percentiles_ms
-from pegel_bench.load.spec import LoadResult, LoadSpec
+from pegel_bench.load.spec import LoadResult, LoadSpec, by_error
 from pegel_bench.result import Report, Row
 from pegel_bench.targets import Target
 
@@ -289,7 +289,7 @@ def to_row(
             "second: it falls behind, and the latencies grow with the length of the measurement"
         )
     if result.errors:
-        row.notes.append(f"failed requests: {result.errors}")
+        row.notes.append(f"failed requests: {by_error(result.errors)}")
     return row
 
 

@@ -357,8 +357,11 @@ def run(
                 port = stack.enter_context(metrics.serving(shared["prometheus"]))
                 console.print(f"metrics on http://127.0.0.1:{port}/metrics", highlight=False)
             else:
-                with contextlib.suppress(PegelError):  # another benchmark has the port
+                try:
                     stack.enter_context(metrics.serving(METRICS_PORT))
+                except PegelError as error:  # another benchmark may have the port
+                    if console.is_terminal:
+                        console.print(f"{error}; Grafana will not show this run", highlight=False)
             with interrupt.at_once():
                 found = stack.enter_context(targets(plan, screen.say))
             replication, min_insync = _replication(shared, found)

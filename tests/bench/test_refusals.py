@@ -132,7 +132,7 @@ def test_a_load_follows_a_new_leader(arguments: list[str]) -> None:
         row = row_of(out)
         assert row["verified"]
         assert row["figures"]["acknowledged"] == row["figures"]["sent"]
-        assert any("sent again: {'NOT_LEADER_OR_FOLLOWER'" in note for note in row["notes"])
+        assert any("sent again: NOT_LEADER_OR_FOLLOWER (" in note for note in row["notes"])
 
     with_brokers(body, brokers=2)
 

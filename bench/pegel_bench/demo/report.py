@@ -11,9 +11,10 @@ from rich.progress import (
     TextColumn,
     TimeElapsedColumn,
 )
-from rich.table import Table
+from rich.text import Text
 
 from pegel_bench.demo.run import DemoResult
+from pegel_tools.cli.tables import show_table
 
 _PHASES = {"write": "written and acknowledged", "read": "read back and compared"}
 
@@ -58,45 +59,31 @@ class Screen:
 def show(console: Console, outcome: DemoResult) -> None:
     """Print lines, failover, throughput, memory, and the verdict."""
     verdict = outcome.verdict
-    lines = Table(title="Lines", title_justify="left")
-    for name in ("sent", "acknowledged", "read", "lost", "doubled", "out of order"):
-        lines.add_column(name, justify="right")
-    lines.add_row(
-        *(f"{n:,}" for n in (outcome.sent, outcome.acknowledged, verdict.read)),
-        *(
-            f"[green]{n}[/]" if n == 0 else f"[bold red]{n:,}[/]"
-            for n in (verdict.lost, verdict.doubled, verdict.out_of_order)
-        ),
-    )
-    console.print(lines)
+    totals = outcome.sent, outcome.acknowledged, verdict.read
+    faults = verdict.lost, verdict.doubled, verdict.out_of_order
+    counts = [Text(f"{n:,}") for n in totals]
+    counts += [Text(f"{n:,}", "bold red" if n else "green") for n in faults]
+    headings = "sent", "acknowledged", "read", "lost", "doubled", "out of order"
+    show_table(console, headings, [counts], title="Lines", right=range(len(headings)))
 
-    failover = Table(
-        title=f"Failover of partition 0 from broker {outcome.killed_broker}", title_justify="left"
-    )
-    failover.add_column("moment")
-    failover.add_column("ms", justify="right")
-    failover.add_column("what happened")
     start = outcome.timeline[0].at_ms if outcome.timeline else None
+    moments = []
     for moment in outcome.timeline:
         after = "?" if moment.at_ms is None or start is None else f"{moment.at_ms - start:,}"
-        failover.add_row(moment.name, after, moment.meaning)
-    console.print(failover)
+        moments.append((moment.name, after, moment.meaning))
+    title = f"Failover of partition 0 from broker {outcome.killed_broker}"
+    show_table(console, ("moment", "ms", "what happened"), moments, title=title, right=[1])
 
-    figures = Table(title="Figures", title_justify="left", show_header=False)
-    figures.add_column()
-    figures.add_column(justify="right")
     megabytes = outcome.sent_bytes / 1e6
-    figures.add_row("three brokers ready after", f"{outcome.start_seconds:.2f} s")
+    figures = [("three brokers ready after", f"{outcome.start_seconds:.2f} s")]
     for name, seconds in (("written", outcome.write_seconds), ("read", outcome.read_seconds)):
         if seconds > 0:
             rate = f"{outcome.sent / seconds:,.0f} lines/s, {megabytes / seconds:.1f} MB/s"
-            figures.add_row(f"{name} in {seconds:.1f} s", rate)
+            figures.append((f"{name} in {seconds:.1f} s", rate))
     for memory in outcome.memory:
-        figures.add_row(
-            f"memory of broker {memory.node_id}, idle → now",
-            f"{memory.idle_mb:.0f} → {memory.after_mb:.0f} MB",
-        )
-    console.print(figures)
+        change = f"{memory.idle_mb:.0f} → {memory.after_mb:.0f} MB"
+        figures.append((f"memory of broker {memory.node_id}, idle → now", change))
+    show_table(console, ("", ""), figures, title="Figures", right=[1])
 
     if outcome.success:
         console.print("[bold green]Nothing lost, nothing doubled, nothing out of order.[/]")

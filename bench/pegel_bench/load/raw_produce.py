@@ -28,7 +28,7 @@ from pegel_bench.load.link import Link
 from pegel_bench.load.rejected_requests import Attempt, RejectedRequests
 from pegel_bench.load.replication import await_replicas
 from pegel_bench.load.selector import exact_selector
-from pegel_bench.load.spec import LoadResult, LoadSpec
+from pegel_bench.load.spec import LoadResult, LoadSpec, by_error
 from pegel_bench.load.verification import check
 from pegel_bench.load.wire import (
     Prepared,
@@ -432,6 +432,6 @@ class RawProduce:
                 self.ledger.add(partition, 0, records)
         self._refused.close()
         if self._sent_again:
-            result.notes.append(f"rejected at first, and sent again: {dict(self._sent_again)}")
+            result.notes.append(f"rejected at first, and sent again: {by_error(self._sent_again)}")
         check(self._asker, spec, self.control, self.ledger, result)
         self._asker.close()

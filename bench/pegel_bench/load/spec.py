@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from dataclasses import asdict, dataclass, field
 from typing import Any
 
@@ -129,6 +130,11 @@ class LoadResult:
 
     def to_json(self) -> dict[str, Any]:
         return asdict(self)
+
+
+def by_error(requests: Mapping[str, int]) -> str:
+    """Counts of requests by their error, as text for a note."""
+    return ", ".join(f"{error} ({count:,})" for error, count in requests.items())
 
 
 def records_in(batch_bytes: int, record_bytes: int) -> int:

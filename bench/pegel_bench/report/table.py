@@ -270,7 +270,8 @@ def show(console: Console, report: Report) -> None:
 
 def show_findings(console: Console, report: Report) -> None:
     """Print the notes and the failures."""
+    in_one_line = not console.is_terminal  # a terminal would break a line inside a number
     for note in report.notes:
-        console.print(f"note: {note}", highlight=False, soft_wrap=True)
+        console.print(f"note: {note}", highlight=False, soft_wrap=in_one_line)
     for failure in report.failures:
-        console.print(f"[bold red]FAILED[/]: {failure}", highlight=False, soft_wrap=True)
+        console.print(f"[bold red]FAILED[/]: {failure}", highlight=False, soft_wrap=in_one_line)

@@ -2,12 +2,14 @@
 
 import io
 import random
+from pathlib import Path
 
 import pytest
 from rich.console import Console
 
 from pegel_bench.report import table
 from pegel_bench.result import Report, Row
+from pegel_tools.cli.output import print_table
 from pegel_tools.cli.tables import show_table
 
 
@@ -57,3 +59,20 @@ def test_the_tables_of_each_benchmark_fit_80_columns(workload):
     assert text.count("1,234,567") == sum(
         2 if kind == "count" else 6 for _, _, kind, _ in table.COLUMNS[workload]
     )
+
+
+def test_each_part_names_the_partition(capsys, monkeypatch):
+    monkeypatch.setenv("COLUMNS", "80")
+    monkeypatch.setattr("sys.stdout.isatty", lambda: True)
+    print_table(["topic", "partition", *"abcde"], [["orders", 7, *[10**12] * 5]], right=range(1, 7))
+    parts = [line.split()[:2] for line in capsys.readouterr().out.splitlines() if "orders" in line]
+    assert parts == [["orders", "7"]] * 2
+
+
+def test_every_command_leaves_the_layout_of_its_tables_to_one_function():
+    """So the tests above hold for all of them; rich alone would cut numbers."""
+    root = Path(__file__).parents[3]
+    folders = ("client", "tools", "controller", "broker", "bench", "deploy")
+    sources = [path for folder in folders for path in (root / folder).rglob("*.py")]
+    users = [path.name for path in sources if "rich.table" in path.read_text(encoding="utf-8")]
+    assert users == ["tables.py", "glance.py"]  # the second draws the bars of `pegel bench`

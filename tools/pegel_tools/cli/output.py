@@ -103,7 +103,8 @@ def _print_rich(
     from pegel_tools.cli.tables import show_table
 
     cells = [[Text.from_ansi(cell) for cell in row] for row in rows]
-    show_table(Console(), columns, cells, title=title, right=right)
+    keys = 2 if tuple(columns[:2]) == ("topic", "partition") else 1
+    show_table(Console(), columns, cells, title=title, right=right, keys=keys)
 
 
 def numbers(values: Iterable[int]) -> str:
