@@ -9,6 +9,7 @@ import re
 
 from pegel.runtime.disk import Disk
 from pegel_broker.log.checkpoint_files import parse_directory_name
+from pegel_controller.metadata.log_id import is_damaged
 
 FILE = "metadata-log-id"
 _ID = re.compile(r"[0-9a-f]{32}")
@@ -18,7 +19,7 @@ def read_log_id(disk: Disk, log_dir: str) -> str:
     """Empty if the file is missing or damaged: the broker writes it again. Raises OSError."""
     path = f"{log_dir}/{FILE}"
     found = disk.read_file(path).decode(errors="replace").strip() if disk.exists(path) else ""
-    return found if _ID.fullmatch(found) else ""
+    return found if _ID.fullmatch(found) and not is_damaged(found) else ""
 
 
 def write_log_id(disk: Disk, log_dir: str, log_id: str) -> None:

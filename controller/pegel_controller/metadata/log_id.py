@@ -8,6 +8,7 @@ its snapshots.
 
 from __future__ import annotations
 
+import zlib
 from random import Random
 
 from pegel_controller.metadata.image import MetadataImage
@@ -15,12 +16,27 @@ from pegel_controller.metadata.records import ConfigRecord
 
 RESOURCE_LOG = 102
 _KEY = "id"
-# An id has 32 hex digits: these, 12 for the time, and 12 random ones. Up to 0.2.0, all were random.
+# An id has 32 hex digits: these, 12 for the time, 6 random ones, and 6 for a checksum. Up to 0.2.0,
+# all were random.
 _DATED = "70656731"
+_CHECKSUM_AT = 26
 
 
 def new_log_id(wall_ms: int, random: Random) -> str:
-    return f"{_DATED}{wall_ms % 2**48:012x}{random.getrandbits(48):012x}"
+    return _with_checksum(f"{_DATED}{wall_ms % 2**48:012x}{random.getrandbits(48):012x}")
+
+
+def _with_checksum(digits: str) -> str:
+    """Replace the last digits by the checksum of the others."""
+    head = digits[:_CHECKSUM_AT]
+    return f"{head}{zlib.crc32(head.encode()) % 2**24:06x}"
+
+
+def is_damaged(log_id: str) -> bool:
+    """Whether an id with a time was altered. It may then look older, which would stop voters."""
+    as_dated = _DATED + log_id[len(_DATED) :]
+    has_checksum = _with_checksum(as_dated) == as_dated
+    return has_checksum != log_id.startswith(_DATED)
 
 
 def began_at_ms(log_id: str) -> int:
