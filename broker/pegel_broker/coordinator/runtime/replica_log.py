@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 
 from pegel.protocol.errors import ErrorCode
+from pegel.protocol.record_batch.batch import compute_crc, iter_batches
 from pegel.protocol.record_batch.control import EndMarker
 from pegel_broker.log.errors import LogError
 from pegel_broker.replication.manager import ReplicaManager
@@ -54,6 +55,16 @@ class LocalReplicaLog:
                     what = f"nothing can be read at {offset}"
                     raise LogError(ErrorCode.KAFKA_STORAGE_ERROR, what)
             await asyncio.sleep(READ_RETRY)
+
+    def fail_if_damaged(self, pieces: Sequence[memoryview]) -> bool:
+        """Take the replica offline if a checksum is wrong, so that another one takes over."""
+        log, data = self.replica.log, b"".join(pieces)
+        for position, header in iter_batches(data):
+            if compute_crc(data, position, header.size) != header.crc:
+                offset = header.base_offset
+                log.fail(f"{log.folder}: the checksum of the batch at offset {offset} is wrong")
+                return True
+        return False
 
     def epoch_at(self, offset: int) -> int | None:
         log = self.replica.log

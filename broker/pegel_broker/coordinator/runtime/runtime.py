@@ -21,12 +21,12 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections import deque
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from functools import cached_property, partial
 from typing import Generic, Protocol, TypeVar, TypeVarTuple
 
 from pegel.protocol.errors import ErrorCode
-from pegel.protocol.record_batch.compression import Codec
+from pegel.protocol.record_batch.compression import Codec, CorruptBatchError
 from pegel.protocol.record_batch.control import EndMarker
 from pegel.protocol.record_batch.encode import encode_batch
 from pegel.runtime import Clock
@@ -114,6 +114,10 @@ class CoordinatorLog(Protocol):
 
         Raises LogError.
         """
+        ...
+
+    def fail_if_damaged(self, pieces: Sequence[memoryview]) -> bool:
+        """Take the replica offline if these batches were damaged here; return whether they were."""
         ...
 
     def watch(self, on_high_watermark: Callable[[], None] | None) -> None:
@@ -274,6 +278,7 @@ class CoordinatorRuntime(Generic[S]):
             machine, offset = await standby.take()
             shard.use(machine)
         count, end = 0, log.high_watermark
+        pieces: list[memoryview] = []
         self._replaying += 1
         try:
             while offset < end:
@@ -284,7 +289,8 @@ class CoordinatorRuntime(Generic[S]):
         except Exception as error:
             # Without this record the state would be wrong, so there is no coordinator.
             shard.failed = f"{type(error).__name__}: {error}"
-            _log.exception("cannot load %s-%d at offset %d", self.topic, partition, offset)
+            if not (isinstance(error, CorruptBatchError) and log.fail_if_damaged(pieces)):
+                _log.exception("cannot load %s-%d at offset %d", self.topic, partition, offset)
             return
         finally:
             self._replaying -= 1

@@ -12,9 +12,10 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from typing import Generic, Protocol, TypeVar
 
+from pegel.protocol.record_batch.compression import CorruptBatchError
 from pegel.runtime import Clock
 from pegel.runtime.ticks import TICK, next_tick
 from pegel_broker.coordinator.runtime import replaying
@@ -43,6 +44,10 @@ class LocalLog(Protocol):
 
     async def read(self, offset: int, max_bytes: int) -> tuple[list[memoryview], int]:
         """As ``CoordinatorLog.read``."""
+        ...
+
+    def fail_if_damaged(self, pieces: Sequence[memoryview]) -> bool:
+        """As ``CoordinatorLog.fail_if_damaged``."""
         ...
 
     def epoch_at(self, offset: int) -> int | None:
@@ -134,7 +139,11 @@ class Standby(Generic[S]):
         epoch = self.log.epoch_at(offset - 1)
         if epoch is None or self._is_outdated():
             return False
-        await replaying.replay_batches(self.machine, pieces)
+        try:
+            await replaying.replay_batches(self.machine, pieces)
+        except CorruptBatchError:
+            self.log.fail_if_damaged(pieces)
+            raise
         self.offset, self._epoch = offset, epoch
         return True
 
