@@ -10,7 +10,7 @@ import pytest
 
 from pegel_controller.metadata import MetadataImage
 from pegel_controller.metadata import records as r
-from pegel_controller.metadata.log_id import is_older, new_log_id
+from pegel_controller.metadata.log_id import is_damaged, is_older, new_log_id
 from pegel_controller.metadata.quorum_recovery import (
     is_part_of,
     predates_recovery,
@@ -28,6 +28,14 @@ def _image(leader_epoch: int = 0) -> MetadataImage:
 
 def _recovered(image: MetadataImage) -> MetadataImage:
     return image.apply(recovery_records(image, image.index), image.index + 1)
+
+
+def test_any_altered_digit_of_a_log_id_is_noticed() -> None:
+    log_id = new_log_id(1_800_000_000_000, Random(1))
+    altered = {log_id[:at] + d + log_id[at + 1 :] for at in range(32) for d in "0123456789abcdef"}
+    assert [one for one in altered if not is_damaged(one)] == [log_id]
+    of_earlier_releases = [Random(seed).randbytes(16).hex() for seed in range(1_000)]
+    assert not any(map(is_damaged, of_earlier_releases))
 
 
 def test_logs_are_ordered_by_age_and_those_of_earlier_releases_come_first() -> None:

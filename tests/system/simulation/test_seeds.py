@@ -63,6 +63,9 @@ REGRESSIONS = (
     1108489,
     # A follower whose disk had no room for a large response never fetched again.
     900008,
+    # A flipped bit in the id of the metadata log stopped all voters; one in a coordinator's log
+    # left its clients without a coordinator.
+    312, 461,
     # Bugs in the simulation and its rules.
     900003, 601876, 840743, 1200369, 1202083, 1202281, 1301050, 1403436,
 )  # fmt: skip
