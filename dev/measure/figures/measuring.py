@@ -50,6 +50,9 @@ def measure(effort: Effort, watcher: Watcher, interrupt: Interrupt) -> Report:
         json_values=True,
         seconds=effort.seconds,
     )
+    with _bench(effort, watcher, interrupt, separate_roles=True) as bench:
+        impaired(bench, replace(spec, rate=_FAULT_RATE), [NO_MAJORITY, SLOW_BROKER])
+    impaired_rows = bench.report.rows
     with _bench(effort, watcher, interrupt, separate_roles=False) as bench:
         footprint(bench, replace(spec, seconds=1.0), [], [])
         for size, batch_bytes in BATCH_BYTES.items():
@@ -62,11 +65,8 @@ def measure(effort: Effort, watcher: Watcher, interrupt: Interrupt) -> Report:
         # This comes last, because a JVM that was killed returns cold.
         probing = replace(spec, partitions=1, rate=_FAULT_RATE, seconds=_FAILOVER_SECONDS)
         failover(bench, probing, ["kill"], ["raw"])
-    report = bench.report
-    with _bench(effort, watcher, interrupt, separate_roles=True) as bench:
-        impaired(bench, replace(spec, rate=_FAULT_RATE), [NO_MAJORITY, SLOW_BROKER])
-    report.rows += bench.report.rows
-    return report
+    bench.report.rows += impaired_rows
+    return bench.report
 
 
 def _in_batches(spec: LoadSpec, batch_bytes: int) -> LoadSpec:
