@@ -63,6 +63,8 @@ class Jobs:
         self.letters: dict[Job, bytes | None] = {}
         self.lettered_at: dict[Job, float] = {}
         self.deliveries: Counter[Job] = Counter()
+        # Releases that no broker has confirmed: the next leader may know nothing of them.
+        self.unconfirmed: Counter[Job] = Counter()
         self.epochs: Counter[int] = Counter()  # the leader epoch of each partition
         # By partition, for each request without a response: it may have had any job before this.
         self.unheard: dict[int, list[int]] = {number: [] for number in range(PARTITIONS)}
@@ -132,7 +134,8 @@ class Jobs:
         topic = self.cluster.image().topics_by_name.get(MAIN)
         if topic is not None:
             self.epochs[job[0]] = topic.partitions[job[0]].leader_epoch
-        if count > DELIVERIES_MAX or self.deliveries[job] > DELIVERIES_MAX + self.epochs[job[0]]:
+        forgotten = self.epochs[job[0]] + self.unconfirmed[job] if self.epochs[job[0]] else 0
+        if count > DELIVERIES_MAX or self.deliveries[job] > DELIVERIES_MAX + forgotten:
             self.cluster.fail(f"{where} is delivered {self.deliveries[job]} times, as {count}")
 
     def is_done(self, job: Job) -> bool:
@@ -240,6 +243,8 @@ class Worker:
         about = {(self.partition, offset) for offset in range(first, last + 1)}
         if kind == REJECT:
             self.jobs.rejected |= about
+        if kind == RELEASE:
+            self.jobs.unconfirmed.update(about)
         error = int(ErrorCode.REQUEST_TIMED_OUT)
         try:
             response = await self._ask(leader, request, a.ShareAcknowledgeResponse)
@@ -247,6 +252,8 @@ class Worker:
         finally:
             if kind == ACCEPT and error != ErrorCode.INVALID_RECORD_STATE:
                 self.jobs.finished |= about
+        if kind == RELEASE and not error:
+            self.jobs.unconfirmed.subtract(about)
         if kind == ACCEPT and not error:
             self.jobs.accepted |= dict.fromkeys(about, self.jobs.cluster.now)
 
