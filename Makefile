@@ -79,6 +79,7 @@ docs: differences ## write all generated pages: settings, ACLs, metrics, differe
 	$(BIN)/python -m pegel_controller.config.document > docs/reference/settings.md.new && mv docs/reference/settings.md.new docs/reference/settings.md
 	$(BIN)/python -m pegel_broker.handlers.authorization.document > docs/reference/acl-operations.md.new && mv docs/reference/acl-operations.md.new docs/reference/acl-operations.md
 	$(BIN)/python -m grafana.generate
+	$(BIN)/python -m dev.measure.figures.publish
 	$(BIN)/python -m grafana.document > docs/reference/metrics.md.new && mv docs/reference/metrics.md.new docs/reference/metrics.md
 	$(BIN)/python -m dev.manual.commands > docs/reference/commands.md.new && mv docs/reference/commands.md.new docs/reference/commands.md
 	$(BIN)/python -m dev.manual.python_api > docs/reference/python-api.md.new && mv docs/reference/python-api.md.new docs/reference/python-api.md

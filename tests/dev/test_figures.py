@@ -4,11 +4,12 @@ import json
 import random
 from dataclasses import replace
 from statistics import mean
+from xml.etree import ElementTree
 
 import pytest
 
-from dev.measure.figures import tables
-from dev.measure.figures.catalogue import FIGURES
+from dev.measure.figures import publish, tables
+from dev.measure.figures.catalogue import FIGURES, TABLES
 from dev.measure.figures.kafka_tools import consumer_rate, producer_rate
 from dev.measure.figures.machine import OtherLoad
 from dev.measure.figures.result import SYSTEMS, IncompleteError, Result, values_of
@@ -38,6 +39,29 @@ def rows_of_one_round():
         for workload, case in sorted(cases)
         for system in SYSTEMS
     ]
+
+
+def test_the_published_tables_and_the_plot_are_those_of_the_result_file():
+    for path, text in publish.files(Result.read()).items():
+        assert path.read_text(encoding="utf-8") == text, f"{path.name}: run `make docs`"
+
+
+def test_the_pages_include_every_table():
+    readme, page = (path.read_text(encoding="utf-8") for path in publish.PAGES)
+    assert "<!-- figures: summary -->" in readme
+    assert [name for name in (*TABLES, "run") if f"<!-- figures: {name} -->" not in page] == []
+    ElementTree.parse(publish.PLOT)
+
+
+def test_the_result_file_has_five_rounds_of_everything_from_a_quiet_machine():
+    result = Result.read()
+    assert result.figures.keys() == BY_KEY.keys()
+    assert result.rounds >= 5
+    lengths = {len(values) for rounds in result.figures.values() for values in rounds.values()}
+    assert lengths == {result.rounds}
+    assert not OtherLoad(
+        result.other_programs, result.stolen, result.other_programs_peak
+    ).objection()
 
 
 def test_a_table_that_was_edited_by_hand_is_written_again():
