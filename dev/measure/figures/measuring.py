@@ -28,7 +28,7 @@ _READ_MEGABYTES = 300.0
 # Kafka's load tools get this many records for each second of a round.
 _TOOL_RECORDS = 700_000
 _FAULT_RATE = 100.0  # writes per second beside a fault
-_FAILOVER_SECONDS = 7.0
+_FAILOVER_SECONDS = 20.0  # Kafka needs that long, and the picture shows both for the same time
 
 
 @dataclass(frozen=True, slots=True)
