@@ -132,7 +132,8 @@ def test_no_records_are_deleted_before_the_topics_settings_are_known() -> None:
             config=SimpleNamespace(number_at_start=lambda _key: 0),
             world=SimpleNamespace(clock=SimpleNamespace(wall_ms=lambda: 0)),
         )
-        maintenance = LogMaintenance(context, cast(Any, SimpleNamespace(replicas=replicas)))
+        broker = SimpleNamespace(replicas=replicas, coordinators=SimpleNamespace(is_loading=bool))
+        maintenance = LogMaintenance(context, cast(Any, broker))
         retention = asyncio.ensure_future(maintenance._apply_retention(caught_up))
         for _ in range(20):
             await asyncio.sleep(0)
