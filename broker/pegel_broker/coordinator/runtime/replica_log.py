@@ -6,7 +6,8 @@ import asyncio
 from collections.abc import Callable, Sequence
 
 from pegel.protocol.errors import ErrorCode
-from pegel.protocol.record_batch.batch import compute_crc, iter_batches
+from pegel.protocol.record_batch.batch import check_crc, iter_batches
+from pegel.protocol.record_batch.compression import CorruptBatchError
 from pegel.protocol.record_batch.control import EndMarker
 from pegel_broker.log.errors import LogError
 from pegel_broker.replication.manager import ReplicaManager
@@ -60,9 +61,10 @@ class LocalReplicaLog:
         """Take the replica offline if a checksum is wrong, so that another one takes over."""
         log, data = self.replica.log, b"".join(pieces)
         for position, header in iter_batches(data):
-            if compute_crc(data, position, header.size) != header.crc:
-                offset = header.base_offset
-                log.fail(f"{log.folder}: the checksum of the batch at offset {offset} is wrong")
+            try:
+                check_crc(data, position, header)
+            except CorruptBatchError as error:
+                log.fail(f"{log.folder}: {error}")
                 return True
         return False
 

@@ -21,8 +21,7 @@ from collections.abc import Collection, Mapping, Sequence
 from types import MappingProxyType
 from typing import NamedTuple
 
-from pegel.protocol.errors import ErrorCode
-from pegel.protocol.record_batch.batch import BatchHeader, compute_crc, iter_batches
+from pegel.protocol.record_batch.batch import BatchHeader, check_crc, iter_batches
 from pegel.protocol.record_batch.compression import Buffer, CorruptBatchError
 from pegel.protocol.record_batch.retain import Keep, keyed_records, retain_records
 from pegel_broker.log.compaction.key_table import KeyTable, survivors
@@ -129,7 +128,7 @@ class KeyMap:
         """
         if header.next_offset <= self.start_offset:
             return True  # already handled by an earlier pass
-        _check_crc(buffer, position, header)
+        check_crc(buffer, position, header)
         # Aborted records do not supersede others.
         if not header.is_control and self.transactions.counts(header):
             try:
@@ -259,7 +258,7 @@ def _compact_batch(
     keep: Keep = (lambda *_: False) if is_aborted else keys.survivors(keep_tombstones=not expired)
     whole = memoryview(chunk)[position : position + header.size]
     # A rewritten batch gets a new checksum, which must not cover up a flipped bit.
-    _check_crc(chunk, position, header)
+    check_crc(chunk, position, header)
     if not header.record_count:
         return whole if keep_empty else None
     try:
@@ -316,7 +315,7 @@ def _compact_marker(
         renews = True
     if not renews or rules.horizon_ms is None:
         return whole
-    _check_crc(chunk, position, header)
+    check_crc(chunk, position, header)
     return retain_records(
         chunk,
         position,
@@ -325,14 +324,6 @@ def _compact_marker(
         delete_horizon_ms=rules.horizon_ms,
         renews_horizon=True,
     )
-
-
-def _check_crc(buffer: Buffer, position: int, header: BatchHeader) -> None:
-    if compute_crc(buffer, position, header.size) != header.crc:
-        raise CorruptBatchError(
-            ErrorCode.CORRUPT_MESSAGE,
-            f"the checksum of the batch at offset {header.base_offset} is wrong",
-        )
 
 
 class SegmentSpan(NamedTuple):

@@ -181,6 +181,12 @@ def compute_crc(buffer: Buffer, position: int, size: int) -> int:
     return crc32c.crc32c(memoryview(buffer)[position + _ATTRIBUTES_AT : position + size])
 
 
+def check_crc(buffer: Buffer, position: int, header: BatchHeader) -> None:
+    """For a stored batch, which has an offset. Raises CorruptBatchError if it is damaged."""
+    if compute_crc(buffer, position, header.size) != header.crc:
+        raise corrupt(f"the checksum of the batch at offset {header.base_offset} is wrong")
+
+
 def check_batch(
     buffer: Buffer, position: int, header: BatchHeader, *, client: bool = False
 ) -> None:
