@@ -64,7 +64,8 @@ def test_the_tables_of_each_benchmark_fit_80_columns(workload):
 def test_each_part_names_the_partition(capsys, monkeypatch):
     monkeypatch.setenv("COLUMNS", "80")
     monkeypatch.setattr("sys.stdout.isatty", lambda: True)
-    print_table(["topic", "partition", *"abcde"], [["orders", 7, *[10**12] * 5]], right=range(1, 7))
+    rows = [["orders", 7, *[10**12] * 5]]
+    print_table(["topic", "partition", *"abcde"], rows, right=range(1, 7), keys=2)
     parts = [line.split()[:2] for line in capsys.readouterr().out.splitlines() if "orders" in line]
     assert parts == [["orders", "7"]] * 2
 

@@ -391,7 +391,8 @@ def _report(
         known = old[tp]
         change = "" if known is None else f"{offset - known:+d}"
         rows.append([tp.topic, tp.partition, known, offset, change])
-    print_table(["topic", "partition", "before", "after", "change"], rows, right=(1, 2, 3, 4))
+    columns = ["topic", "partition", "before", "after", "change"]
+    print_table(columns, rows, right=(1, 2, 3, 4), keys=2)
     if executed:
         echo(f"done: group {name} will continue there, in {counted(len(after), 'partition')}")
     elif members:
@@ -485,6 +486,7 @@ def _print_group(group: GroupDescription, lags: Sequence[PartitionLag]) -> None:
     if with_epochs:
         columns.append("epoch")
     if rows:
-        print_table(columns, rows, right=(1, 2, 3, 4, 5, 8) if with_epochs else (1, 2, 3, 4, 5))
+        right = (1, 2, 3, 4, 5, 8) if with_epochs else (1, 2, 3, 4, 5)
+        print_table(columns, rows, right=right, keys=2)
     for m in idle:
         echo(f"{names[m.member_id]} at {m.host} has no partitions")

@@ -70,11 +70,13 @@ def print_table(
     *,
     title: str = "",
     right: Iterable[int] = (),
+    keys: int = 1,
 ) -> None:
     """Print a table: with lines on a terminal, as plain columns elsewhere (for ``awk``).
 
     Args:
         right: indexes of right-aligned columns, for numbers.
+        keys: how many of the first columns name a row; each part of a wide table repeats them.
     """
     on_terminal = sys.stdout.isatty()
     text = [
@@ -82,7 +84,7 @@ def print_table(
         for row in rows
     ]
     if on_terminal:
-        _print_rich(columns, text, title, set(right))
+        _print_rich(columns, text, title, set(right), keys)
         return
     widths = [max(map(len, column)) for column in zip(columns, *text, strict=True)]
     for row in ([name.upper() for name in columns], *text):
@@ -94,7 +96,7 @@ def print_table(
 
 
 def _print_rich(
-    columns: Sequence[str], rows: Sequence[Sequence[str]], title: str, right: set[int]
+    columns: Sequence[str], rows: Sequence[Sequence[str]], title: str, right: set[int], keys: int
 ) -> None:
     # Imported here because loading rich takes longer than most commands take to run.
     from rich.console import Console
@@ -103,7 +105,6 @@ def _print_rich(
     from pegel_tools.cli.tables import show_table
 
     cells = [[Text.from_ansi(cell) for cell in row] for row in rows]
-    keys = 2 if tuple(columns[:2]) == ("topic", "partition") else 1
     show_table(Console(), columns, cells, title=title, right=right, keys=keys)
 
 

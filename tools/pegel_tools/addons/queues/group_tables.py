@@ -42,7 +42,8 @@ def print_share_group(group: GroupDescription, lags: Sequence[PartitionLag]) -> 
             "rejected",
             "oldest",
         ]
-        print_table(columns, [_partition(lag) for lag in lags], right=(1, 2, 3, 4, 5, 6, 7, 8))
+        rows = [_partition(lag) for lag in lags]
+        print_table(columns, rows, right=(1, 2, 3, 4, 5, 6, 7, 8), keys=2)
     if group.members:
         names = group.member_names()
         held = Counter[str]()
