@@ -15,8 +15,8 @@ _BEFORE = 1_000.0
 _TOGETHER = 100.0
 # Shorter gaps would not be visible on the screen.
 _LEAST = 2.5
-_NAMES = {"pegel": "Pegel", "kafka": "Apache Kafka"}
-_CSS = (
+NAMES = {"pegel": "Pegel", "kafka": "Apache Kafka"}
+CSS = (
     "text{font:13px system-ui,sans-serif;fill:#1c2733}.dim{fill:#5b6b7b}.name{font-weight:600}"
     ".grid{stroke:#dfe5ea}.kill{stroke:#b3261e;stroke-width:1.5}.killed{fill:#b3261e}"
     ".c0{fill:#0f62a8}.c1{fill:#d9730d}.c2{fill:#2f8f5b}"
@@ -53,7 +53,7 @@ def picture(rows: Sequence[Row]) -> str:
     out = [
         f'<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 {_WIDTH} {height}" role="img">',
         "<title>Records acknowledged around the moment at which a leader is killed</title>",
-        f"<style>{_CSS}</style>",
+        f"<style>{CSS}</style>",
     ]
     below = height - 24
     seconds = int(end // 1000)
@@ -68,7 +68,7 @@ def picture(rows: Sequence[Row]) -> str:
     for number, row in enumerate(rows):
         y = _TOP + _LANE * number + 12
         gap = (row.events[-1][0] - row.figures["gap_ms"], row.events[-1][0])
-        name = escape(_NAMES.get(row.target, row.target))
+        name = escape(NAMES.get(row.target, row.target))
         out.append(f'<text class="name" x="8" y="{y + 10}">{name}</text>')
         out.append(f'<text class="dim" x="8" y="{y + 27}">{_pause(row)}</text>')
         for start, stop in _spans([at for at, _ in row.series], gap, end):

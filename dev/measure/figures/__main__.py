@@ -37,7 +37,7 @@ _FIRST_LOOK = 3.0  # seconds for which the machine is watched before anything st
 @click.command()
 @click.option("--trial", is_flag=True, help="One short round without warm-up; publishes nothing.")
 def figures(trial: bool) -> None:
-    """Measure Pegel and Apache Kafka in turns, which takes about 25 minutes.
+    """Measure Pegel and Apache Kafka in turns, which takes about half an hour.
 
     Writes docs/reference/performance.json, and from it the tables of the README and of the
     performance page. Nothing is written if the machine is busy, or if a record is lost.

@@ -9,6 +9,7 @@ from statistics import median
 
 from dev.measure.figures.catalogue import FIGURES, TABLES, Figure
 from dev.measure.figures.result import KAFKA, PEGEL, Result
+from pegel_bench.result import summarize
 
 # Medians that differ by less than this factor count as equal.
 EQUAL_BELOW = 1.1
@@ -55,7 +56,8 @@ def table(figures: Sequence[Figure], result: Result) -> str:
 
 
 def _cell(values: Sequence[float]) -> str:
-    return f"{_number(median(values))} ({_number(min(values))} to {_number(max(values))})"
+    rounds = summarize(values)
+    return f"{_number(rounds.median)} ({_number(rounds.low)} to {_number(rounds.high)})"
 
 
 def _verdict(figure: Figure, result: Result) -> str:
