@@ -28,7 +28,8 @@ GroupProtocol = Literal["auto", "classic", "consumer"]
 
 DEFAULT_PORT = 9092
 _EXAMPLE = "host:port, such as localhost:9092"
-_PROTOCOL = re.compile(r"(SASL_)?(PLAINTEXT|SSL)://", re.IGNORECASE)
+# A security protocol, or the name of a listener. The scheme of a URL is a mistake.
+_PROTOCOL = re.compile(r"^((?i:(SASL_)?(PLAINTEXT|SSL))|(?!HTTPS?:)[A-Z][A-Z0-9_-]*)://")
 # The largest frame that brokers accept, minus room for the request around the records.
 MAX_BATCH_BYTES = 95 * 1024 * 1024
 
@@ -38,7 +39,7 @@ def parse_bootstrap(text: str | Sequence[str]) -> tuple[tuple[str, int], ...]:
 
     A list of addresses is accepted too, as other clients have them.
 
-    A protocol prefix, as in ``PLAINTEXT://host:port``, is ignored, as in Kafka's clients.
+    The name of a listener, as in ``PLAINTEXT://host:port``, is ignored, as in Kafka's clients.
 
     Raises:
         ValueError: no address, or an invalid port. TypeError: not text.

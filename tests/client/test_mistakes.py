@@ -12,6 +12,7 @@ from pegel.types import as_partition
 
 
 def test_a_list_of_addresses_is_accepted_as_by_other_clients() -> None:
+    assert parse_bootstrap("PLAINTEXT_HOST://a:1, ssl://b") == (("a", 1), ("b", 9092))
     assert parse_bootstrap(["a:1", "b"]) == parse_bootstrap("a:1,b") == (("a", 1), ("b", 9092))
     with pytest.raises(ValueError, match="no bootstrap address"):
         parse_bootstrap([])

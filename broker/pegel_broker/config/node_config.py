@@ -103,6 +103,8 @@ class NodeConfig:
     # Seconds for which an empty sole voter listens before it forms a cluster. The nodes of an
     # existing one call a controller that is down at least four times a second.
     forming_wait: float = 0.35
+    # Settings without effect, each with the name for the same thing that applies in its place.
+    outranked: Mapping[str, str] = field(default_factory=dict, compare=False)
 
     def __post_init__(self) -> None:
         """Raises NodeConfigError."""

@@ -27,6 +27,7 @@ from pegel_broker.config.node_config import (
     setting_problems,
     split_protocol,
 )
+from pegel_broker.config.synonyms import outranked
 from pegel_controller.config.kinds import INT_MAX, ConfigType, read
 from pegel_controller.config.listener_keys import PREFIX
 
@@ -121,6 +122,7 @@ class _Reader:
                     for each in further
                 ),
                 logs_in=listener.protocol.startswith("SASL_") if further else None,
+                outranked=outranked(values),
             )
         raise NodeConfigError(*self._problems, *setting_problems(settings))
 

@@ -27,6 +27,7 @@ from pegel_broker.config.node_config import (
     NodeConfig,
     NodeConfigError,
 )
+from pegel_broker.config.synonyms import why_outranked
 from pegel_broker.coordinator.manager import CoordinatorManager
 from pegel_broker.handlers.context import Broker
 from pegel_broker.log.errors import LogDirectoryError
@@ -92,6 +93,7 @@ class Node:
         self.addresses = NodeAddresses()
         self.hurried = False  # told to stop, whatever it is doing
         self._http_counters = ListenerCounters()
+        self._configured_controllers = dict(config.controllers)
         self._parts: dict[type, Any] = {}  # those that exist so far
 
     def part(self, kind: type[Part]) -> Part | None:
@@ -124,6 +126,8 @@ class Node:
 
     async def _start(self) -> None:
         config, context = self.config, self.context
+        for name, winner in config.outranked.items():
+            _log.info("%s", why_outranked(name, winner))
         if config.idle_settings:
             _log.info(
                 "these settings have no effect in Pegel (docs/reference/settings.md says why): %s",
@@ -171,7 +175,7 @@ class Node:
         channel = ControllerChannel(
             context.networks.between_controllers(encrypted=config.encrypts_controllers),
             config.node_id,
-            merge_controllers(config.controllers, directory.controllers),
+            merge_controllers(self._configured_controllers, directory.controllers),
             lambda: cluster_id,
             on_connected=self._on_controller_found,
             on_refused_hello=self._on_refused,
@@ -260,8 +264,18 @@ class Node:
         assert directory is not None
         if joined != directory.controllers:
             directory.save_controllers(joined)
-            if self.channel is not None:
-                self.channel.set_controllers(merge_controllers(self.config.controllers, joined))
+            self._tell_channel()
+
+    def move_controller(self, node_id: int, address: Address) -> None:
+        """Replace the address that the settings have for this controller."""
+        self._configured_controllers[node_id] = address
+        self._tell_channel()
+
+    def _tell_channel(self) -> None:
+        directory = self.part(DataDirectory)
+        if self.channel is not None and directory is not None:
+            known = merge_controllers(self._configured_controllers, directory.controllers)
+            self.channel.set_controllers(known)
 
     def _value_now(self, name: str, listener: str = "") -> Value:
         if self.broker is None:

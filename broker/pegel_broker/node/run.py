@@ -62,6 +62,7 @@ async def _serve(
     is_clock_breakable: bool,
     service: ServiceManager | None,
     on_progress: Callable[[str], None],
+    on_created: Callable[[Node], None],
 ) -> int:
     loop = asyncio.get_running_loop()
     stop: asyncio.Future[bool] = loop.create_future()
@@ -80,6 +81,7 @@ async def _serve(
 
         world = severable(world)
     node = Node(world, config, OpenFiles.within(raise_limit(), largest_file()))
+    on_created(node)
 
     def on_signal() -> None:
         nonlocal asked
@@ -222,6 +224,7 @@ def run_node(
     is_clock_breakable: bool = False,
     service: ServiceManager | None = None,
     on_progress: Callable[[str], None] = lambda words: None,
+    on_created: Callable[[Node], None] = lambda node: None,
 ) -> int:
     """Run until SIGTERM or SIGINT, or SIGHUP if the log does not go to a file.
 
@@ -237,6 +240,7 @@ def run_node(
         is_clock_breakable: tests may set its wall clock wrong, and break nothing else.
         service: learns when the node serves, stops, or hangs.
         on_progress: called every few seconds while a long start makes progress.
+        on_created: called on the node's event loop before the node starts.
     """
     import uvloop
 
@@ -261,6 +265,7 @@ def run_node(
                     is_clock_breakable=is_clock_breakable,
                     service=service,
                     on_progress=on_progress,
+                    on_created=on_created,
                 )
             )
     except NodeError as error:

@@ -119,6 +119,30 @@ def test_a_start_that_is_cancelled_while_no_controller_responds_leaves_no_task()
     asyncio.run(main())
 
 
+def test_a_broker_finds_a_controller_that_has_moved() -> None:
+    async def main(under_test: NodeUnderTest) -> None:
+        first = under_test.node
+        world = World(RealClock(), RealNetwork(), MemoryDisk(), LoopDiskQueues(), random.Random(1))
+        config = NodeConfig(
+            node_id=2,
+            data_dir="/node",
+            controllers={first.config.node_id: ("127.0.0.1", free_port())},
+            roles=frozenset({ROLE_BROKER}),
+            listen=("127.0.0.1", 0),
+        )
+        node = Node(world, config)
+        starting = asyncio.create_task(node.start())
+        await asyncio.sleep(0)
+        node.move_controller(first.config.node_id, first.addresses.controller)
+        async with asyncio.timeout(TIMEOUT):
+            await starting
+            await node.ready.wait()
+        assert first.broker.image.brokers.keys() == {first.config.node_id, 2}
+        await node.stop(controlled=False)
+
+    run(main)
+
+
 def test_no_records_are_deleted_before_the_topics_settings_are_known() -> None:
     """With the default retention, a node that finds no controller would delete records that must
     be kept."""
