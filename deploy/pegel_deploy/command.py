@@ -20,7 +20,7 @@ from pegel_broker.security.certificate_authority import NoCryptographyError
 from pegel_deploy.authority import DROP_OLD, TRUST_NEW, USE_NEW
 from pegel_deploy.files import read
 from pegel_deploy.hosts_folder import write_plan
-from pegel_deploy.image.conventions import ContainerError
+from pegel_deploy.image.conventions import MOUNTED_FILE, ContainerError
 from pegel_deploy.kubernetes_folder import write_manifests
 from pegel_tools.cli.group import Group
 from pegel_tools.cli.value_types import Directory
@@ -173,7 +173,7 @@ def kubernetes(output: Path, sync: bool | None, **options: str | int | None) -> 
 @deploy.command()
 @click.option(
     "--mounted",
-    default="/mnt/shared/config/server.properties",
+    default=MOUNTED_FILE,
     show_default=True,
     type=click.Path(dir_okay=False, path_type=Path),
     help="Settings that the environment is added to, if there is such a file.",

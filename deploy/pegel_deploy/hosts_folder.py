@@ -4,8 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import asdict, dataclass
-from importlib.metadata import distribution
+from importlib.metadata import PathDistribution, distribution
+from io import BytesIO
 from pathlib import Path
+from zipfile import BadZipFile, ZipFile
+from zipfile import Path as ZipPath
 
 from pegel.runtime.version import current_version
 from pegel_broker.local_cluster.layout import new_cluster_id
@@ -71,6 +74,12 @@ def write_plan(
     found = _Settings(output, plan, sync)
     package = package or _planned_package(output, earlier.package)
     wheel = b"" if package is None else package.read_bytes()
+    lacking = _lacking_services(wheel)
+    if package is not None and registry and "registry" in lacking:
+        raise PlanError(
+            f"{package.name} has no schema registry: give --no-registry as well, which removes "
+            "the registry from each host and keeps its schemas, or give another --package"
+        )
 
     output.mkdir(mode=0o700, parents=True, exist_ok=True)
     authority = Authority(output, f"Pegel {plan.cluster_id}")
@@ -98,7 +107,25 @@ def write_plan(
     for host in hosts:
         needed = planning.requirements(options.package, found.by_node.values(), registry=registry)
         _write_service(output / host.name, options, needed, wheel)
-    return plan, [*found.notes(), *_notes(plan, options)]
+    notes = [*found.notes(), *_notes(plan, options)]
+    if "mirror" in lacking:
+        notes.append(f"{options.package} has no mirror, so hosts that run one will refuse it")
+    return plan, notes
+
+
+def _lacking_services(wheel: bytes) -> set[str]:
+    """The commands of services that the wheel does not have, as after a rollback.
+
+    If the wheel cannot be read, each host finds that out before it changes anything.
+    """
+    try:
+        with ZipFile(BytesIO(wheel)) as archive:
+            folder = next(name for name in archive.namelist() if ".dist-info/" in name)
+            package = PathDistribution(ZipPath(archive, f"{folder.partition('/')[0]}/"))
+            commands = package.entry_points.select(group="pegel.commands").names
+    except (BadZipFile, StopIteration):
+        return set()
+    return {"mirror", "registry"} - commands
 
 
 def _earlier_options(output: Path) -> Options:
@@ -156,6 +183,7 @@ class _Settings:
         self.by_node = {
             host: settings.parsed(host.settings_path, text) for host, text in self.texts.items()
         }
+        self._without_effect: list[str] = []
         self._check(plan)
 
     def _share_what_all_have(self) -> list[str]:
@@ -192,11 +220,17 @@ class _Settings:
                 alone = planning.server_properties(plan, host, shared=self._shared_before)
                 settings.checked(SHARED_FILE, settings.parsed(SHARED_FILE, alone))
                 raise
+            parts = {
+                SHARED_FILE: settings.for_all_hosts(self.shared),
+                host.settings_path: self._own_settings(host),
+            }
+            self._without_effect += settings.without_effect(configs[host], parts)
         planning.check_apart(configs)
 
     def notes(self) -> Iterator[str]:
         if self._moved:
             yield f"all hosts have the same {', '.join(self._moved)}: moved to {SHARED_FILE}"
+        yield from dict.fromkeys(self._without_effect)
         yield from settings.exceptions({h.settings_path: self._own_settings(h) for h in self._own})
         before = [settings.parsed("", text) for text in self._before.values() if text]
         yield from planning.too_late(before, self.by_node.values())

@@ -35,9 +35,11 @@ from typing import Any
 from urllib.parse import urlsplit
 
 USER = "pegel"
-REGISTRY = "pegel-registry.service"
+REGISTRY, MIRROR = "pegel-registry.service", "pegel-mirror.service"
 # Seconds for the schema registry to start, once the cluster works.
 REGISTRY_TIMEOUT = 120
+# Seconds for which a restarted mirror has to keep running.
+MIRROR_TRIAL = 5
 # Seconds: for the cluster to be able to spare a node, and for a node to catch up after its start.
 SPARE_TIMEOUT, CATCH_UP_TIMEOUT = 60, 1800
 # A node without data that is not ready after this many seconds waits for the other new hosts.
@@ -259,7 +261,7 @@ class Installer:
                 self._system.say(f"{node} runs, and waits for {absent}: install there next")
         self._update_registry(is_stale=bool(stale), can_serve=not absent)
         if stale and (self._etc / "mirror.toml").exists():  # it may still run the old release
-            self._system.run("systemctl", "try-restart", "pegel-mirror")
+            self._restart_mirror()
         self._remove_old_releases()
 
     # -- checks, which change nothing that runs
@@ -274,6 +276,7 @@ class Installer:
             self._check_certificates()
             self._prepare_release()
             self._check_settings()
+            self._check_services()
             stale = [node for node in self._nodes if not self._is_up_to_date(node)]
             if stale:
                 self._wait_until_spared(stale[0])
@@ -401,6 +404,23 @@ class Installer:
             done = run(programs / "python", "-c", _EARLIER_CHECK, file)
         problems = done.stderr.rpartition("Error: ")[2].strip() or f"exit code {done.returncode}"
         return problems if done.returncode else ""
+
+    def _check_services(self) -> None:
+        """An earlier release may lack the command of a service, which would then stay down."""
+        run = partial(self._system.run, check=False)
+        needed = {}
+        if (self._folder / REGISTRY).exists():
+            needed["registry"] = "plan again with --no-registry"
+        if (self._etc / "mirror.toml").exists() and any(
+            run("systemctl", question, "--quiet", MIRROR).returncode == 0
+            for question in ("is-active", "is-enabled")
+        ):
+            needed["mirror"] = f"run it elsewhere, and `systemctl disable --now {MIRROR}` here"
+        for command, advice in needed.items():
+            if run(self._release / "bin/pegel", command, "--help").returncode:
+                raise InstallError(
+                    f"{self._requirement} has no `pegel {command}`, which this host runs: {advice}"
+                )
 
     def _is_up_to_date(self, node: Node) -> bool:
         """Only a process that was started here is known to have these files."""
@@ -593,6 +613,19 @@ class Installer:
                 self._system.say("the schema registry is ready")
                 return
         raise InstallError(f"the schema registry is not ready: see `journalctl --unit {REGISTRY}`")
+
+    def _restart_mirror(self) -> None:
+        """If it runs. Another release may refuse its routes, and then systemd leaves it stopped."""
+
+        def is_active() -> bool:
+            asked = self._system.run("systemctl", "is-active", "--quiet", MIRROR, check=False)
+            return asked.returncode == 0
+
+        if not is_active():
+            return
+        self._system.run("systemctl", "try-restart", MIRROR)
+        if not all(is_active() for _ in self._system.polls(MIRROR_TRIAL)):
+            raise InstallError(f"the mirror has stopped: see `journalctl --unit {MIRROR}`")
 
     def _remove_old_releases(self) -> None:
         """Keeps the one before the current one: commands may still be running from it."""

@@ -29,6 +29,8 @@ SECRETS = {
     "pegel-monitoring": ("prometheus.token",),
     "pegel-node": ("node.pem", "tokens", "users"),
 }
+# The variables in `kubernetes.yaml` take precedence over these settings.
+OF_EACH_POD = frozenset(("advertised.listeners", "broker.id", "broker.rack", "node.id"))
 _LABEL = re.compile(r"[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?")
 _SUBDOMAIN = re.compile(rf"{_LABEL.pattern}(\.{_LABEL.pattern})*")
 # No volume has so few bytes: a shorter number lacks its unit.

@@ -44,7 +44,14 @@ def write_manifests(output: Path, given: Mapping[str, Any], sync: bool | None) -
     settings.refuse_to_overwrite(SETTINGS_FILE, before, text, "the end of the file")
     found = settings.parsed(SETTINGS_FILE, text)
     # A container ignores settings that it does not know, so only this check finds a typo.
-    settings.checked(SETTINGS_FILE, found | {"node.id": "1"})
+    config = settings.checked(SETTINGS_FILE, found | {"node.id": "1"})
+    own = settings.parsed(SETTINGS_FILE, settings.own_part(text))
+    if of_pods := sorted(own.keys() & kube.OF_EACH_POD):
+        raise settings.PlanError(
+            f"{SETTINGS_FILE}: {', '.join(of_pods)} would have no effect, because pegel.yaml sets "
+            "that for each pod: delete the line, and use a patch of Kustomize if you need it"
+        )
+    notes += settings.without_effect(config, {SETTINGS_FILE: own})
     if before:
         notes += planning.too_late([settings_before], [found])
 

@@ -12,7 +12,9 @@ from collections.abc import Collection, Iterator, Mapping
 
 from pegel_broker.config import properties_file
 from pegel_broker.config.node_config import NodeConfig, NodeConfigError
+from pegel_broker.config.synonyms import names_of, why_outranked
 from pegel_broker.node.configuration import checked_config
+from pegel_controller.config import broker_key
 from pegel_controller.config.kinds import LONG_MAX
 
 SHARED_FILE = "cluster.properties"
@@ -27,14 +29,13 @@ SYNC_KEY = "log.flush.interval.messages"
 OF_ONE_NODE = frozenset(
     (
         "advertised.listeners",
-        "broker.id",
         "broker.rack",
         "cluster.id",
         "controller.listener",
-        "data.dir",
+        *names_of("data.dir"),
         "http.listener",
         "listeners",
-        "node.id",
+        *names_of("node.id"),
         "process.roles",
     )
 )
@@ -115,13 +116,41 @@ def checked(name: str, settings: Mapping[str, str]) -> NodeConfig:
         raise PlanError("\n".join(f"{name}: {problem}" for problem in error.problems)) from None
 
 
+def without_effect(config: NodeConfig, parts: Mapping[str, Mapping[str, str]]) -> list[str]:
+    """A sentence for each of the operator's settings that does nothing, and does no harm.
+
+    Args:
+        parts: the operator's settings by the name of their file. Later ones are promised to win
+            over earlier ones, and all of them over the planned settings.
+
+    Raises:
+        PlanError: that promise would be broken, because another name takes precedence.
+    """
+    file_of = {key: name for name, settings in parts.items() for key in settings}
+    order = ["", *parts]
+    found = []
+    for key, winner in config.outranked.items():
+        if key not in file_of:
+            continue
+        sentence = f"{file_of[key]}: {why_outranked(key, winner)}"
+        if order.index(file_of.get(winner, "")) < order.index(file_of[key]):
+            raise PlanError(f"{sentence}: write {winner} instead, or delete the line")
+        found.append(sentence)
+    for key in config.idle_settings:
+        declared = broker_key(key)
+        assert declared is not None
+        found.append(f"{file_of[key]}: {key} has no effect: {declared.why}")
+    return found
+
+
 def for_all_hosts(text: str) -> dict[str, str]:
     """The settings in ``SHARED_FILE``. Raises PlanError."""
     found = parsed(SHARED_FILE, text)
     if misplaced := sorted(OF_ONE_NODE.intersection(found)):
+        names = ", ".join(dict.fromkeys(names_of(key)[0] for key in misplaced))
         raise PlanError(
-            f"{SHARED_FILE}: {', '.join(misplaced)} cannot be the same for all nodes: set it at "
-            "the end of HOST/etc/server.properties"
+            f"{SHARED_FILE}: {', '.join(misplaced)} cannot be the same for all nodes: set {names} "
+            "at the end of HOST/etc/server.properties"
         )
     return found
 

@@ -225,6 +225,9 @@ def test_a_registry_that_kafka_would_ignore_needs_no_scheme() -> None:
     [
         ({"ZOOKEEPER_CLIENT_PORT": "2181"}, "cannot replace ZooKeeper"),
         ({"CONNECT_BOOTSTRAP_SERVERS": "kafka:9092"}, "cannot replace Kafka Connect"),
+        ({"SCHEMA_REGISTRY_HOST_NAME": "a"}, "SCHEMA_REGISTRY_KAFKASTORE_BOOTSTRAP_SERVERS"),
+        ({"KAFKA_REST_BOOTSTRAP_SERVERS": "a", "KAFKA_REST_LISTENERS": "b"}, "the REST Proxy"),
+        ({"KSQL_BOOTSTRAP_SERVERS": "a"}, "cannot replace ksqlDB"),
         ({"KAFKA_PROCESS_ROLES": "broker"}, "set KAFKA_CONTROLLER_QUORUM_VOTERS"),
         ({"KAFKA_NODE_ID": "2"}, "set KAFKA_CONTROLLER_QUORUM_VOTERS"),
         ({"KAFKA_CONTROLLER_QUORUM_VOTERS": "1@a:9093"}, "set KAFKA_NODE_ID"),

@@ -15,6 +15,7 @@ from pegel_deploy.image.forming import (
     Claim,
     Place,
     UnreachableError,
+    follow,
     keep_claim,
     place_without_zookeeper,
     take_place,
@@ -164,3 +165,11 @@ def test_two_that_began_alone_notice_it_when_zookeeper_comes() -> None:
     keep_claim(Candidate(TWO), zookeeper, _dead)
     with pytest.raises(ContainerError, match="separate clusters"):
         keep_claim(Candidate(TWO), zookeeper, _alive)
+
+
+def test_a_broker_follows_its_own_controller_to_another_address() -> None:
+    moved, told = Claim(1, "10.0.0.7:9393", "10.0.0.7:9092"), []
+    for held in None, moved, UNNUMBERED:
+        follow(Place(2, ONE), FakeZooKeeper(held), told.append)
+    follow(Place(2, ONE), FakeZooKeeper(moved, is_up=False), told.append)
+    assert told == [moved]

@@ -33,6 +33,8 @@ class FakeHost(System):
         self.pages: list[str | None] = [""]
         self.listening = set(HOSTS)
         self.crashes = False
+        self.lacking: set[str] = set()  # commands that the release does not have
+        self.mirror_runs = self.mirror_restarts = True
         self.restarts: list[str] = []
         self.said = ""
 
@@ -72,6 +74,12 @@ class FakeHost(System):
                 return subprocess.CompletedProcess(command, done.exit_code, "", done.stderr)
             case ["pegel", "cluster", "health", _]:
                 output = json.dumps(self.health)
+            case ["pegel", name, "--help"]:
+                return subprocess.CompletedProcess(command, 2 * (name in self.lacking), "", "")
+            case ["systemctl", "is-active" | "is-enabled", *_]:
+                return subprocess.CompletedProcess(command, int(not self.mirror_runs), "", "")
+            case ["systemctl", "try-restart", _]:
+                self.mirror_runs = self.mirror_restarts
             case ["systemctl", "restart", _, unit]:
                 self.restarts.append(unit)
             case ["systemctl", "show", _, unit]:
@@ -165,6 +173,29 @@ def test_it_returns_when_the_replicas_are_in_sync(host: FakeHost) -> None:
     assert host.pages == [""]
     assert "log.retention.hours: not set -> 48" in host.said
     assert "hunter2" not in host.said
+
+
+@pytest.mark.parametrize("service", ["registry", "mirror"])
+def test_a_release_without_the_command_of_a_service_is_refused(
+    host: FakeHost, service: str
+) -> None:
+    (host.root / "etc/pegel/mirror.toml").touch()
+    _plan(host, "--registry")
+    host.lacking = {service}
+    assert f"has no `pegel {service}`, which this host runs" in host.refusal()
+
+
+def test_a_mirror_that_is_turned_off_needs_no_command(host: FakeHost) -> None:
+    (host.root / "etc/pegel/mirror.toml").touch()
+    host.lacking, host.mirror_runs = {"mirror"}, False
+    assert host.install() == ""
+
+
+def test_a_mirror_that_does_not_come_back_fails_the_installation(host: FakeHost) -> None:
+    (host.root / "etc/pegel/mirror.toml").touch()
+    _plan(host, setting="log.retention.hours=48")
+    host.mirror_restarts = False
+    assert "the mirror has stopped" in host.install()
 
 
 def test_a_second_run_restarts_nothing_and_goes_on_waiting(host: FakeHost) -> None:

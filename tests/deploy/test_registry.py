@@ -6,6 +6,7 @@ import os
 import shlex
 import subprocess
 import sys
+import zipfile
 from pathlib import Path
 
 import kubernetes_validate
@@ -17,8 +18,11 @@ from cryptography import x509
 from dev.support.node import free_port
 from dev.support.processes import PATIENT
 from dev.support.registry_client import RegistryClient
+from pegel.config import parse_bootstrap
 from pegel.testing import LocalCluster
+from pegel_deploy.addons.registry import container
 from pegel_deploy.addons.registry.container import translate
+from pegel_deploy.addons.registry.variables import treatment
 from pegel_tools.addons.registry.command import registry
 from pegel_tools.cli.main import pegel
 from tests.deploy.test_install import HOSTS, FakeHost
@@ -69,8 +73,8 @@ def test_kubernetes_gets_pods_whose_name_is_in_the_certificate(tmp_path: Path) -
     assert [each["kind"] for each in own] == ["Service", "PodDisruptionBudget", "Deployment"]
     for document in own:
         kubernetes_validate.validate(document, "1.31", strict=True)
-    (container,) = own[2]["spec"]["template"]["spec"]["containers"]
-    words = [word.replace("/etc/kafka", str(tmp_path)) for word in container["command"]]
+    (pod,) = own[2]["spec"]["template"]["spec"]["containers"]
+    words = [word.replace("/etc/kafka", str(tmp_path)) for word in pod["command"]]
     registry.make_context("registry", words[2:])
     certificate = x509.load_pem_x509_certificate((tmp_path / "secrets/node.pem").read_bytes())
     names = certificate.extensions.get_extension_for_class(x509.SubjectAlternativeName).value
@@ -119,6 +123,101 @@ def test_the_variables_of_a_secured_container() -> None:
 def test_protection_that_cannot_be_given_is_refused(values: dict[str, str]) -> None:
     with pytest.raises(ValueError, match="SCHEMA_REGISTRY_"):
         translate(variables(**values), lambda path, _password: path)
+
+
+@pytest.mark.parametrize(
+    ("servers", "protocol", "used"),
+    [
+        ("PLAINTEXT://a:1, PLAINTEXT_HOST://localhost:2", "", "PLAINTEXT://a:1"),
+        ("PLAINTEXT://a:1,SSL://a:2,b:3", "ssl", "SSL://a:2,b:3"),
+        ("INTERNAL://a:1", "", "INTERNAL://a:1"),
+    ],
+)
+def test_listeners_of_another_protocol_are_left_out(servers: str, protocol: str, used: str) -> None:
+    given = variables(KAFKASTORE_BOOTSTRAP_SERVERS=servers, KAFKASTORE_SECURITY_PROTOCOL=protocol)
+    assert translate(given, lambda path, _password: path).arguments[:2] == ["--bootstrap", used]
+    assert parse_bootstrap(used)[0][0] == "a"
+
+
+# A variable, and what becomes of it: words of the arguments, of the reason to ignore it, or None if
+# it is refused.
+@pytest.mark.parametrize(
+    ("variable", "outcome"),
+    [
+        ("KAFKASTORE_TOPIC=own", "--topic own"),
+        ("SCHEMA_COMPATIBILITY_LEVEL=full", "--compatibility full"),
+        ("AVRO_COMPATIBILITY_LEVEL=none", "--compatibility none"),
+        ("LISTENERS=http://0.0.0.0:8085", "--listen 0.0.0.0:8085"),
+        ("KAFKASTORE_SECURITY_PROTOCOL=SSL", "--tls"),
+        ("KAFKASTORE_SECURITY_PROTOCOL=TLS", None),
+        ("AUTHENTICATION_METHOD=BEARER", None),
+        ("MODE_MUTABILITY=True", "can change modes"),
+        ("MODE_MUTABILITY=false", None),
+        ("SCHEMA_VALIDATE_NEW_SCHEMAS=false", None),
+        ("SCHEMA_VALIDATE_FIELDS=false", "does not have this check"),
+        ("SCHEMA_VALIDATE_FIELDS=true", None),
+        ("RESOURCE_EXTENSION_CLASS=", "Java classes"),
+        ("RESOURCE_EXTENSION_CLASS=x.Security", None),
+        ("CONFLUENT_SCHEMA_REGISTRY_AUTHORIZER_CLASS=x.Acls", None),
+        ("METADATA_ENCODER_SECRET=hidden", None),
+        ("ENABLE_FIPS=true", None),
+        ("SSL_ENABLED_PROTOCOLS=TLSv1.2,TLSv1.3", "both allowed"),
+        ("SSL_ENABLED_PROTOCOLS=TLSv1.3", None),
+        ("KAFKASTORE_TOPIC_REPLICATION_FACTOR=1", "three replicas"),
+        ("KAFKASTORE_TOPIC_REPLICATION_FACTOR=5", None),
+        ("PORT=tcp://10.0.0.1:8081", "SCHEMA_REGISTRY_LISTENERS"),
+        ("PORT=8085", None),
+        ("LEADER_ELIGIBILITY=false", "no leader"),
+        ("ACCESS_CONTROL_ALLOW_ORIGIN=*", "browsers"),
+        ("AUTHENTICATION_ROLES=admin", "ACLs"),
+        ("KAFKASTORE_SSL_TRUSTSTORE_LOCATION=x", "does not use it"),
+        ("KAFKASTORE_CONNECTION_URL=zookeeper:2181", "take precedence"),
+        ("KAFKASTORE_INIT_TIMEOUT_MS=1", "own timeouts"),
+        ("HEAP_OPTS=-Xmx1g", "no JVM"),
+        ("LISTENER=http://0.0.0.0:1", "no such setting"),
+    ],
+)
+def test_each_variable_is_followed_named_or_refused(variable: str, outcome: str | None) -> None:
+    name, _, value = variable.partition("=")
+    given = variables(**{"SCHEMA_COMPATIBILITY_LEVEL": "forward", name: value})
+    if outcome is None:
+        with pytest.raises(ValueError, match=f"SCHEMA_REGISTRY_{name} "):
+            translate(given, lambda path, _password: path)
+        return
+    found = translate(given, lambda path, _password: path)
+    is_followed = outcome.startswith("--")
+    assert found.ignored == ([] if is_followed else [f"SCHEMA_REGISTRY_{name}"])
+    assert outcome in (shlex.join(found.arguments) if is_followed else treatment(name).why)
+
+
+def test_a_registry_that_names_only_zookeeper_finds_a_broker_there(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    started = []
+    monkeypatch.setattr(os, "environ", {"SCHEMA_REGISTRY_KAFKASTORE_CONNECTION_URL": "zk:2181"})
+    monkeypatch.setattr(os, "execve", lambda _path, words, _environment: started.extend(words))
+    monkeypatch.setattr(container, "broker_in", lambda at, *_, **__: {"zk:2181": "kafka:1"}[at])
+    monkeypatch.setattr(container.signal, "signal", lambda *_: None)
+    container.main()
+    assert "--bootstrap kafka:1" in shlex.join(started)
+
+
+def _wheel(folder: Path, *commands: str) -> Path:
+    wheel = folder / "pegel-0.1.0-py3-none-any.whl"
+    lines = "".join(f"{command} = pegel:main\n" for command in commands)
+    with zipfile.ZipFile(wheel, "w") as archive:
+        archive.writestr("pegel-0.1.0.dist-info/entry_points.txt", f"[pegel.commands]\n{lines}")
+    return wheel
+
+
+def test_a_rollback_cannot_keep_a_registry_that_the_release_lacks(tmp_path: Path) -> None:
+    plan = "plan", "--output", str(tmp_path / "plan")
+    deploy(*plan, *HOSTS, "--registry", "--package", _wheel(tmp_path, "registry", "mirror"))
+    old = "--package", str(_wheel(tmp_path, "server"))
+    refused = CliRunner().invoke(pegel, ["deploy", *plan, *old])
+    assert refused.exit_code == 1
+    assert "give --no-registry" in refused.output
+    assert "has no mirror" in deploy(*plan, *old, "--no-registry")
 
 
 @pytest.mark.process

@@ -6,7 +6,7 @@ import re
 from collections.abc import Iterator
 
 from pegel_deploy import jaas
-from pegel_deploy.image.conventions import ContainerError, Host, Variables
+from pegel_deploy.image.conventions import ContainerError, Host, Variables, voters_of
 
 INIT_SCRIPTS = "/docker-entrypoint-initdb.d"
 _PREFIX = "KAFKA_CFG_"
@@ -52,9 +52,7 @@ def translate(variables: Variables, host: Host) -> tuple[dict[str, str], dict[st
     for name in _WITHOUT_MEANING:
         found.pop(name, None)
     if controllers := found.pop("KAFKA_INITIAL_CONTROLLERS", ""):
-        # Each is id@host:port:directory.
-        voters = (entry.rpartition(":")[0] for entry in controllers.split(","))
-        found["KAFKA_CONTROLLER_QUORUM_VOTERS"] = ",".join(voters)
+        found["KAFKA_CONTROLLER_QUORUM_VOTERS"] = voters_of(controllers)
     protocols = set(_protocols(found))
     if protocols & {"SSL", "SASL_SSL"}:
         _name_certificates(found, host)

@@ -7,10 +7,13 @@ which the others are translated.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 
 Variables = Mapping[str, str]
+
+MOUNTED_FILE = "/mnt/shared/config/server.properties"
 
 
 class ContainerError(ValueError):
@@ -98,17 +101,33 @@ _CONTROLLERS = (
     "KAFKA_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS",
     "KAFKA_CONTROLLER_QUORUM_VOTERS",
 )
+_KEEP = "keep its image, which works with Pegel"
+_ZOOKEEPER = "ZooKeeper: keep its image, or remove it if there is only one broker"
+_REGISTRY = "a schema registry without SCHEMA_REGISTRY_KAFKASTORE_BOOTSTRAP_SERVERS: set that"
 # Containers for other programs, by a variable that they need, and what to do about them.
 _OTHER_PROGRAMS = {
-    "CONNECT_BOOTSTRAP_SERVERS": "Kafka Connect: keep its image, which works with Pegel",
-    "ZOOKEEPER_CLIENT_PORT": "ZooKeeper: keep its image, or remove it if there is only one broker",
-    "ZOO_MY_ID": "ZooKeeper: keep its image, or remove it if there is only one broker",
+    "CONFIG_STORAGE_TOPIC": f"Debezium: {_KEEP}",
+    "CONNECT_BOOTSTRAP_SERVERS": f"Kafka Connect: {_KEEP}",
+    "CONTROL_CENTER_BOOTSTRAP_SERVERS": "Control Center: keep its image",
+    "KAFKA_BROKERCONNECT": "Kafdrop: keep its image",
+    "KAFKA_CLUSTERS_0_BOOTSTRAPSERVERS": "Kafka UI: keep its image",
+    "KAFKA_REST_BOOTSTRAP_SERVERS": "the REST Proxy: keep its image",
+    "KSQL_BOOTSTRAP_SERVERS": "ksqlDB: keep its image",
+    "SCHEMA_REGISTRY_HOST_NAME": _REGISTRY,
+    "SCHEMA_REGISTRY_KAFKASTORE_CONNECTION_URL": _REGISTRY,
+    "SCHEMA_REGISTRY_KAFKA_BROKERS": _REGISTRY,
+    "SCHEMA_REGISTRY_LISTENERS": _REGISTRY,
+    "ALLOW_ANONYMOUS_LOGIN": _ZOOKEEPER,
+    "ZOOKEEPER_CLIENT_PORT": _ZOOKEEPER,
+    "ZOO_MY_ID": _ZOOKEEPER,
 }
+# A container with one of these is a broker, whatever else a shared file of variables gives it.
+_OF_A_BROKER = re.compile(r"KAFKA_(CFG_)?((ADVERTISED_)?LISTENERS|ZOOKEEPER_CONNECT|PROCESS_ROLES)")
 
 
 def convention_of(variables: Variables) -> Convention:
     """Raises ContainerError if the variables are those of another program."""
-    if not any(name.endswith(("LISTENERS", "ZOOKEEPER_CONNECT")) for name in _of_kafka(variables)):
+    if not any(map(_OF_A_BROKER.fullmatch, variables)):
         for name, advice in _OTHER_PROGRAMS.items():
             if name in variables:
                 raise ContainerError(f"{name} is set, but this image cannot replace {advice}")
@@ -119,8 +138,9 @@ def convention_of(variables: Variables) -> Convention:
     return APACHE
 
 
-def _of_kafka(variables: Variables) -> list[str]:
-    return [name for name in variables if name.startswith("KAFKA_")]
+def voters_of(initial_controllers: str) -> str:
+    """The list for ``controller.quorum.voters``, from entries id@host:port:directory."""
+    return ",".join(entry.rpartition(":")[0] for entry in initial_controllers.split(","))
 
 
 def _has(variables: Variables, marks: tuple[str, ...]) -> bool:

@@ -122,6 +122,8 @@ def prepare(
     if found.keys() <= {TOPICS_KEY}:
         found |= _ALONE
     found = {name: _SUCCESSORS.get(value, value) for name, value in found.items()}
+    # Kafka's own image takes the id from CLUSTER_ID alone, and ignores KAFKA_CLUSTER_ID.
+    other_id = ["cluster.id"] if found.get("cluster.id", cluster_id) != cluster_id else []
     found["cluster.id"] = cluster_id
     # Kafka ignores this setting, so files have it in any form.
     if (registry := found.get(_REGISTRY)) and "://" not in registry:
@@ -135,7 +137,7 @@ def prepare(
     ignored = [name for name in found if broker_key(name) is None or name in _DISPENSABLE]
     for name in ignored:
         del found[name]
-    return Prepared(found, users, tuple(sorted(ignored)), zookeeper, convention)
+    return Prepared(found, users, tuple(sorted(ignored + other_id)), zookeeper, convention)
 
 
 def _run(command: str) -> str:

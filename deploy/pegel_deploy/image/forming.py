@@ -214,6 +214,15 @@ def keep_mark(point: MeetingPoint) -> None:
         point.mark()
 
 
+def follow(place: Place, point: MeetingPoint, on_claim: Callable[[Claim], None]) -> None:
+    """Keeps a broker's mark, and reports the current claim of its controller."""
+    keep_mark(point)
+    with suppress(UnreachableError):
+        held = point.read()
+        if held is not None and held.node_id == place.claim.node_id:
+            on_claim(held)
+
+
 def separate_clusters(own: Candidate, other: Claim) -> ContainerError:
     return ContainerError(
         f"this broker ({own.claim.node_id}) and broker {other.node_id} at {other.bootstrap} share "

@@ -33,9 +33,16 @@ _LISTENER = re.compile(r"([\w-]+)://([^,\s]*):(\d+)")
 
 @contextmanager
 def membership(
-    connect: str, settings: Mapping[str, str], earlier: EarlierRun
+    connect: str,
+    settings: Mapping[str, str],
+    earlier: EarlierRun,
+    on_claim: Callable[[Claim], None] = lambda _claim: None,
 ) -> Iterator[dict[str, str]]:
     """Yields the settings that the node lacks; it has to run within the block.
+
+    Args:
+        on_claim: tells a broker regularly, from another thread, where its controller is now. A
+            container that is recreated may get another address.
 
     Raises:
         ContainerError: it cannot join. If another cluster appears later, this process gets a
@@ -60,7 +67,7 @@ def membership(
                 yield _as_controller(str(place.node_id), place.claim.controller)
         else:
             forming.keep_mark(zookeeper)
-            with _guarding(partial(forming.keep_mark, zookeeper)):
+            with _guarding(partial(forming.follow, place, zookeeper, on_claim)):
                 yield _as_broker(place)
 
 

@@ -2,25 +2,30 @@
 
 from __future__ import annotations
 
+import asyncio
 import logging
 import os
+import re
 import signal
 import subprocess
 import sys
 from collections.abc import Mapping
-from contextlib import ExitStack
+from contextlib import ExitStack, suppress
 from pathlib import Path
 
 from pegel.runtime.log_events import set_up_logging
+from pegel.runtime.parsing.addresses import parse_address
+from pegel_broker.config.node_config import NodeConfig
+from pegel_broker.network.authentication import USERS_FILE_KEY
 from pegel_broker.node.configuration import checked_config
 from pegel_broker.node.node import Node
 from pegel_broker.node.own_controller import refuse_separate_cluster
 from pegel_broker.node.run import run_node
 from pegel_deploy.files import SECRET, read, save
-from pegel_deploy.image import bitnami, volumes
+from pegel_deploy.image import bitnami, storage, volumes
 from pegel_deploy.image.conventions import BITNAMI, ContainerError
-from pegel_deploy.image.environment import Prepared, prepare
-from pegel_deploy.image.forming import FIRST_GENERATED_ID
+from pegel_deploy.image.environment import prepare
+from pegel_deploy.image.forming import Claim
 from pegel_deploy.image.membership import membership
 
 _log = logging.getLogger("pegel.container")
@@ -58,8 +63,11 @@ def run_container(environment: Mapping[str, str], mounted: str | None) -> int:
     settings = dict(found.settings)
     level = _LEVELS.get(environment.get("KAFKA_LOG4J_ROOT_LOGLEVEL", "").upper(), "info")
     set_up_logging(level, sys.stdout, "text", None)
-    directory = _data_directory(found)
-    settings["log.dirs"] = str(directory)
+    chosen = storage.data_directory(found)
+    for warning in chosen.warnings:
+        _log.warning("%s", warning)
+    directory = chosen.path
+    settings["data.dir" if settings.get("data.dir") else "log.dirs"] = str(directory)
     volumes.require_writable(directory)
     _log.info(
         "read the variables as those of %s; user %d keeps the records in %s",
@@ -70,40 +78,59 @@ def run_container(environment: Mapping[str, str], mounted: str | None) -> int:
     earlier = volumes.earlier_run(directory)
     if found.convention is BITNAMI and earlier == volumes.EarlierRun():
         _run_init_scripts(Path(bitnami.INIT_SCRIPTS))
-    users_file = directory / "first-users"
-    if found.users:
-        settings["sasl.bootstrap.users.file"] = str(users_file)
+    formatted = storage.read_format(directory)
+    settings |= formatted.additions(settings)
+    controller = _ControllerAddress()
     with ExitStack() as stack:
         if found.zookeeper:
-            settings |= stack.enter_context(membership(found.zookeeper, settings, earlier))
-        config = checked_config(settings)
+            joining = membership(found.zookeeper, settings, earlier, controller.on_claim)
+            settings |= stack.enter_context(joining)
+        users = formatted.users | found.users
+        config = _config_with_users(settings, users, directory / "first-users")
         refuse_separate_cluster(config, settings)
-        if found.users:
-            lines = (f"{user}:{password}\n" for user, password in found.users.items())
-            save(users_file, "".join(lines), SECRET)
         set_up_logging(level, sys.stdout, "text", config.node_id)
 
         def on_ready(_node: Node) -> None:
             print(_STARTED.format(id=config.node_id), flush=True)
 
-        return run_node(config, on_ready)
+        return run_node(config, on_ready, on_created=controller.on_created)
 
 
-def _data_directory(found: Prepared) -> Path:
-    settings = found.settings
-    named = settings.get("data.dir") or settings.get("log.dirs", "").strip(", ")
-    if "," in named:
-        raise ContainerError(
-            f"KAFKA_LOG_DIRS has several directories, but a node has one: choose from {named}"
-        )
-    node_id = settings.get("node.id", str(FIRST_GENERATED_ID))
-    defaults = volumes.default_directories(found.convention, node_id, bool(found.zookeeper))
-    mountinfo = Path(volumes.MOUNTS)
-    mounts = volumes.lifetimes(mountinfo.read_text(errors="replace") if mountinfo.exists() else "")
-    chosen = volumes.choose(named, defaults, mounts)
-    for warning in chosen.warnings:
-        _log.warning("%s", warning)
-    return chosen.path
+def _config_with_users(
+    settings: dict[str, str], users: Mapping[str, str], file: Path
+) -> NodeConfig:
+    """Saves the users of a new cluster in ``file``, unless no listener asks for users."""
+    config = checked_config(settings)
+    if not users:
+        return config
+    if not config.asks_for_users:
+        _log.warning("no listener has SASL, so these users are not created: %s", ", ".join(users))
+        return config
+    for name, password in users.items():
+        if re.search(r"^#|[:\r\n]", name) or re.search(r"[\r\n]", password):
+            raise ContainerError(
+                f"the user {name!r} cannot be created at the start: add it with `pegel users add`"
+            )
+    save(file, "".join(f"{name}:{password}\n" for name, password in users.items()), SECRET)
+    return checked_config(settings | {USERS_FILE_KEY: str(file)})
+
+
+class _ControllerAddress:
+    """Hands the controller's address from the thread that reads ZooKeeper to the node."""
+
+    def __init__(self) -> None:
+        self._running: tuple[asyncio.AbstractEventLoop, Node] | None = None
+
+    def on_created(self, node: Node) -> None:
+        self._running = asyncio.get_running_loop(), node
+
+    def on_claim(self, claim: Claim) -> None:
+        if self._running is None:
+            return
+        loop, node = self._running
+        address = parse_address(claim.controller)
+        with suppress(RuntimeError):  # the node has stopped, and its loop is closed
+            loop.call_soon_threadsafe(node.move_controller, claim.node_id, address)
 
 
 def _run_init_scripts(folder: Path) -> None:

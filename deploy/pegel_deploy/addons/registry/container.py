@@ -1,13 +1,14 @@
 """Runs the registry with the environment of the image ``confluentinc/cp-schema-registry``.
 
-There, ``SCHEMA_REGISTRY_KAFKASTORE_TOPIC`` stands for the setting ``kafkastore.topic``. Variables
-without a meaning here are named and ignored, unless that would leave the registry less protected.
+There, ``SCHEMA_REGISTRY_KAFKASTORE_TOPIC`` stands for the setting ``kafkastore.topic``. The module
+``variables`` has those that are not followed.
 """
 
 from __future__ import annotations
 
 import os
 import re
+import signal
 import sys
 import tempfile
 from collections.abc import Callable, Mapping
@@ -15,14 +16,18 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from pegel.runtime.disk import RealDisk
+from pegel_broker.config.node_config import PROTOCOLS
 from pegel_broker.security.keystores import read_store
 from pegel_deploy import jaas
+from pegel_deploy.addons.registry.variables import treatment
 from pegel_deploy.files import SECRET, save
+from pegel_deploy.image.scripts.connecting import broker_in
 
 _PREFIX = "SCHEMA_REGISTRY_"
+_BOOTSTRAP = "KAFKASTORE_BOOTSTRAP_SERVERS"
 _LISTENER = re.compile(r"(https?)://([^/]*:\d+)/?", re.IGNORECASE)
 # Seconds that brokers may take, since Compose starts all containers at once.
-_WAIT = "300"
+_WAIT = 300
 # Testcontainers wait for this line of Confluent's log.
 _READY = "Server started, listening for requests..."
 
@@ -63,22 +68,35 @@ class _Variables:
 def translate(environment: Mapping[str, str], as_pem: AsPem) -> Translated:
     """Raises ValueError for variables that cannot be followed."""
     variables, found = _Variables(environment, as_pem), Translated()
-    found.arguments += ["--bootstrap", variables.take("KAFKASTORE_BOOTSTRAP_SERVERS")]
+    protocol = variables.take("KAFKASTORE_SECURITY_PROTOCOL", "PLAINTEXT").upper()
+    if protocol not in PROTOCOLS:
+        raise ValueError(
+            f"{_PREFIX}KAFKASTORE_SECURITY_PROTOCOL must be one of {', '.join(PROTOCOLS)}"
+        )
+    servers = _servers_for(protocol, variables.take(_BOOTSTRAP))
+    found.arguments += ["--bootstrap", servers]
     found.arguments += ["--topic", variables.take("KAFKASTORE_TOPIC", "_schemas")]
-    older_level = variables.take("AVRO_COMPATIBILITY_LEVEL", "BACKWARD")
-    found.arguments += [
-        "--compatibility",
-        variables.take("SCHEMA_COMPATIBILITY_LEVEL", older_level),
-    ]
-    _connect(variables, found)
+    level = variables.take("SCHEMA_COMPATIBILITY_LEVEL", "BACKWARD")
+    # The older name takes precedence in Confluent's registry too.
+    found.arguments += ["--compatibility", variables.take("AVRO_COMPATIBILITY_LEVEL", level)]
+    _connect(protocol, variables, found)
     _listen(variables, found)
     variables.take("HOST_NAME")  # every such container has it, for forwarding to a leader
+    for name, value in sorted(variables.left.items()):
+        if not (row := treatment(name)).allows(value):
+            raise ValueError(f"{_PREFIX}{name} cannot be followed, because {row.why}: remove it")
     found.ignored = [_PREFIX + name for name in sorted(variables.left)]
     return found
 
 
-def _connect(variables: _Variables, found: Translated) -> None:
-    protocol = variables.take("KAFKASTORE_SECURITY_PROTOCOL", "PLAINTEXT").upper()
+def _servers_for(protocol: str, servers: str) -> str:
+    """Files list all listeners of a broker. Those that name another protocol are left out."""
+    entries = [entry.strip() for entry in servers.split(",")]
+    matching = [one for one in entries if one.upper().rpartition("://")[0] in ("", protocol)]
+    return ",".join(matching or entries)
+
+
+def _connect(protocol: str, variables: _Variables, found: Translated) -> None:
     if protocol.endswith("SSL"):
         found.arguments.append("--tls")
         found.arguments += variables.store_option("--tls-ca", "KAFKASTORE_SSL_TRUSTSTORE")
@@ -107,7 +125,10 @@ def _listen(variables: _Variables, found: Translated) -> None:
         if not certificate:
             raise ValueError(f"an https listener needs {_PREFIX}SSL_KEYSTORE_LOCATION")
         found.arguments += certificate
-    needs_password = variables.take("AUTHENTICATION_METHOD", "NONE").upper() != "NONE"
+    method = variables.take("AUTHENTICATION_METHOD", "NONE").upper()
+    if method not in ("NONE", "BASIC"):
+        raise ValueError(f"{_PREFIX}AUTHENTICATION_METHOD must be NONE or BASIC")
+    needs_password = method == "BASIC"
     if needs_password and "--user" not in found.arguments:
         raise ValueError(
             f"{_PREFIX}AUTHENTICATION_METHOD: the registry's users are those of the cluster, so it "
@@ -131,14 +152,26 @@ def _as_pem(path: str, password: str) -> str:
     return str(file)
 
 
+def _with_bootstrap(environment: Mapping[str, str]) -> dict[str, str]:
+    """Older files name only ZooKeeper, in which Pegel's brokers leave an address too."""
+    found, name = dict(environment), _PREFIX + _BOOTSTRAP
+    if not found.get(name) and (connect := found.pop(f"{_PREFIX}KAFKASTORE_CONNECTION_URL", "")):
+        print(f"looking for Pegel in ZooKeeper at {connect}; for Kafka, set {name}", flush=True)
+        found[name] = broker_in(connect, _WAIT, instead=f"set {name}")
+    return found
+
+
 def main() -> None:
+    # The first process of a container ignores signals that it has no handler for.
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(0))
     try:
-        found = translate(os.environ, _as_pem)
+        found = translate(_with_bootstrap(os.environ), _as_pem)
     except (OSError, ValueError) as error:
         sys.exit(f"pegel: {error}")
-    if found.ignored:
-        print(f"ignored: {', '.join(found.ignored)}", flush=True)
-    command = ["-m", "pegel", "registry", *found.arguments, "--wait", _WAIT, "--announce", _READY]
+    for name in found.ignored:
+        print(f"ignored: {name} ({treatment(name.removeprefix(_PREFIX)).why})", flush=True)
+    waiting = ["--wait", str(_WAIT), "--announce", _READY]
+    command = ["-m", "pegel", "registry", *found.arguments, *waiting]
     os.execve(sys.executable, [sys.executable, *command], os.environ | found.environment)
 
 

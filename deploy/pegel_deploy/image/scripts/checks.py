@@ -78,6 +78,7 @@ def confluent_utility(name: str, arguments: list[str], _say: Say) -> None:
     )
     kafka.add_argument("-z", "--zookeeper_connect", "--zookeeper-connect", dest="zookeeper")
     kafka.add_argument("-c", "--config", dest="command_config", type=Path)
+    # It picks one of the listeners that ZooKeeper has for a broker, and here there is only one.
     kafka.add_argument("-s", "--security-protocol")
     zookeeper = actions.add_parser("zk-ready")
     zookeeper.add_argument("connect")

@@ -2,15 +2,9 @@
 
 from __future__ import annotations
 
-import argparse
-import os
-import sys
 from collections.abc import Callable
-from pathlib import Path
 
-from pegel_broker.local_cluster.layout import new_cluster_id
-from pegel_deploy.files import read
-from pegel_deploy.image.scripts import checks, topics
+from pegel_deploy.image.scripts import checks, starting, topics
 from pegel_deploy.image.scripts.connecting import Say, ScriptError
 
 INSTEAD = {
@@ -38,32 +32,6 @@ def run_script(name: str, arguments: list[str], say: Say) -> None:
     script(name, arguments, say)
 
 
-def _storage(_name: str, arguments: list[str], say: Say) -> None:
-    """Nodes format their storage themselves."""
-    if arguments[:1] == ["random-uuid"]:
-        say(new_cluster_id())
-
-
-def _server_start(name: str, arguments: list[str], _say: Say) -> None:
-    """Like Kafka's, it reads only the file.
-
-    If that is missing, it is the one that an image would have written from the variables.
-    """
-    from pegel_deploy.image.environment import variable_name
-    from pegel_deploy.image.start import run_container
-
-    parser = argparse.ArgumentParser(f"{name}.sh")
-    parser.add_argument("file", type=Path)
-    parser.add_argument("--override", action="append", default=[], metavar="KEY=VALUE")
-    chosen = parser.parse_args(arguments)
-    text = read(chosen.file) if chosen.file.exists() else None
-    kept = ("CLUSTER_ID", "KAFKA_OPTS") if text else os.environ
-    variables = {name: os.environ[name] for name in kept if name in os.environ}
-    for key, _, value in (override.partition("=") for override in chosen.override):
-        variables[variable_name(key)] = value
-    sys.exit(run_container(variables, text))
-
-
 SCRIPTS: dict[str, Callable[[str, list[str], Say], None]] = {
     "cub": checks.confluent_utility,
     "dub": checks.confluent_utility,
@@ -73,8 +41,8 @@ SCRIPTS: dict[str, Callable[[str, list[str], Say], None]] = {
     "kafka-console-producer": topics.console_producer,
     "kafka-consumer-groups": checks.consumer_groups,
     "kafka-metadata-quorum": checks.metadata_quorum,
-    "kafka-server-start": _server_start,
-    "kafka-storage": _storage,
+    "kafka-server-start": starting.server_start,
+    "kafka-storage": starting.kafka_storage,
     "kafka-topics": topics.topics,
     "ub": checks.confluent_utility,
 }

@@ -5,18 +5,41 @@ from __future__ import annotations
 import argparse
 import re
 import sys
-from collections.abc import Callable
+from collections.abc import Callable, Mapping, Sequence
 from functools import partial
 
 import pegel
 from pegel.admin.types import ConfigSource, PartitionDescription, TopicDescription
-from pegel_deploy.image.scripts.connecting import Say, ScriptError, attempts, client_for, parser_of
+from pegel_deploy.image.scripts.connecting import (
+    Once,
+    Say,
+    ScriptError,
+    attempts,
+    client_for,
+    key_and_value,
+    parser_of,
+)
 
 _INT32, _INT16 = 2**31 - 1, 2**15 - 1
 _GATHERING_TIMEOUT = 15.0  # seconds
 _FILTERS: dict[str, Callable[[PartitionDescription], bool]] = {
     "--unavailable-partitions": lambda partition: partition.leader < 0,
     "--under-replicated-partitions": lambda partition: len(partition.isr) < len(partition.replicas),
+}
+# The actions with which each option has an effect.
+_TOPICS_OPTIONS = {
+    "--partitions": ("--create", "--alter"),
+    "--replication-factor": ("--create",),
+    "--config": ("--create", "--alter"),
+    "--if-not-exists": ("--create",),
+    "--if-exists": ("--alter", "--delete", "--describe", "--list"),
+    "--exclude-internal": ("--alter", "--delete", "--describe", "--list"),
+    **dict.fromkeys(_FILTERS, ("--describe",)),
+}
+_CONFIGS_OPTIONS = {
+    "--add-config": ("--alter",),
+    "--delete-config": ("--alter",),
+    "--all": ("--describe",),
 }
 # One of a list with commas, which do not count within brackets.
 _ITEM = re.compile(r"(?:\[[^\]]*\]|[^,])+")
@@ -27,7 +50,7 @@ def topics(name: str, arguments: list[str], say: Say) -> None:
     action = parser.add_mutually_exclusive_group(required=True)
     for option in "--list", "--create", "--describe", "--alter", "--delete":
         action.add_argument(option, action="store_true")
-    parser.add_argument("--topic")
+    parser.add_argument("--topic", action=Once)
     parser.add_argument("--partitions", type=partial(_number, _INT32), default=-1)
     parser.add_argument("--replication-factor", type=partial(_number, _INT16), default=-1)
     parser.add_argument("--config", action="append", default=[], metavar="KEY=VALUE")
@@ -36,10 +59,11 @@ def topics(name: str, arguments: list[str], say: Say) -> None:
     chosen = parser.parse_args(arguments)
     if chosen.topic is None and (chosen.create or chosen.alter or chosen.delete):
         parser.error("--topic is missing")
-    if chosen.alter and chosen.replication_factor != -1:
-        raise ScriptError("--alter cannot change the replication factor")
-    if chosen.alter and chosen.partitions < 1 and not chosen.config:
+    _refuse_misplaced(parser, chosen, _TOPICS_OPTIONS)
+    changes_only_config = chosen.config and chosen.partitions == -1
+    if chosen.alter and chosen.partitions < 1 and not changes_only_config:
         raise ScriptError("--alter needs --partitions with a positive number, or --config")
+    chosen.config = _pairs(chosen.config)
     with client_for(chosen) as client:
         if chosen.create:
             _create(client, chosen, say)
@@ -53,6 +77,22 @@ def topics(name: str, arguments: list[str], say: Say) -> None:
                 say(topic.name)
             elif lines := _described(topic, chosen):
                 say("\n".join(lines))
+
+
+def _refuse_misplaced(
+    parser: argparse.ArgumentParser, chosen: argparse.Namespace, table: Mapping[str, Sequence[str]]
+) -> None:
+    """``table``: the actions with which each option has an effect."""
+    actions = ("--list", "--create", "--describe", "--alter", "--delete")
+    action = next(one for one in actions if vars(chosen).get(_field(one)))
+    for option, allowed in table.items():
+        is_given = vars(chosen)[_field(option)] != parser.get_default(_field(option))
+        if is_given and action not in allowed:
+            raise ScriptError(f"{option} cannot be used with {action}")
+
+
+def _field(option: str) -> str:
+    return option.removeprefix("--").replace("-", "_")
 
 
 def _number(most: int, text: str) -> int:
@@ -74,7 +114,7 @@ def _create(client: pegel.Client, chosen: argparse.Namespace, say: Say) -> None:
             chosen.topic,
             partitions=chosen.partitions,
             replication=chosen.replication_factor,
-            config=_pairs(chosen.config),
+            config=chosen.config,
         )
     except pegel.TopicExistsError:
         if not chosen.if_not_exists:
@@ -85,15 +125,17 @@ def _create(client: pegel.Client, chosen: argparse.Namespace, say: Say) -> None:
 
 def _pairs(texts: list[str]) -> dict[str, str]:
     """Of ``key=value``; a value with commas may be in brackets."""
-    pairs = (text.partition("=") for text in texts)
-    return {key.strip(): value.strip(" []") for key, _, value in pairs}
+    try:
+        return {key: value.strip(" []") for key, value in map(key_and_value, texts)}
+    except argparse.ArgumentTypeError as error:
+        raise ScriptError(str(error)) from None
 
 
 def _alter(client: pegel.Client, chosen: argparse.Namespace, topic: str) -> None:
     if chosen.partitions > 0:
         client.admin.grow_topic(topic, chosen.partitions)
     if chosen.config:
-        client.admin.alter_config("topic", topic, _pairs(chosen.config))
+        client.admin.alter_config("topic", topic, chosen.config)
 
 
 def _matching(client: pegel.Client, chosen: argparse.Namespace) -> list[TopicDescription]:
@@ -115,11 +157,7 @@ def _described(topic: TopicDescription, chosen: argparse.Namespace) -> list[str]
     """With a filter, only the partitions that match: health checks look for an empty result."""
     count, replication = len(topic.partitions), topic.replication
     title = f"Topic: {topic.name}\tPartitionCount: {count}\tReplicationFactor: {replication}"
-    wanted = [
-        matches
-        for option, matches in _FILTERS.items()
-        if vars(chosen)[option[2:].replace("-", "_")]
-    ]
+    wanted = [matches for option, matches in _FILTERS.items() if vars(chosen)[_field(option)]]
     lines = [] if wanted else [title]
     for p in topic.partitions:
         if wanted and not any(matches(p) for matches in wanted):
@@ -140,23 +178,24 @@ def configs(name: str, arguments: list[str], say: Say) -> None:
     for option in "--describe", "--alter":
         action.add_argument(option, action="store_true")
     parser.add_argument("--entity-type", default="topics")
-    parser.add_argument("--entity-name", "--topic")
-    parser.add_argument("--add-config", default="")
-    parser.add_argument("--delete-config", default="")
+    parser.add_argument("--entity-name", "--topic", action="append", default=[])
+    parser.add_argument("--add-config", action="append", default=[])
+    parser.add_argument("--delete-config", action="append", default=[])
     parser.add_argument("--all", action="store_true")
     chosen, unknown = parser.parse_known_args(arguments)
-    if unknown or chosen.entity_type != "topics" or not chosen.entity_name:
+    if unknown or chosen.entity_type != "topics" or len(chosen.entity_name) != 1:
         raise ScriptError(
             f"{name}.sh of this image handles one topic, given with --entity-name: for anything "
             "else, use `pegel cluster configs`, `pegel groups configs` or `pegel users`"
         )
     if chosen.alter and not (chosen.add_config or chosen.delete_config):
         raise ScriptError("--alter needs --add-config or --delete-config")
-    topic = chosen.entity_name
+    _refuse_misplaced(parser, chosen, _CONFIGS_OPTIONS)
+    (topic,) = chosen.entity_name
+    changes: dict[str, str | None] = dict.fromkeys(_ITEM.findall(",".join(chosen.delete_config)))
+    changes.update(_pairs(_ITEM.findall(",".join(chosen.add_config))))
     with client_for(chosen) as client:
         if chosen.alter:
-            changes: dict[str, str | None] = dict.fromkeys(_ITEM.findall(chosen.delete_config))
-            changes.update(_pairs(_ITEM.findall(chosen.add_config)))
             client.admin.alter_config("topic", topic, changes)
             say(f"Completed updating config for topic {topic}.")
             return
@@ -169,10 +208,12 @@ def configs(name: str, arguments: list[str], say: Say) -> None:
 def console_producer(name: str, arguments: list[str], _say: Say) -> None:
     """Writes each line of the input as a record."""
     parser = parser_of(name)
-    parser.add_argument("--topic", required=True)
-    parser.add_argument("--property", "--reader-property", action="append", default=[])
+    parser.add_argument("--topic", required=True, action=Once)
+    parser.add_argument(
+        "--property", "--reader-property", action="append", default=[], type=key_and_value
+    )
     chosen = parser.parse_args(arguments)
-    properties = dict(text.partition("=")[::2] for text in chosen.property)
+    properties = dict(chosen.property)
     if unknown := sorted(properties.keys() - {"parse.key", "key.separator"}):
         raise ScriptError(f"{name}.sh of this image lacks {unknown[0]}: use `pegel produce`")
     has_keys = properties.get("parse.key", "").lower() == "true"

@@ -1,3 +1,3 @@
 #!/bin/sh
 # The start command of the image bitnami/kafka.
-exec /etc/kafka/docker/run
+exec /etc/kafka/docker/run "$@"
