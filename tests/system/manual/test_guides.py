@@ -26,6 +26,12 @@ def test_guide(guide: Path) -> None:
     follow(guide)
 
 
+@pytest.mark.long
+@pytest.mark.process
+def test_the_lesson_on_leaders_and_followers() -> None:
+    follow(PAGES / "concepts" / "lesson.md")
+
+
 def test_one_cluster_will_do_for_all_guides() -> None:
     """A reader who keeps the cluster of the quick start finds no topic that exists already."""
     created = Counter(
