@@ -196,8 +196,8 @@ exactly-once: SECONDS := $(if $(filter command line environment,$(origin SECONDS
 exactly-once: $(STAMP) ## check that Kafka Streams and two loops count exactly while all are killed in turn, SECONDS=300 each (WITH=streams)
 	@$(BIN)/python -m dev.campaigns.exactly_once --seconds $(SECONDS) $(WITH)
 
-jobs: $(STAMP) ## check that none of JOBS=10000 jobs is lost while they fail, and workers and brokers die
-	@$(BIN)/python -m dev.campaigns.jobs --jobs $(or $(JOBS),10000)
+jobs: $(STAMP) ## check that none of JOBS=10000 jobs is lost while they fail, hang, crash or take minutes, and workers and brokers die
+	@$(BIN)/python -m dev.campaigns.jobs --jobs $(or $(JOBS),10000) $(ARGS)
 
 debezium: $(STAMP) ## copy a table of PostgreSQL with Debezium and Kafka Connect while brokers are killed (needs Java and Maven; ARGS=--exactly-once)
 	@$(BIN)/python -m dev.campaigns.programs.debezium $(ARGS)

@@ -1,6 +1,8 @@
 """The modules of earlier releases that have other names today; see ``pegel._aliases``."""
 
 MOVED = {
+    "pegel.addons.queues.handler": "pegel.addons.queues.calls.handler",
+    "pegel.addons.queues.threads": "pegel.addons.queues.calls.threads",
     "pegel.admin.share_groups": "pegel.addons.queues.progress",
     "pegel.asking": "pegel_tools.health.optional_apis",
     "pegel.balance": "pegel_tools.balance",

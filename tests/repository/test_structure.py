@@ -184,6 +184,7 @@ CORES = [
     "client/pegel/consumer/group_protocol.py",
     "client/pegel/consumer/membership.py",
     "client/pegel/consumer/modern_membership.py",
+    "client/pegel/addons/queues/ledger.py",
     "client/pegel/addons/queues/work_options.py",
     "client/pegel/consumer/member_steps.py",
     "tools/pegel_tools/balance/leaders.py",

@@ -22,7 +22,7 @@ class GroupKind(Protocol):
     type: str
 
     async def positions(self, group: str, timeout: float) -> dict[TopicPartition, GroupPosition]:
-        """In the partitions where the group has begun; empty for a group of another kind."""
+        """Where the group is, or is going to begin; empty for a group of another kind."""
 
     async def set_positions(
         self, group: str, starts: Mapping[TopicPartition, int], timeout: float

@@ -398,7 +398,7 @@ class GroupAdmin(AdminBase):
         found = []
         for lag in lags:
             tp = TopicPartition(lag.topic, lag.partition)
-            # Where it has not begun, its settings decide what it will get.
+            # Without a position, the group will get only records that are yet to be written.
             left = positions[tp].left if tp in positions else 0
             if lag.records is None or left is None:
                 left = lag.records

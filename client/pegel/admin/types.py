@@ -253,11 +253,20 @@ class GroupActivity:
 
 
 @dataclass(frozen=True, slots=True)
+class JobError:
+    """Why a worker has failed at the job at ``offset``, ``age`` seconds ago."""
+
+    offset: int
+    text: str
+    age: float
+
+
+@dataclass(frozen=True, slots=True)
 class ShareProgress:
     """What the members of a share group do in one partition.
 
     Attributes:
-        held: how many records each member works on, by member id.
+        held: how many records each member holds, by member id.
         in_flight: records that were delivered and are not done, including those given back.
         max_in_flight: the group's ``share.partition.max.record.locks``.
         given_up: since the broker was started, how many records were delivered as often as
@@ -280,6 +289,12 @@ class ShareProgress:
         dead_letter_topic: where brokers write the group's dead letters; "" if they write none.
         archiving: records that were given up or rejected, and wait for their dead letters.
         archiving_problem: why these cannot be written; "" if nothing has failed.
+        retrying: held records that have failed, and wait for another attempt; ``None`` if the
+            broker does not count them.
+        failed_in_a_row: attempts that have failed since a record was last accepted.
+        last_error: the latest one that a worker has reported to this broker, if the user may read
+            the topic.
+        workers_dead_letter_topic: where the workers write dead letters themselves; "" if unknown.
     """
 
     held: Mapping[str, int]
@@ -300,11 +315,20 @@ class ShareProgress:
     dead_letter_topic: str = ""
     archiving: int = 0
     archiving_problem: str = ""
+    retrying: int | None = None
+    failed_in_a_row: int = 0
+    last_error: JobError | None = None
+    workers_dead_letter_topic: str = ""
 
     @property
     def in_progress(self) -> int:
-        """Records that members work on now."""
+        """Records that members hold now: running, or waiting for another attempt."""
         return sum(self.held.values())
+
+    @property
+    def running(self) -> int:
+        """Records that members work on now, or have fetched ahead."""
+        return self.in_progress - (self.retrying or 0)
 
 
 @dataclass(frozen=True, slots=True)

@@ -18,6 +18,10 @@ MESSAGE = f"{PREFIX}message"
 # Earlier releases wrote only the first, and none of the above.
 ORIGIN = "pegel.origin"
 ATTEMPTS = "pegel.attempts"
+# The job's id. With the prefix, earlier releases do not take it for one of the job's own headers.
+ID = f"{PREFIX}pegel.id"
+# The header in which a job that is sent back keeps that id.
+JOB_ID = "pegel.job-id"
 
 # What brokers write as the message, in Kafka's words.
 REJECTED = "Offset rejected by client."

@@ -345,6 +345,7 @@ class Client:
         prefetch: int = 1,
         value_deserializer: Callable[[bytes], V] | None = None,
         stop: StopEvent | None = None,
+        processes: int | None = None,
     ) -> None:
         """Call ``handler(job)`` for each job of a queue, until SIGTERM or ``stop``.
 
@@ -362,15 +363,18 @@ class Client:
             attempts: how often a job may fail in this worker.
             backoff: seconds before the second attempt and before the last one; the pauses between
                 them grow by a constant factor.
-            timeout: seconds after which an attempt has failed. A task is cancelled then, but a
-                thread runs on.
+            timeout: seconds after which an attempt has failed. A child process is killed then, and
+                a task is cancelled. A thread runs on, and the job is done if it returns in the end.
             dead_letters: an existing topic for the jobs that are given up.
             prefetch: fetch so many jobs at a time, even if fewer can start.
             value_deserializer: converts ``job.value``. If it fails, the job is given up at once.
             stop: an event of ``threading`` or ``asyncio`` that has the effect of SIGTERM.
+            processes: run the handler in this many child processes, each with one job at a time,
+                instead of ``concurrency``. They import the handler and the deserializer by name.
 
         Raises:
-            PegelError: the group or a topic cannot be used. Outages are waited out.
+            PegelError: the group or a topic cannot be used, or a child process cannot start.
+                Outages are waited out.
             TypeError, ValueError: an invalid argument.
         """
         with SIGTERM.watched():
@@ -387,6 +391,7 @@ class Client:
                     prefetch=prefetch,
                     value_deserializer=value_deserializer,
                     stop=stop,
+                    processes=processes,
                 )
             )
 

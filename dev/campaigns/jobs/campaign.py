@@ -2,9 +2,7 @@
 
 from __future__ import annotations
 
-import os
 import random
-import subprocess
 import sys
 import time
 from collections import Counter
@@ -13,20 +11,19 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 import pegel
-from dev.campaigns.jobs.handlers import ATTEMPTS, JOURNAL, TIMEOUT
-from dev.campaigns.jobs.judge import problems
+from dev.campaigns.jobs.handlers import ALL_CLEAR, LOCK_SECONDS, job_name
+from dev.campaigns.jobs.judge import memory_problems, overlaps, problems
+from dev.campaigns.jobs.workers import STALLED, Workers
 from pegel.testing import LocalCluster
 
-ROOT = Path(__file__).resolve().parents[3]
 # The partitions of a worker that was killed soon go to the others.
 SETTINGS = {
     "group.share.min.heartbeat.interval.ms": "500",
     "group.share.heartbeat.interval.ms": "500",
     "group.share.min.session.timeout.ms": "4000",
     "group.share.session.timeout.ms": "4000",
+    "group.share.min.record.lock.duration.ms": str(LOCK_SECONDS * 1000),
 }
-# The function and the prefetch of each worker.
-WORKERS = (("in_a_thread", 1), ("in_a_task", 50), ("in_a_thread", 20))
 # How many of 1,000 jobs are of each kind, and at least one; the others are good.
 KINDS = {
     "fails-once": 50,
@@ -35,9 +32,20 @@ KINDS = {
     "hangs": 2,
     "crashes-once": 1,
     "crashes": 1,
+    "exits-once": 1,
+    "exits": 1,
+    "escapes-once": 5,
+    "escapes": 5,
 }
-# Seconds without progress after which the campaign has failed.
-_STALLED = 180.0
+# The jobs of the queues that have a single worker. Their locks are short.
+LONG_JOBS = {
+    "long-threads": ["long t1", "long t2", "holds-gil t3"],
+    "long-processes": ["long p1", "long p2", "holds-gil p3"],
+}
+# Jobs that fail until the end of the campaign; together, they exceed a worker's memory limit.
+_LARGE_JOBS, _LARGE_BYTES = 300, 900_000
+# Seconds between moves of their leaders while only the long jobs are left.
+_MOVE_EVERY = 15.0
 
 
 def make_jobs(count: int, rng: random.Random) -> list[str]:
@@ -47,68 +55,20 @@ def make_jobs(count: int, rng: random.Random) -> list[str]:
     return [f"{kind} {number}" for number, kind in enumerate(kinds)]
 
 
-class Workers:
-    """Processes that are started again when they die, as by a supervisor."""
-
-    def __init__(self, bootstrap: str, folder: Path) -> None:
-        self.crashes = 0
-        self._bootstrap, self._folder = bootstrap, folder
-        self._running = [self._start(number) for number in range(len(WORKERS))]
-        self._stopping: list[subprocess.Popen[bytes]] = []
-
-    def _start(self, number: int) -> subprocess.Popen[bytes]:
-        function, prefetch = WORKERS[number]
-        options = (
-            f"--topic jobs --group workers --dead-letters failed --concurrency 8 --prefetch "
-            f"{prefetch} --attempts {ATTEMPTS} --backoff 0.1 0.5 --job-timeout {TIMEOUT}"
-        )
-        command = [sys.executable, "-m", "pegel", "work", f"dev.campaigns.jobs.handlers:{function}"]
-        variables = {JOURNAL: str(self._folder / "journal"), "PEGEL_BOOTSTRAP": self._bootstrap}
-        with (self._folder / "workers.log").open("ab") as log:
-            return subprocess.Popen(
-                command + options.split(), cwd=ROOT, env=os.environ | variables, stderr=log
-            )
-
-    def supervise(self) -> None:
-        for number, process in enumerate(self._running):
-            if process.poll() is not None:
-                assert process.returncode == -9, f"a worker has exited with {process.returncode}"
-                self.crashes += 1
-                self._running[number] = self._start(number)
-
-    def deploy(self) -> None:
-        """Replace every worker; the old ones finish their jobs beside the new ones."""
-        for number, process in enumerate(self._running):
-            process.terminate()
-            self._stopping.append(process)
-            self._running[number] = self._start(number)
-
-    def close(self) -> None:
-        """Raises AssertionError: a worker did not stop as it should."""
-        everybody = self._running + self._stopping
-        try:
-            for process in self._running:
-                process.terminate()
-            # A signal ends a process that is still starting, and a job may kill one that stops.
-            codes = {process.wait(_STALLED) for process in everybody}
-            assert codes <= {0, -9, -15}, f"workers have exited with {codes}"
-        finally:
-            for process in everybody:
-                process.kill()
-                process.wait()
-
-
 @dataclass
 class Result:
     jobs: list[str]
     begun: Counter[str] = field(default_factory=Counter)
     done: Counter[str] = field(default_factory=Counter)
     dead: Counter[str] = field(default_factory=Counter)
+    beside: Counter[tuple[str, str]] = field(default_factory=Counter)
+    peaks: Counter[str] = field(default_factory=Counter)
     faults: Counter[str] = field(default_factory=Counter)
 
     @property
     def problems(self) -> list[str]:
-        return list(problems(self.jobs, self.begun, self.done, self.dead))
+        of_jobs = problems(self.jobs, self.begun, self.done, self.dead)
+        return [*of_jobs, *overlaps(self.beside), *memory_problems(self.peaks)]
 
 
 class Campaign:
@@ -120,37 +80,77 @@ class Campaign:
         self._killed: int | None = None
         self._journal = folder / "journal"
         self._journal.touch()
+        (folder / "running").mkdir()
 
-    def run(self, count: int, rounds: int, seed: int, say: Callable[[str], None]) -> Result:
+    def run(
+        self, count: int, rounds: int, long: float, seed: int, say: Callable[[str], None]
+    ) -> Result:
+        """The long jobs run through all faults, and for at least ``long`` seconds."""
         rng = random.Random(seed)
-        result = Result(make_jobs(count, rng))
-        for topic in ("jobs", "failed"):
-            self._client.create_topic(topic, partitions=1, replication=3)
+        short = make_jobs(count, rng)
+        result = Result(short + self._prepare_queues())
         workers = Workers(self._cluster.bootstrap, self._folder)
         faults = [
             ("deployments", workers.deploy),
             ("added partitions", self._add_partition),
             ("killed brokers", lambda: self._kill_leader(rng)),
+            ("moves of the long jobs' leaders", self._move_leaders),
         ] * rounds
         try:
+            self._until(workers, self._long_jobs_not_begun)
+            all_clear = time.monotonic() + long
             for number, (name, strike) in enumerate(faults):
                 start, end = (count * n // len(faults) for n in (number, number + 1))
-                self._write(result.jobs[start:end])
-                self._until(
-                    workers, lambda half=(start + end) // 2: half - len(self._read("begun"))
-                )
+                self._write(short[start:end])
+                half = set(short[: (start + end) // 2])
+                self._until(workers, lambda half=half: len(half - self._read("begun").keys()))
                 self._restart_broker()
                 strike()
                 result.faults[name] += 1
                 done = len(self._read("done"))
                 say(f"{end} jobs written, {done} done; {name}: {result.faults[name]}")
-            self._until(workers, self._left)
+            self._until(workers, lambda: self._left("jobs"))
+            while (left := all_clear - time.monotonic()) > 0:
+                say(f"the long jobs run for another {left:.0f} s")
+                self._move_leaders()
+                result.faults[faults[-1][0]] += 1
+                self._wait(workers, min(left, _MOVE_EVERY))
+            (self._folder / ALL_CLEAR).touch()
+            self._until(workers, lambda: sum(map(self._left, [*LONG_JOBS, "large"])))
         finally:
+            (self._folder / ALL_CLEAR).touch()
             workers.close()
         result.faults["crashed workers"] = workers.crashes
         result.begun, result.done = self._read("begun"), self._read("done")
+        result.beside, result.peaks = Counter(self._entries("beside")), workers.peaks
         result.dead = self._dead_letters()
         return result
+
+    def _prepare_queues(self) -> list[str]:
+        """Create all topics; returns the long and the large jobs, which are written here."""
+        client = self._client
+        for topic in ("jobs", "failed", "large", *LONG_JOBS):
+            client.create_topic(topic, partitions=1, replication=3)
+        for topic, jobs in LONG_JOBS.items():
+            short_locks = {"share.record.lock.duration.ms": LOCK_SECONDS * 1000}
+            client.admin.alter_config("group", topic, short_locks)
+            client.send_many(topic, [job.encode() for job in jobs])
+        large = [f"large {number}" for number in range(_LARGE_JOBS)]
+        with client.producer(compression="zstd") as producer:
+            for job in large:
+                producer.send("large", f"{job}\n".encode() + bytes(_LARGE_BYTES))
+        return [*(job for jobs in LONG_JOBS.values() for job in jobs), *large]
+
+    def _long_jobs_not_begun(self) -> int:
+        begun = self._read("begun")
+        return sum(job not in begun for jobs in LONG_JOBS.values() for job in jobs)
+
+    def _move_leaders(self) -> None:
+        """Restart the leader of each queue with long jobs cleanly."""
+        for topic in LONG_JOBS:
+            leader = self._cluster.leader_of(topic, 0)
+            self._cluster.terminate(leader)
+            self._cluster.restart(leader)
 
     def _write(self, jobs: list[str]) -> None:
         """Also into a partition that no worker has heard of yet."""
@@ -176,32 +176,44 @@ class Campaign:
         while (now := missing()) > 0:
             if now < least:
                 least, since = now, time.monotonic()
-            assert time.monotonic() - since < _STALLED, f"no progress, with {now} jobs to go"
+            assert time.monotonic() - since < STALLED, f"no progress, with {now} jobs to go"
             workers.supervise()
             time.sleep(0.1)
 
-    def _left(self) -> int:
+    def _wait(self, workers: Workers, seconds: float) -> None:
+        end = time.monotonic() + seconds
+        while time.monotonic() < end:
+            workers.supervise()
+            time.sleep(0.1)
+
+    def _left(self, topic: str) -> int:
         try:
-            lags = self._client.admin.group_lag("workers")
+            lags = self._client.admin.group_lag(topic)
         except pegel.PegelError:  # a broker has just been killed
             return sys.maxsize
         known = [lag.records for lag in lags if lag.committed and lag.records is not None]
-        return sum(known) + self._partitions - len(known)
+        return sum(known) + (self._partitions if topic == "jobs" else 1) - len(known)
+
+    def _entries(self, what: str) -> list[tuple[str, str]]:
+        """The worker and the job of each such line in the journal."""
+        lines = (line.split(" ", 2) for line in self._journal.read_text().split("\n")[:-1])
+        return [(worker, job) for said, worker, job in lines if said == what]
 
     def _read(self, what: str) -> Counter[str]:
-        lines = (line.partition(" ") for line in self._journal.read_text().split("\n")[:-1])
-        return Counter(job for said, _, job in lines if said == what)
+        return Counter(job for _, job in self._entries(what))
 
     def _dead_letters(self) -> Counter[str]:
         with self._client.consumer("failed", offset_reset="earliest") as reader:
             count = sum(reader.end_offsets().values())
-            return Counter((next(reader).value or b"").decode() for _ in range(count))
+            return Counter(job_name(next(reader).value) for _ in range(count))
 
 
-def play(folder: Path, count: int, rounds: int, seed: int, say: Callable[[str], None]) -> Result:
-    """``folder`` gets the journal, and the log of the workers."""
+def play(
+    folder: Path, count: int, rounds: int, long: float, seed: int, say: Callable[[str], None]
+) -> Result:
+    """``folder`` gets the journal, and the logs of the workers."""
     with (
         LocalCluster(brokers=3, settings=SETTINGS) as cluster,
         pegel.Client(cluster.bootstrap) as client,
     ):
-        return Campaign(cluster, client, folder).run(count, rounds, seed, say)
+        return Campaign(cluster, client, folder).run(count, rounds, long, seed, say)

@@ -3,21 +3,46 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Collection, Iterator
+from collections.abc import Collection, Iterator, Mapping
 
 from dev.campaigns.jobs.handlers import ATTEMPTS
 
-# The kinds of jobs that can never be done.
-HOPELESS = ("fails", "hangs", "crashes")
+# The kinds of jobs that can never be done, and how often each is called at least. While a thread
+# hangs, only the last attempt calls its job again.
+HOPELESS = {"fails": ATTEMPTS, "escapes": ATTEMPTS, "hangs": 2, "crashes": 1, "exits": 1}
+# Each of these has a queue with a single worker, which knows that it runs or has done the job.
+ONCE = ("long", "holds-gil")
+# A worker starts with 45 MB, and holds up to 64 MiB of failed jobs.
+MEMORY_MAX = 200_000_000
 
 
 def problems(
     jobs: Collection[str], begun: Counter[str], done: Counter[str], dead: Counter[str]
 ) -> Iterator[str]:
     for job in jobs:
+        kind = job.split()[0]
         if not done[job] and not dead[job]:
             yield f"{job!r} is lost: begun {begun[job]} times, and neither done nor a dead letter"
-        elif dead[job] and job.split()[0] not in HOPELESS:
+        elif dead[job] and kind not in HOPELESS:
             yield f"{job!r} is a dead letter, although it can be done"
-        elif dead[job] and begun[job] < (1 if job.startswith("crashes") else ATTEMPTS):
+        elif dead[job] and begun[job] < HOPELESS[kind]:
             yield f"{job!r} is a dead letter after {begun[job]} attempts of its own"
+        elif kind in ONCE and begun[job] > 1:
+            yield f"{job!r} was begun {begun[job]} times by its only worker"
+
+
+def overlaps(beside: Counter[tuple[str, str]]) -> Iterator[str]:
+    """``beside`` counts, by worker and job, the calls that began while another one was running.
+
+    A thread that hangs cannot be ended, so the last attempt at its job has to run beside it.
+    """
+    for (worker, job), count in beside.items():
+        if count > (worker.startswith("threads") and job.startswith("hangs")):
+            yield f"{job!r} ran beside itself in the worker {worker}"
+
+
+def memory_problems(peaks: Mapping[str, int]) -> Iterator[str]:
+    """``peaks``: the most bytes that each kind of worker has had."""
+    for worker, size in peaks.items():
+        if size > MEMORY_MAX:
+            yield f"the worker {worker} has grown to {size // 1_000_000} MB"

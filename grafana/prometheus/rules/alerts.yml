@@ -280,6 +280,17 @@ groups:
           summary: 'Group {{ $labels.group }} does not read {{ $labels.topic }}'
           description: 'It has unread records, but commits no offsets.'
           runbook: docs/runbook.md#pegelstalledconsumer
+      - alert: PegelJobsGivenUp
+        expr: |
+          sum by (cluster, job, group) (increase(pegel_share_group_failed_records_total[10m])) > 0
+            or sum by (cluster, job, group) (pegel_share_group_failed_records_total unless pegel_share_group_failed_records_total offset 10m) > 0
+        for: 0s
+        labels:
+          severity: warning
+        annotations:
+          summary: 'Group {{ $labels.group }} has given jobs up'
+          description: 'They are dead letters now, or are dropped if the group has no topic for those.'
+          runbook: docs/runbook.md#pegeljobsgivenup
       - alert: PegelDeadLettersStuck
         expr: |
           pegel_share_group_archiving_records > 0

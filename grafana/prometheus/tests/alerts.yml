@@ -544,6 +544,28 @@ tests:
       - expr: 'count(ALERTS{alertname="PegelStalledConsumer",alertstate="firing"})'
         eval_time: 45m
         exp_samples: [{labels: '{}', value: 1}]
+  - name: PegelJobsGivenUp
+    interval: 15s
+    input_series:
+      # The series appears with the first job that is given up; more follow after 40 minutes.
+      - series: 'pegel_share_group_failed_records_total{cluster="c",job="pegel",instance="a",group="g"}'
+        values: '_x80 1x79 4x240'
+    promql_expr_test:
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+        eval_time: 15m
+        exp_samples: [{labels: '{}', value: 0}]
+      - expr: 'count(ALERTS{alertname="PegelJobsGivenUp",alertstate="firing",group="g"})'
+        eval_time: 22m
+        exp_samples: [{labels: '{}', value: 1}]
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+        eval_time: 35m
+        exp_samples: [{labels: '{}', value: 0}]
+      - expr: 'count(ALERTS{alertname="PegelJobsGivenUp",alertstate="firing"})'
+        eval_time: 45m
+        exp_samples: [{labels: '{}', value: 1}]
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+        eval_time: 92m
+        exp_samples: [{labels: '{}', value: 0}]
   - name: PegelDeadLettersStuck
     interval: 15s
     input_series:

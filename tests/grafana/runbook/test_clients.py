@@ -204,6 +204,40 @@ def test_a_consumer_is_too_slow(trial: Trial, stage: Scene) -> None:
 
 
 @tries(
+    "PegelJobsGivenUp",
+    look={
+        DESCRIBE: "no such customer[\\s\\S]*dead-letters failed-invoices",
+        "pegel topics dead-letters TOPIC": "invoices-0@0 .* no such customer",
+    },
+    do={"pegel topics dead-letters TOPIC --send-back": "1 job"},
+)
+def test_a_job_becomes_a_dead_letter(trial: Trial, stage: Scene) -> None:
+    trial.on(stage)
+    trial.names(1, GROUP="invoicing", TOPIC="failed-invoices")
+
+    async def give_up(client: pegel.AsyncClient) -> None:
+        stop = asyncio.Event()
+
+        async def reject(job: pegel.Job) -> None:
+            job.reject("no such customer")
+            stop.set()
+
+        for topic in ("invoices", "failed-invoices"):
+            await client.create_topic(topic, partitions=1)
+        await client.send("invoices", b"job")
+        await client.work(
+            "invoices", reject, group="invoicing", dead_letters="failed-invoices", stop=stop
+        )
+
+    stage.ask(give_up)
+    trial.fires()
+    trial.look()
+    trial.do("pegel topics dead-letters")
+    trial.run("pegel groups delete invoicing")
+    trial.clears()
+
+
+@tries(
     "PegelDeadLettersStuck",
     look={"pegel groups list": "workers", EXPLAIN: "dead letters? for 1 job .* cannot be written"},
     do={"pegel topics create TOPIC --config errors.deadletterqueue.group.enable=true": "^created"},

@@ -14,9 +14,10 @@ import pytest
 from click.testing import CliRunner
 
 import pegel
-from dev.campaigns.jobs.campaign import ROOT, play
+from dev.campaigns.jobs.campaign import play
 from dev.campaigns.jobs.guide import survive_outage
-from dev.campaigns.jobs.judge import problems
+from dev.campaigns.jobs.judge import memory_problems, overlaps, problems
+from dev.campaigns.jobs.workers import ROOT
 from dev.support.processes import WAIT
 from pegel.testing.suite.kafka import Kafka
 from pegel_tools.addons.queues.work_command import work
@@ -56,7 +57,7 @@ COMMAND = ["-m", "pegel", "work", "program:handle", "--topic", "jobs", "--group"
 @pytest.mark.process
 @pytest.mark.timeout(900)
 def test_a_small_campaign(tmp_path: Path) -> None:
-    result = play(tmp_path, count=300, rounds=1, seed=0, say=print)
+    result = play(tmp_path, count=300, rounds=1, long=0.0, seed=0, say=print)
     assert not result.problems
     assert result.faults["crashed workers"]
 
@@ -66,6 +67,10 @@ def test_the_judge_notices_what_is_wrong() -> None:
     begun = Counter({"fails 3": 3, "fails 4": 2})
     found = problems(jobs, begun, Counter(["good 0"]), Counter(jobs[2:]))
     assert [text.split("'")[1] for text in found] == ["good 1", "good 2", "fails 4"]
+    assert list(problems(["long 0"], Counter({"long 0": 2}), Counter(["long 0"]), Counter()))
+    beside = [("threads.0", "hangs 0"), ("threads.0", "good 1"), ("processes.1", "hangs 2")]
+    assert [text.split("'")[1] for text in overlaps(Counter(beside))] == ["good 1", "hangs 2"]
+    assert len(list(memory_problems({"small": 50_000_000, "large": 300_000_000}))) == 1
 
 
 @pytest.mark.long
@@ -139,6 +144,42 @@ def test_a_third_signal_ends_a_worker_whose_event_loop_is_blocked(
         log = worker.stderr.read()
     assert (worker.returncode, b"stopped without waiting" in log) == (1, True)
     assert (b"\x1b" in log, rb"ValueError: \x1b[2J" in log) == (False, True)
+
+
+DECORATED_PROGRAM = """
+import logging, os
+
+def task(function):
+    return lambda job: function(job)
+
+@task
+def handle(job):
+    logging.getLogger("shop").info("sending %s", job.value)
+    os.kill(int(job.value), 15)
+"""
+
+
+@pytest.mark.process
+@pytest.mark.parametrize("more", [["--processes", "1"], pytest.param([], marks=pytest.mark.long)])
+def test_the_command_shows_the_log_lines_of_a_decorated_function(
+    kafka: Kafka, tmp_path: Path, more: list[str]
+) -> None:
+    """The job has the worker's process id, and stops it."""
+    kafka.topic("jobs")
+    (tmp_path / "program.py").write_text(DECORATED_PROGRAM)
+    with subprocess.Popen(
+        [sys.executable, *COMMAND, "--value-deserializer", "pegel:from_json", *more],
+        cwd=tmp_path,
+        env=os.environ | {"PEGEL_BOOTSTRAP": kafka.bootstrap, "PYTHONPATH": str(ROOT)},
+        stderr=subprocess.PIPE,
+        text=True,
+    ) as worker:
+        try:
+            kafka.write("jobs", b"%d" % worker.pid)
+            _, log = worker.communicate(timeout=WAIT)
+        finally:
+            worker.kill()
+    assert (worker.returncode, log.count(f"INFO shop: sending {worker.pid}")) == (0, 1)
 
 
 def test_a_module_that_exits_on_import_is_an_error(

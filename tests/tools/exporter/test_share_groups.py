@@ -13,7 +13,7 @@ import pegel
 from dev.support.node import running_node
 from pegel.addons.queues import admin
 from pegel.addons.queues.admin import ShareGroups
-from pegel.addons.queues.offsets import share_positions
+from pegel.addons.queues.offsets import all_share_positions
 from pegel.admin.group_kinds import GroupPosition
 from pegel.cluster.cluster import Cluster
 from pegel_tools.exporter.collect import ClusterWatch
@@ -80,9 +80,9 @@ def test_jobs_written_during_a_collection_do_not_look_old(monkeypatch: pytest.Mo
 
         async def late(cluster: Cluster, group: str, timeout: float) -> Positions:
             await client.send_many("jobs", [b"new"] * 3)
-            return await share_positions(cluster, group, timeout)
+            return await all_share_positions(cluster, group, timeout)
 
-        monkeypatch.setattr(admin, "share_positions", late)
+        monkeypatch.setattr(admin, "all_share_positions", late)
         watch = _watch(client)
         page = {metric.name: dict(points) for metric, points in readings(await watch.look())}
         assert page["kafka_consumergroup_lag_seconds"] == {("workers", "jobs", "0"): 0}

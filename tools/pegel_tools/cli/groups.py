@@ -145,7 +145,7 @@ async def describe(names: tuple[str, ...], bootstrap: str, timeout: float, as_js
     """Show the members, offsets and lag of groups.
 
     Lag is shown as the number of unread records and the age of the oldest one. For a share group,
-    the command shows the jobs that are left, in progress, given up and rejected.
+    it shows the jobs that wait, run, wait for a retry or were given up, and the last error.
 
     \b
     pegel groups describe billing

@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from uuid import UUID
 
 from pegel.metrics import Reading
 from pegel_broker.addons.queues.group.group import ShareGroup
+from pegel_broker.addons.queues.leader.options import EARLIEST, ShareOptions
 from pegel_broker.addons.queues.leader.partition import AcknowledgeType
 from pegel_broker.addons.queues.leader.persister import Persister
 from pegel_broker.addons.queues.service import Queues
@@ -27,6 +28,17 @@ share_in_flight = BROKER.gauge(
     "share_group_in_flight_records",
     "Records that members of a share group have received and not completed; exported by the "
     "leaders of the partitions.",
+    "group",
+)
+share_retrying = BROKER.gauge(
+    "share_group_retrying_records",
+    "Records that have failed, and wait in one of Pegel's workers for another attempt.",
+    "group",
+)
+share_failed = BROKER.counter(
+    "share_group_failed_records_total",
+    "Records that a share group has given up: rejected by a member, or not completed within the "
+    "delivery limit. They become dead letters if the group or its workers have a topic for them.",
     "group",
 )
 share_acknowledged = BROKER.counter(
@@ -64,6 +76,8 @@ def readings(node: NodeComponents) -> Iterator[Reading]:
     counters = shares.counters
     busiest = shares.in_flight().most_common(MAX_SERIES)
     yield share_in_flight, [((group,), count) for group, count in busiest]
+    yield by_label(share_retrying, shares.retrying().most_common(MAX_SERIES))
+    yield by_label(share_failed, list(counters.failed.copy().items()))
     acknowledged = [(kind.name.lower(), counters.acknowledged[kind]) for kind in AcknowledgeType]
     yield by_label(share_acknowledged, acknowledged)
     repeated = counters.redelivered
@@ -81,12 +95,14 @@ class ShareGroupProgress:
     So one slow job does not look like a group that stands still.
     """
 
-    def __init__(self, persister: Persister) -> None:
+    def __init__(self, persister: Persister, options: Callable[[str], ShareOptions]) -> None:
         self._persister = persister
+        self._options = options
 
     @classmethod
     def of(cls, broker: Broker) -> ShareGroupProgress:
-        return cls(broker.service(Queues).groups.persister)
+        groups = broker.service(Queues).groups
+        return cls(groups.persister, groups.options)
 
     def topics(self, group: Group) -> Mapping[UUID, tuple[str, Collection[int]]]:
         return group.state_partitions if isinstance(group, ShareGroup) else {}
@@ -98,8 +114,10 @@ class ShareGroupProgress:
         summaries = await asyncio.gather(*map(self._persister.summary, keys))
         if any(summary.error for summary in summaries):
             return None
+        # Such a group will get all records of the partitions that no member has asked for yet.
+        gets_all = self._options(group_id).begin_ms == EARLIEST
         return {
-            number: summary.start + max(0, summary.completed)
+            number: max(0, summary.start) + max(0, summary.completed)
             for number, summary in zip(partitions, summaries, strict=True)
-            if summary.start >= 0
+            if summary.start >= 0 or gets_all
         }

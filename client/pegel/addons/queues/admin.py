@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from pegel.addons.queues.offsets import set_start_offsets, share_positions
+from pegel.addons.queues.backlog import first_positions
+from pegel.addons.queues.offsets import all_share_positions, set_start_offsets
 from pegel.addons.queues.progress import share_progress
 from pegel.admin.describe_groups import SHARE
 from pegel.admin.group_kinds import GroupPosition
@@ -20,7 +21,14 @@ class ShareGroups:
         self._cluster = cluster
 
     async def positions(self, group: str, timeout: float) -> dict[TopicPartition, GroupPosition]:
-        return await share_positions(self._cluster, group, timeout)
+        """Includes partitions with jobs for the group that no worker has asked for yet."""
+        positions = await all_share_positions(self._cluster, group, timeout)
+        begun = {tp: position for tp, position in positions.items() if position.start >= 0}
+        if len(begun) == len(positions):
+            return begun
+        return begun | await first_positions(
+            self._cluster, group, positions.keys() - begun, timeout
+        )
 
     async def set_positions(
         self, group: str, starts: Mapping[TopicPartition, int], timeout: float

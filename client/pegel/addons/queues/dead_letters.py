@@ -14,7 +14,7 @@ from pegel.types import RecordMetadata
 _log = logging.getLogger("pegel.consumer")
 
 # Characters of an error that a dead letter has at most.
-_ERROR_MAX = 1_000
+ERROR_MAX = 1_000
 
 
 class LetterProducer(Protocol):
@@ -31,7 +31,7 @@ def describe_error(error: BaseException) -> str:
     """As in the last line of a traceback."""
     try:
         return f"{type(error).__name__}: {error}".removesuffix(": ")
-    except Exception:  # its ``__str__`` is the user's code
+    except BaseException:  # its ``__str__`` is the user's code
         return type(error).__name__
 
 
@@ -40,12 +40,13 @@ def letter_headers(job: Job, group: str, error: str, attempts: int) -> Headers:
     texts = {
         names.ORIGIN: job.origin,
         names.ATTEMPTS: attempts,
+        names.ID: job.id,
         names.TOPIC: job.topic,
         names.PARTITION: job.partition,
         names.OFFSET: job.offset,
         names.GROUP: group,
         names.DELIVERY_COUNT: job.deliveries,
-        names.MESSAGE: error[:_ERROR_MAX],
+        names.MESSAGE: error[:ERROR_MAX],
     }
     return tuple((name, str(text).encode(errors="replace")) for name, text in texts.items())
 

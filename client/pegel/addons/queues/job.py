@@ -6,8 +6,9 @@ import logging
 import uuid
 from dataclasses import dataclass, field
 from enum import IntEnum
-from typing import Generic
+from typing import Any, Generic
 
+from pegel.protocol.dead_letters import JOB_ID
 from pegel.types import V
 
 _log = logging.getLogger("pegel.consumer")
@@ -30,12 +31,15 @@ class Outcome(IntEnum):
 
 @dataclass(slots=True, eq=False)
 class Job(Generic[V]):
-    """A record that nobody else works on.
+    """A record that a broker has locked for this worker.
 
     Attributes:
         deliveries: how often it has been delivered, including this time.
         outcome: what the broker is told when the loop comes back for the next job.
         is_settled: that has happened, and the outcome cannot be changed any more.
+        reason: what was passed to ``reject``.
+        id: a key for idempotence. No other job has it, even after the topic is created again, and
+            it stays the same for each delivery, and when the job's dead letter is sent back.
     """
 
     topic: str
@@ -49,18 +53,33 @@ class Job(Generic[V]):
     deliveries: int
     outcome: Outcome = field(default=Outcome.ACCEPT, repr=False)
     is_settled: bool = field(default=False, repr=False)
+    reason: str = field(default="", repr=False)
+    id: str = field(default="", repr=False)
+
+    def __post_init__(self) -> None:
+        if self.id:
+            return
+        self.id = job_id(self.topic_id, self.partition, self.offset, self.headers)
+        if self.headers:  # a handler that copies the headers must not give its id to another job
+            self.headers = tuple(header for header in self.headers if header[0] != JOB_ID)
 
     @property
     def origin(self) -> str:
-        """Where it is, such as ``jobs-0@17``: the same for each delivery, and for no other job."""
+        """Where it is, such as ``jobs-0@17``. Use ``id`` to recognize a job that runs twice."""
         return f"{self.topic}-{self.partition}@{self.offset}"
 
     def release(self) -> None:
         """Give it back: another worker, or this one, gets it again."""
         self._choose(Outcome.RELEASE)
 
-    def reject(self) -> None:
-        """Nobody gets it again. If the queue has a topic for dead letters, it goes there."""
+    def reject(self, reason: str = "") -> None:
+        """Nobody gets it again. If the queue has a topic for dead letters, it goes there.
+
+        Args:
+            reason: the error in its dead letter, in the log and in ``pegel groups describe``.
+        """
+        if not self.is_settled:
+            self.reason = str(reason)
         self._choose(Outcome.REJECT)
 
     def _choose(self, outcome: Outcome) -> None:
@@ -75,3 +94,18 @@ class Job(Generic[V]):
                 self.origin,
                 self.outcome.name.lower(),
             )
+
+
+def job_id(topic_id: uuid.UUID | str, partition: int, offset: int, headers: Headers) -> str:
+    """``Job.id`` of a record. One that was sent back has the id of the original in a header."""
+    for name, value in headers:
+        if name == JOB_ID and value:
+            return value.decode(errors="replace")
+    return f"{topic_id}-{partition}-{offset}"
+
+
+def describe_outcome(job: Job[Any]) -> str:
+    """The error of a job that its worker has rejected or released."""
+    if job.outcome is Outcome.REJECT:
+        return job.reason or "the worker rejected it"
+    return "the worker released it"

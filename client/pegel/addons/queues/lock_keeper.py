@@ -35,6 +35,7 @@ class AcquiredJob:
         losses: ``ShareSession.losses_in`` when the job arrived; a later loss takes it away.
         is_waiting: the broker knows, or is about to hear, that nobody works on it.
         has_waited: that is so, or has been.
+        error: why its last attempt has failed, until the broker is told.
     """
 
     job: Job
@@ -42,6 +43,7 @@ class AcquiredJob:
     losses: int
     is_waiting: bool
     has_waited: bool
+    error: str = ""
 
     @property
     def place(self) -> Place:
@@ -88,13 +90,21 @@ class LockKeeper:
             self._changed[held.key] = held
             self._urge()
 
-    def settle(self, held: AcquiredJob, outcome: Outcome, *, is_waiting: bool = False) -> None:
+    def report(self, held: AcquiredJob, error: str) -> None:
+        if not held.is_lost:
+            held.error = error
+            self._changed[held.key] = held
+            self.tell_soon()
+
+    def settle(
+        self, held: AcquiredJob, outcome: Outcome, *, is_waiting: bool = False, error: str = ""
+    ) -> None:
         """A broker refuses all that it is told about a partition if one of the jobs is lost."""
         if held.is_lost:
             _log.info("%s has given %s to others meanwhile", self.session.node, held.job.origin)
             return
         del self._held[held.key]
-        self.session.say(held.place, held.job.offset, Acknowledgement(outcome, is_waiting))
+        self.session.say(held.place, held.job.offset, Acknowledgement(outcome, is_waiting, error))
         if held.has_waited:  # or a crash in the next job would count against this one
             self._urge()
 
@@ -152,11 +162,16 @@ class LockKeeper:
         self._reported = urgent
         self._on_acknowledged.notify_all()
 
-    def _take_renewals(self, *, everything: bool) -> list[tuple[Place, int, bool]]:
+    def _take_renewals(self, *, everything: bool) -> list[tuple[Place, int, Acknowledgement]]:
         chosen, self._changed = self._changed, {}
         if everything:
             chosen = self._held = {k: held for k, held in self._held.items() if not held.is_lost}
-        return [(*key, held.is_waiting) for key, held in chosen.items() if not held.is_lost]
+        renewals = []
+        for key, held in chosen.items():
+            if not held.is_lost:
+                renewals.append((*key, Acknowledgement(Outcome.RENEW, held.is_waiting, held.error)))
+                held.error = ""
+        return renewals
 
     def stop(self) -> None:
         """Let ``run`` end after the request that is on its way."""

@@ -33,9 +33,17 @@ class _Refusal(NamedTuple):
 async def share_positions(
     cluster: Cluster, group: str, timeout: float, among: Iterable[TopicPartition] | None = None
 ) -> dict[TopicPartition, GroupPosition]:
-    """Where the group is in these partitions or, by default, in all that it has ever read.
+    """Like ``all_share_positions``, without the partitions in which the group has not begun."""
+    positions = await all_share_positions(cluster, group, timeout, among)
+    return {tp: position for tp, position in positions.items() if position.start >= 0}
 
-    Those in which it has not begun are left out.
+
+async def all_share_positions(
+    cluster: Cluster, group: str, timeout: float, among: Iterable[TopicPartition] | None = None
+) -> dict[TopicPartition, GroupPosition]:
+    """Where the group is in these partitions or, by default, in all that it was ever assigned.
+
+    The start is -1 in those in which it has not begun.
 
     Raises:
         PegelError: for example, the brokers do not support share groups.
@@ -64,7 +72,7 @@ async def share_positions(
         for told in response.groups
         for topic in told.topics
         for one in topic.partitions
-        if not one.error_code and one.start_offset >= 0
+        if not one.error_code
     }
 
 

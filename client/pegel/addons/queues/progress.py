@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Mapping
 
-from pegel.admin.types import ShareProgress
+from pegel.admin.types import JobError, ShareProgress
 from pegel.cluster.cluster import Cluster
 from pegel.errors import PegelError
 from pegel.protocol.messages import describe_share_partitions as progress
@@ -52,7 +52,9 @@ async def share_progress(
                     lock_timeouts=one.lock_timeouts,
                     idle=None if one.idle_ms < 0 else one.idle_ms / 1000,
                     longest={
-                        h.member_id: (h.longest_offset, h.longest_ms / 1000) for h in one.holders
+                        h.member_id: (h.longest_offset, h.longest_ms / 1000)
+                        for h in one.holders
+                        if h.longest_offset >= 0
                     },
                     failing=one.failing_offset,
                     failed_deliveries=one.failed_deliveries,
@@ -62,5 +64,16 @@ async def share_progress(
                     dead_letter_topic=one.dead_letter_topic,
                     archiving=one.archiving,
                     archiving_problem=one.archiving_problem,
+                    retrying=None if one.retrying < 0 else one.retrying,
+                    failed_in_a_row=one.failed_in_a_row,
+                    last_error=_last_error(one),
+                    workers_dead_letter_topic=one.members_letter_topic,
                 )
     return found
+
+
+def _last_error(partition: progress.SharePartition) -> JobError | None:
+    if not partition.last_error:
+        return None
+    age = partition.last_error_ms / 1000
+    return JobError(partition.last_error_offset, partition.last_error, age)

@@ -13,7 +13,7 @@ from contextlib import suppress
 from types import TracebackType
 
 from pegel.addons.queues.dead_letters import describe_error
-from pegel.addons.queues.job import Job, Outcome
+from pegel.addons.queues.job import Job, Outcome, describe_outcome
 from pegel.addons.queues.lock_keeper import AcquiredJob
 from pegel.addons.queues.loop import AsyncJobIterator, Loop, Progress
 from pegel.addons.queues.supply import JobSupply
@@ -112,8 +112,9 @@ class Queue:
                 await supply.fetch(self._prefetch)
                 continue
             held = supply.fetched[0]  # it stays there if this call is cancelled
-            if supply.is_used_up(held):
-                await supply.give_up_lost(held)
+            if error := supply.why_used_up(held):
+                await supply.give_up(held, error, held.job.deliveries - 1)
+                _log.warning("the job %s is given up: %s", held.job.origin, error)
             elif await supply.begin(held) and not self._stopped:
                 return supply.fetched.popleft()
             supply.fetched.popleft()
@@ -141,24 +142,23 @@ class Queue:
         if held is None:
             return
         job, supply = held.job, self._supply
-        why = (
-            "the worker rejected it" if job.outcome is Outcome.REJECT else "the worker released it"
-        )
+        why = describe_outcome(job)
         if job.outcome is Outcome.ACCEPT and (doubt or error is not None):
             job.outcome, why = Outcome.RELEASE, doubt
             if error is None:
                 _log.warning("the job %s does not count as done: %s", job.origin, doubt)
         job.is_settled = True
+        if error is not None:
+            why = job.reason or describe_error(error)
         is_used_up = supply.has_dead_letters and supply.is_last_delivery(held)
         if job.outcome is Outcome.REJECT or (job.outcome is Outcome.RELEASE and is_used_up):
             try:
-                why = why if error is None else describe_error(error)
                 await supply.give_up(held, why, job.deliveries)
             except BaseException:
                 supply.give_back(held)
                 raise
         else:
-            supply.settle(held, job.outcome)
+            supply.settle(held, job.outcome, "" if job.outcome is Outcome.ACCEPT else why)
 
     # -- the end
 

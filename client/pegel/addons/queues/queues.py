@@ -6,9 +6,11 @@ import warnings
 from collections.abc import Awaitable, Callable, Sequence
 from functools import partial
 
+from pegel.addons.queues.calls.caller import Caller
+from pegel.addons.queues.calls.handler import Handler
+from pegel.addons.queues.calls.in_process import InProcess
 from pegel.addons.queues.configs import attempts_within_limit, last_delivery_of_work
 from pegel.addons.queues.dead_letters import DeadLetters
-from pegel.addons.queues.handler import Handler
 from pegel.addons.queues.queue import Queue
 from pegel.addons.queues.start import begin_with_oldest, warn_of_skipped_jobs
 from pegel.addons.queues.supply import JobSupply
@@ -82,7 +84,7 @@ class Queues:
         )
         worker = Worker(
             self._supply(topics, group, dead_letters, find_last_delivery),
-            handler,
+            _caller(handler, options),
             options,
             prepare=partial(begin_with_oldest, self._admin, cluster, group, topics),
             stop=stop,
@@ -120,3 +122,13 @@ class Queues:
             find_last_delivery=find_last_delivery,
             on_new=partial(warn_of_skipped_jobs, self._admin, group),
         )
+
+
+def _caller(handler: Handler, options: WorkOptions) -> Caller:
+    """Raises TypeError if child processes are wanted, and cannot get the handler."""
+    if options.processes is None:
+        return InProcess(handler, options.timeout)
+    # Imported here, because most programs never need the modules for child processes.
+    from pegel.addons.queues.calls.processes import Processes
+
+    return Processes(handler, options.processes, options.timeout)

@@ -56,11 +56,13 @@ _MOVED = (
 class Acknowledgement(NamedTuple):
     """What the broker is to be told about one job.
 
-    ``is_waiting``: nobody works on it, so its delivery need not count.
+    ``is_waiting``: nobody works on it, so its delivery need not count. ``error``: why it has
+    just failed.
     """
 
     outcome: Outcome
     is_waiting: bool = False
+    error: str = ""
 
 
 class ShareSession:
@@ -72,7 +74,14 @@ class ShareSession:
         asked: partitions for which the broker has been asked for jobs, and had no problem.
     """
 
-    def __init__(self, cluster: Cluster, group: str, member_id: str, node: Endpoint) -> None:
+    def __init__(
+        self,
+        cluster: Cluster,
+        group: str,
+        member_id: str,
+        node: Endpoint,
+        dead_letter_topic: str = "",
+    ) -> None:
         self.node = node
         self.losses = 0
         self.lock_seconds = 0.0
@@ -80,6 +89,7 @@ class ShareSession:
         self._cluster = cluster
         self._group = group
         self._member_id = member_id
+        self._dead_letter_topic = dead_letter_topic
         self._purpose = f"queue {member_id}"
         self._epoch = _FIRST
         self._places: frozenset[Place] = frozenset()
@@ -155,6 +165,7 @@ class ShareSession:
                 batch_size=most,
                 share_acquire_mode=_STRICT,
                 waiting_from=waiting_from,
+                dead_letter_topic=self._dead_letter_topic,
                 topics=_topics(f.FetchTopic, f.FetchPartition, f, added, said),
                 forgotten_topics_data=[
                     f.ForgottenTopic(topic_id=topic_id, partitions=[number])
@@ -205,15 +216,15 @@ class ShareSession:
         finally:
             self._cluster.pool.drop(self.node.node_id, self._purpose)
 
-    async def renew(self, held: Callable[[], Iterable[tuple[Place, int, bool]]]) -> None:
+    async def renew(self, held: Callable[[], Iterable[tuple[Place, int, Acknowledgement]]]) -> None:
         """Keep the locks of the jobs that are ``held`` when it is its turn. Raises PegelError.
 
-        ``held`` returns the partition and offset of each, and whether it is waiting.
+        ``held`` returns the partition and offset of each, and what to say about it.
         """
         async with self._turn:
             said: dict[Place, dict[int, Acknowledgement]] = {}
-            for place, offset, is_waiting in held():
-                said.setdefault(place, {})[offset] = Acknowledgement(Outcome.RENEW, is_waiting)
+            for place, offset, renewal in held():
+                said.setdefault(place, {})[offset] = renewal
             if self._epoch == _FIRST or not said or not self._renews:
                 return
             request = a.ShareAcknowledgeRequest(
@@ -383,8 +394,9 @@ def _topics(
                 last_offset=last,
                 acknowledge_types=[outcome],
                 is_waiting=is_waiting,
+                error=error[: f.ERROR_MAX].encode(errors="replace").decode(),
             )
-            for first, last, (outcome, is_waiting) in _together(said.get(place, {}))
+            for first, last, (outcome, is_waiting, error) in _together(said.get(place, {}))
         ]
         found.setdefault(place[0], []).append(
             partition(partition_index=place[1], acknowledgement_batches=batches)

@@ -90,9 +90,14 @@ class JobSupply:
     def is_last_delivery(self, held: AcquiredJob) -> bool:
         return 0 < (self._last_delivery or 0) <= held.job.deliveries
 
-    def is_used_up(self, held: AcquiredJob) -> bool:
-        """Whether it has come only to become a dead letter: its last worker did not live to."""
-        return self.has_dead_letters and 0 < (self._last_delivery or 0) < held.job.deliveries
+    def why_used_up(self, held: AcquiredJob) -> str:
+        """The error of a job that has come only to become a dead letter; "" for other jobs."""
+        if not (self.has_dead_letters and 0 < (self._last_delivery or 0) < held.job.deliveries):
+            return ""
+        return (
+            f"it was delivered {counted(held.job.deliveries - 1, 'time')} and not done; its last "
+            "worker died, lost its connection, or gave it back"
+        )
 
     async def begin(self, held: AcquiredJob) -> bool:
         """Call this before working on a job; False if it is lost.
@@ -108,36 +113,39 @@ class JobSupply:
                     await keeper.catch_up()
         return not held.is_lost
 
+    def resume(self, held: AcquiredJob) -> None:
+        """Like ``begin``, for a new delivery of a job that is running already."""
+        held.keeper.set_waiting(held, is_waiting=False)
+
     def pause(self, held: AcquiredJob) -> None:
-        """Nobody works on it until the next ``begin``."""
+        """Nobody works on the job until the next ``begin``."""
         held.keeper.set_waiting(held, is_waiting=True)
 
-    def settle(self, held: AcquiredJob, outcome: Outcome) -> None:
-        held.keeper.settle(held, outcome)
+    def report(self, held: AcquiredJob, error: str) -> None:
+        """Tell the broker why an attempt has failed, so that tools can show it."""
+        held.keeper.report(held, error)
+
+    def settle(self, held: AcquiredJob, outcome: Outcome, error: str = "") -> None:
+        held.keeper.settle(held, outcome, error=error)
 
     def give_back(self, held: AcquiredJob) -> None:
         """Release it, and do not count this delivery."""
         held.keeper.settle(held, Outcome.RELEASE, is_waiting=True)
 
+    async def write_letter(self, held: AcquiredJob, error: str, attempts: int) -> None:
+        """Write the job's dead letter, if there is a topic for them. Raises PegelError."""
+        if self._dead_letters is not None:
+            await self._dead_letters.write(held.job, error, attempts)
+
     async def give_up(self, held: AcquiredJob, error: str, attempts: int) -> None:
-        """Write its dead letter, if there is a topic for them, and then reject it.
+        """Write the job's dead letter, and then reject the job.
 
         Raises:
             PegelError: the letter was not written, and the job is still held.
         """
-        if self._dead_letters is not None and not held.is_lost:
-            await self._dead_letters.write(held.job, error, attempts)
-        self.settle(held, Outcome.REJECT)
-
-    async def give_up_lost(self, held: AcquiredJob) -> None:
-        """As ``give_up``, for a job that ``is_used_up``."""
-        before = held.job.deliveries - 1
-        error = (
-            f"it was delivered {counted(before, 'time')} and not done; its last worker died, lost "
-            "its connection, or gave it back"
-        )
-        await self.give_up(held, error, before)
-        _log.warning("the job %s is given up: %s", held.job.origin, error)
+        if not held.is_lost:
+            await self.write_letter(held, error, attempts)
+        self.settle(held, Outcome.REJECT, error)
 
     # -- fetching
 
@@ -255,7 +263,10 @@ class JobSupply:
             known = self._keepers.get(leader.node_id)
             if known is None or known.session.node != leader:
                 member = self._member
-                session = ShareSession(self._cluster, member.group, member.member_id, leader)
+                letters = "" if self._dead_letters is None else self._dead_letters.topic
+                session = ShareSession(
+                    self._cluster, member.group, member.member_id, leader, letters
+                )
                 self._keepers[leader.node_id] = keeper = LockKeeper(session)
                 self._keeping[keeper] = asyncio.create_task(keeper.run(), name="keep jobs locked")
             found.setdefault(leader.node_id, set()).add(place)

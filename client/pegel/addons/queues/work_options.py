@@ -9,7 +9,7 @@ from pegel.runtime.arguments import check_number, check_whole
 
 # Each pause differs by up to this part, so that jobs that failed together do not return together.
 _JITTER = 0.1
-# Seconds that a pause has at least and at most.
+# Minimum and maximum retry delay, in seconds.
 _SHORTEST, _LONGEST = 0.001, 7 * 86_400
 
 
@@ -22,10 +22,17 @@ class WorkOptions:
     backoff: tuple[float, float]
     timeout: float | None
     prefetch: int
+    processes: int | None = None
 
     def __post_init__(self) -> None:
         for name in ("concurrency", "attempts", "prefetch"):
             check_whole(name, getattr(self, name), least=1)
+        if self.processes is not None:
+            check_whole("processes", self.processes, least=1)
+            if self.concurrency not in (1, self.processes):
+                raise ValueError(
+                    "each process runs one job at a time: give either processes or concurrency"
+                )
         if self.timeout is not None:
             check_number("timeout", self.timeout, least=_SHORTEST)
         if not isinstance(self.backoff, tuple | list) or len(self.backoff) != 2:
@@ -36,6 +43,11 @@ class WorkOptions:
         first, last = self.backoff
         check_number("the first pause of backoff", first, most=_LONGEST)
         check_number("the last pause of backoff", last, least=first, most=_LONGEST)
+
+    @property
+    def slots(self) -> int:
+        """How many jobs run at a time."""
+        return self.processes or self.concurrency
 
     def pause(self, failures: int, random: Random) -> float:
         """Seconds before the next attempt of a job that has failed so often.

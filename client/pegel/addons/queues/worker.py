@@ -1,28 +1,26 @@
 """A worker that calls a function for each job, several at a time: ``client.work``.
 
-A job that has failed stays locked by this worker until its next attempt. So attempts are not
-limited by the group's deliveries, and a delivery after the first means that a worker has lost the
-job. It may have been killed by any of the jobs that it ran at the time; therefore, a job runs alone
-in its last delivery, and becomes a dead letter only if it ends that worker too.
+The ``Ledger`` decides what happens to each job, a ``Caller`` runs the function, and the
+``JobSupply`` talks to the brokers. A job that has failed stays locked by this worker until its next
+attempt, so attempts are not limited by the group's deliveries.
 """
 
 from __future__ import annotations
 
 import asyncio
-import heapq
-import itertools
 import logging
 import math
-from collections import deque
 from collections.abc import Awaitable, Callable, Coroutine
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import replace
 from functools import partial
 from random import Random
 from typing import Any, Protocol
 
-from pegel.addons.queues.handler import Failure, Handler
+from pegel.addons.queues.calls.caller import Caller, Failure
+from pegel.addons.queues.dead_letters import ERROR_MAX
 from pegel.addons.queues.job import Outcome
+from pegel.addons.queues.ledger import Ledger, Stage, Step, Work
 from pegel.addons.queues.lock_keeper import AcquiredJob
 from pegel.addons.queues.supply import JobSupply
 from pegel.addons.queues.work_options import WorkOptions
@@ -39,24 +37,19 @@ _log = logging.getLogger("pegel.worker")
 _LOOK = 0.1
 # Seconds before the cluster is asked again after an error.
 _RETRY = 1.0
-# Jobs that wait for their next attempt: the renewal of their locks has to fit into one request.
-WAITING_MAX = 4_000
-# Threads that are still running after their timeouts.
+# Seconds between two warnings that the worker is full of failed jobs.
+_WARN_AGAIN = 60.0
+# Calls that are still running after their timeouts.
 STUCK_MAX = 100
+_STILL_RUNNING = "TimeoutError: the call that exceeded its timeout is still running"
+
+_Work = Work[AcquiredJob]
 
 
 class StopEvent(Protocol):
     """A ``threading.Event`` or an ``asyncio.Event``."""
 
     def is_set(self) -> bool: ...
-
-
-@dataclass(slots=True, eq=False)
-class _Work:
-    """A job, and how often it has failed in this worker."""
-
-    held: AcquiredJob
-    failures: int = 0
 
 
 class Worker:
@@ -68,7 +61,7 @@ class Worker:
     def __init__(
         self,
         supply: JobSupply,
-        handler: Handler,
+        caller: Caller,
         options: WorkOptions,
         *,
         prepare: Callable[[], Awaitable[None]],
@@ -76,17 +69,15 @@ class Worker:
         random: Random,
     ) -> None:
         self._supply = supply
-        self._handler = handler
+        self._caller = caller
         self._options = options
         self._prepare = prepare
         self._stop = stop
-        self._random = random
+        self._ledger: Ledger[AcquiredJob] = Ledger(options, random)
         self._now = asyncio.get_running_loop().time
-        self._ready: deque[_Work] = deque()
-        # A heap, by the time of the next attempt and then by the order of the failures.
-        self._waiting: list[tuple[float, int, _Work]] = []
-        self._order = itertools.count()
-        self._running: set[_Work] = set()
+        self._overdue: set[asyncio.Task[Failure | None]] = set()
+        self._is_stuck = False  # too many calls are overdue
+        self._warned_at = -math.inf
         # Attempts, and dead letters that are being written.
         self._tasks: dict[asyncio.Task[None], None] = {}
         self._changed = BroadcastEvent()
@@ -105,8 +96,9 @@ class Worker:
                 self._is_stopping = self._is_aborted = True
                 try:
                     await end_tasks(self._tasks)
-                    self._handler.threads.close()
-                    await self._supply.close()
+                    for call in self._overdue:
+                        call.cancel()
+                    await asyncio.gather(self._caller.close(), self._supply.close())
                 finally:
                     self._ended.set()
         if self._error is not None:
@@ -140,58 +132,89 @@ class Worker:
 
     async def _finish(self) -> None:
         """Other workers get the jobs that wait at once, and not only after the longest one here."""
-        if self._running:
-            _log.info("stopping after %s in progress", counted(len(self._running), "job"))
+        if self._ledger.running:
+            _log.info("stopping after %s in progress", counted(self._ledger.running, "job"))
+        self._give_back_idle()
         while self._tasks:
-            self._take_fetched()
-            for work in [*self._ready, *(work for _, _, work in self._waiting)]:
-                self._supply.give_back(work.held)
-                work.held.keeper.tell_soon()
-            self._ready.clear()
-            self._waiting.clear()
             await self._wait_for_change()
+            self._give_back_idle()
+
+    def _give_back_idle(self) -> None:
+        """If hanging jobs have ended the worker, their deliveries count, so that they end too."""
+        self._take_fetched()
+        for work in self._ledger.idle():
+            held = work.held
+            if self._is_stuck and work.overdue:
+                self._supply.settle(held, Outcome.RELEASE, work.error)
+            else:
+                self._supply.give_back(held)
+            held.keeper.tell_soon()
+            self._ledger.end(work, Stage.LOST)
 
     # -- choosing what to do
 
     async def _dispatch(self) -> None:
+        await self._caller.start()
         await self._insist(self._prepare)
         while not self._is_stopped():
             self._take_fetched()
-            while self._waiting and self._waiting[0][0] <= self._now():
-                self._ready.append(heapq.heappop(self._waiting)[2])
-            self._start_ready()
-            if self._ready or not self._free_slots() or len(self._waiting) >= WAITING_MAX:
-                await self._wait_for_change()
-            else:
+            if self._ledger.is_full:
+                self._make_room()
+            for step, work in self._ledger.steps(self._now()):
+                self._take_step(step, work)
+            if self._ledger.wanted():
                 await self._insist(self._fetch)
+            else:
+                await self._wait_for_change()
 
     def _take_fetched(self) -> None:
-        self._ready += map(_Work, self._supply.fetched)
-        self._supply.fetched.clear()
+        supply = self._supply
+        while supply.fetched:
+            held = supply.fetched.popleft()
+            work = self._ledger.on_delivery(
+                held, is_last=supply.is_last_delivery(held), used_up=supply.why_used_up(held)
+            )
+            if work.stage is not Stage.READY:
+                self._on_redelivery(work, held)
 
-    def _free_slots(self) -> int:
-        if any(self._supply.is_last_delivery(work.held) for work in self._running):
-            return 0
-        return self._options.concurrency - len(self._running)
+    def _on_redelivery(self, work: _Work, held: AcquiredJob) -> None:
+        what = f"the job {held.job.origin} was delivered again"
+        match work.stage:
+            case Stage.ACCEPTED:
+                _log.info("%s; it is done, and does not run again", what)
+                self._settle(held, Outcome.ACCEPT)
+            case Stage.REJECTED:
+                _log.info("%s; it is given up, and does not run again", what)
+                self._settle(held, Outcome.REJECT, work.error)
+            case Stage.RUNNING:
+                _log.info("%s; it is still running, and is not started twice", what)
+                # If its lock expires once more, that must not use up its last delivery.
+                if not work.must_be_alone:
+                    self._supply.resume(held)
+            case Stage.PAUSED:
+                self._report_failure(work)
 
-    def _start_ready(self) -> None:
-        while self._ready:
-            work = self._ready[0]
-            must_be_alone = self._supply.is_last_delivery(work.held)
-            if self._supply.is_used_up(work.held):
-                self._spawn(self._give_up(work, partial(self._supply.give_up_lost, work.held)))
-            elif self._free_slots() and not (must_be_alone and self._running):
-                self._running.add(work)
+    def _make_room(self) -> None:
+        self._ledger.forget_lost()
+        if self._ledger.is_full and self._now() >= self._warned_at + _WARN_AGAIN:
+            self._warned_at = self._now()
+            _log.warning("so many jobs wait for another attempt that no new ones are fetched")
+
+    def _take_step(self, step: Step, work: _Work) -> None:
+        match step:
+            case Step.CALL:
                 self._spawn(self._attempt(work))
-            else:
-                return
-            self._ready.popleft()
+            case Step.SKIP:
+                self._on_failure(work, Failure(_STILL_RUNNING))
+            case Step.GIVE_UP:
+                _log.error("the job %s is given up: %s", work.held.job.origin, visible(work.error))
+                self._spawn(self._give_up(work))
 
     async def _fetch(self) -> None:
-        within = _LOOK if self._running else math.inf
-        if self._waiting:
-            within = min(within, max(self._waiting[0][0] - self._now(), 0.0))
-        await self._supply.fetch(max(self._free_slots(), self._options.prefetch), within)
+        within = _LOOK if self._ledger.running or self._overdue else math.inf
+        if (due := self._ledger.next_due()) is not None:
+            within = min(within, max(due - self._now(), 0.0))
+        await self._supply.fetch(max(self._ledger.wanted(), 1), within)
 
     async def _wait_for_change(self) -> None:
         with suppress(TimeoutError):
@@ -225,49 +248,91 @@ class Worker:
     # -- a job
 
     async def _attempt(self, work: _Work) -> None:
-        held = work.held
-        try:
-            if not await self._supply.begin(held):
-                return
-            failure = await self._handler.attempt(held.job, work.failures)
-        finally:
-            self._running.remove(work)
-            self._changed.notify_all()
+        if not await self._begin(work):
+            self._ledger.end(work, Stage.ACCEPTED if work.has_succeeded else Stage.LOST)
+            return
+        # The handler gets a copy: it may change the job, and may run on after its timeout.
+        job = replace(work.held.job, deliveries=work.held.job.deliveries + work.failures)
+        failure = await self._caller.attempt(job)
+        if failure is not None and failure.overdue is not None:
+            self._watch_overdue(work, failure.overdue)
         if self._is_aborted:  # the function may have caught its cancellation, and returned
             return
-        if failure is None:
-            self._supply.settle(held, Outcome.ACCEPT)
-            held.keeper.tell_soon()
+        if failure is None or work.has_succeeded:
+            self._accept(work)
         else:
-            await self._on_failure(work, failure)
+            self._on_failure(work, failure)
 
-    async def _on_failure(self, work: _Work, failure: Failure) -> None:
-        work.failures += 1
-        held, attempts = work.held, self._options.attempts
-        self._supply.pause(held)
-        self._check_threads()
-        what = f"the job {held.job.origin} has failed (attempt {work.failures} of {attempts})"
-        why = visible(failure.text)  # errors often quote the job
-        if failure.is_final or work.failures == attempts:
+    async def _begin(self, work: _Work) -> bool:
+        """Tell the brokers that the job runs; False if it is lost, and has not come again."""
+        while not work.held.is_lost:
+            if await self._supply.begin(work.held):
+                return True
+        return False
+
+    def _accept(self, work: _Work) -> None:
+        self._settle(work.held, Outcome.ACCEPT)
+        self._ledger.end(work, Stage.ACCEPTED)
+
+    def _settle(self, held: AcquiredJob, outcome: Outcome, error: str = "") -> None:
+        self._supply.settle(held, outcome, error)
+        held.keeper.tell_soon()
+
+    def _on_failure(self, work: _Work, failure: Failure) -> None:
+        now = self._now()
+        self._ledger.on_failure(work, failure.text[:ERROR_MAX], now, is_final=failure.is_final)
+        attempt = f"attempt {work.failures} of {self._options.attempts}"
+        what = f"the job {work.held.job.origin} has failed ({attempt})"
+        why = visible(work.error)  # errors often quote the job
+        if work.stage is Stage.GIVING_UP:
             _log.error("%s, and is given up: %s", what, why, exc_info=failure.error)
-            await self._give_up(
-                work, partial(self._supply.give_up, held, failure.text, work.failures)
-            )
-            return
-        pause = self._options.pause(work.failures, self._random)
-        _log.warning("%s, and is tried again in %s: %s", what, span(pause), why)
-        heapq.heappush(self._waiting, (self._now() + pause, next(self._order), work))
+            self._supply.pause(work.held)
+            self._spawn(self._give_up(work))
+        else:
+            _log.warning("%s, and is tried again in %s: %s", what, span(work.due - now), why)
+            self._report_failure(work)
 
-    async def _give_up(self, work: _Work, reject: Callable[[], Awaitable[None]]) -> None:
-        await self._insist(reject)
-        work.held.keeper.tell_soon()
+    def _report_failure(self, work: _Work) -> None:
+        """A job with an overdue call counts as running: that call may still end the worker."""
+        self._supply.report(work.held, work.error)
+        if work.overdue:
+            self._supply.resume(work.held)
+        else:
+            self._supply.pause(work.held)
 
-    def _check_threads(self) -> None:
-        stuck = self._handler.threads.busy - len(self._running)
-        if stuck >= STUCK_MAX:
+    async def _give_up(self, work: _Work) -> None:
+        async def write_and_reject() -> None:
+            if work.held.is_lost:  # another worker may do it; if it comes here, it is given up then
+                self._ledger.end(work, Stage.LOST)
+                return
+            await self._supply.write_letter(work.held, work.error, work.failures)
+            self._settle(work.held, Outcome.REJECT, work.error)
+            self._ledger.end(work, Stage.REJECTED)
+
+        await self._insist(write_and_reject)
+
+    # -- calls that run on after their timeouts
+
+    def _watch_overdue(self, work: _Work, call: asyncio.Task[Failure | None]) -> None:
+        self._ledger.on_overdue(work)
+        self._overdue.add(call)
+        call.add_done_callback(partial(self._on_overdue_ended, work))
+        if len(self._overdue) >= STUCK_MAX:
+            self._is_stuck = True
             text = (
-                f"{stuck} calls of the worker's function are still running after their timeouts, "
-                "and only the end of the process ends their threads. Give what they wait for a "
-                "timeout of its own"
+                f"{len(self._overdue)} calls of the worker's function are still running after "
+                "their timeouts, and only the end of the process ends their threads. Run it in "
+                "child processes (--processes), or give what it waits for a timeout of its own"
             )
             self._fail(PegelError(text))
+
+    def _on_overdue_ended(self, work: _Work, call: asyncio.Task[Failure | None]) -> None:
+        self._overdue.remove(call)
+        if self._is_aborted:
+            return
+        has_succeeded = not call.cancelled() and call.result() is None
+        if self._ledger.on_overdue_ended(work, has_succeeded=has_succeeded):
+            _log.info("the job %s is done after all, later than its timeout", work.held.job.origin)
+            self._accept(work)
+        elif work.stage is Stage.PAUSED and not work.overdue:
+            self._supply.pause(work.held)

@@ -44,6 +44,11 @@ class SharePartition(Struct):
 
     ``archiving`` records wait until their dead letters are in ``dead_letter_topic`` ("": the group
     has none). ``archiving_problem`` says why the last attempt to write them has failed.
+    ``members_letter_topic`` is where members say that they write dead letters themselves.
+
+    ``retrying`` records have failed, and wait in a member for another attempt; -1 from brokers that
+    do not count them. ``failed_in_a_row`` attempts have failed since a record was last accepted.
+    ``last_error`` was reported ``last_error_ms`` ago; only users who may read the topic get it.
     """
 
     partition_index: int = int32("0+")
@@ -64,6 +69,12 @@ class SharePartition(Struct):
     archiving_problem: str = string("3+")
     holders: list[Holder] = array(Holder, "0+")
     skipped: int = int64("2+", -1, tag=0)
+    retrying: int = int32("3+", -1, tag=1)
+    failed_in_a_row: int = int64("3+", tag=2)
+    last_error: str = string("3+", tag=3)
+    last_error_offset: int = int64("3+", -1, tag=4)
+    last_error_ms: int = int64("3+", tag=5)
+    members_letter_topic: str = string("3+", tag=6)
 
 
 class ShareTopic(Struct):

@@ -2,8 +2,9 @@
 
 Version 2 adds the renewal of acquired records (KIP-1222).
 
-Two tagged fields are Pegel's own, and other brokers skip them. With them a member says which of its
+The tagged fields are Pegel's own, and other brokers skip them. With them a member says which of its
 records only wait for their turn: if it loses those or gives them back, the delivery does not count.
+For tools to show, it also says why records have failed, and where it writes their dead letters.
 """
 
 from __future__ import annotations
@@ -27,14 +28,21 @@ from pegel.protocol.schema import (
     uuid_,
 )
 
+# Characters of an error that members send and brokers keep.
+ERROR_MAX = 300
+
 
 class AcknowledgementBatch(Struct):
-    """``is_waiting``: the member does not work on these records, which it renews or releases."""
+    """``is_waiting``: the member does not work on these records, which it renews or releases.
+
+    ``error``: why an attempt at them has just failed.
+    """
 
     first_offset: int = int64("0+")
     last_offset: int = int64("0+")
     acknowledge_types: list[int] = array("int8", "0+", cheap=True)
     is_waiting: bool = boolean("1+", tag=FIRST_OWN_TAG)
+    error: str = string("1+", tag=FIRST_OWN_TAG + 1)
 
 
 class FetchPartition(Struct):
@@ -69,6 +77,7 @@ class ShareFetchRequest(Message):
     topics: list[FetchTopic] = array(FetchTopic, "0+")
     forgotten_topics_data: list[ForgottenTopic] = array(ForgottenTopic, "0+")
     waiting_from: int = int16("1+", tag=FIRST_OWN_TAG)
+    dead_letter_topic: str = string("1+", tag=FIRST_OWN_TAG + 1)
 
 
 class LeaderIdAndEpoch(Struct):

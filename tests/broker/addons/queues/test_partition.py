@@ -376,3 +376,23 @@ def test_no_record_is_lost_and_none_comes_again_once_accepted(seed: int) -> None
     history.run(300)
     history.finish()
     assert history.ever == history.records
+
+
+@pytest.mark.parametrize("error", ["", "KeyError"])
+def test_records_that_wait_for_a_retry_are_told_from_those_that_run(error: str) -> None:
+    """Workers of 0.2.0 send no error."""
+    partition, renew = SharePartition(LIMITS, 0), [AcknowledgeType.RENEW]
+    take(partition, "a", 2)
+    partition.acknowledge("a", [Acknowledgement(0, 1, renew, True, error)], 1)
+    partition.acknowledge("a", [Acknowledgement(0, 1, renew, True)], 2)
+    assert (partition.retrying, partition.failed_in_a_row) == (2, 2)
+    assert partition.held() == {"a": (3, 2, 0)}
+    assert partition.failures.last_error == ((1, error, 1) if error else None)
+    partition.acknowledge("a", said(0, 0, AcknowledgeType.RENEW), 3)
+    partition.acknowledge("a", said(2, 2, AcknowledgeType.ACCEPT), 3)
+    assert (partition.retrying, partition.failed_in_a_row) == (1, 0)
+    assert partition.held() == {"a": (2, 0, 3)}
+    partition.release_all("a")
+    partition.let_wait("b", take(partition, "b", 2), 1)
+    partition.acknowledge("b", [Acknowledgement(0, 1, renew, True)], 4)
+    assert partition.retrying == 0

@@ -16,6 +16,7 @@ from dev.support.replicas import TOPIC, TOPIC_ID, WALL_MS, LoopClock, Member, Re
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.record_batch import encode_batch
 from pegel_broker.addons.queues.group.group import ShareGroup
+from pegel_broker.addons.queues.leader.options import EARLIEST, LATEST, ShareOptions
 from pegel_broker.addons.queues.leader.persister import Persister, StateSummary
 from pegel_broker.addons.queues.metrics import ShareGroupProgress
 from pegel_broker.addons.queues.state.records import SharePartitionKey
@@ -42,6 +43,7 @@ async def _coordinator(
     member: Member,
     committed: Mapping[str, Mapping[int, int]],
     shared: Mapping[int, StateSummary] | None = None,
+    begin_ms: int = LATEST,
 ) -> AsyncIterator[GroupLag]:
     """``member`` coordinates groups with these offsets in ``TOPIC``, by partition.
 
@@ -72,7 +74,7 @@ async def _coordinator(
         world,
         member.manager,
         cast(CoordinatorManager, coordinators),
-        [ShareGroupProgress(cast(Persister, persister))],
+        [ShareGroupProgress(cast(Persister, persister), lambda _: ShareOptions(begin_ms=begin_ms))],
     )
     try:
         yield lag
@@ -126,6 +128,11 @@ def test_the_lag_of_a_share_group_is_what_it_has_not_completed() -> None:
             async with _coordinator(replicas.members[1], {}, done) as lag:
                 await lag.look()
                 assert lag.lags["workers", TOPIC] == Lag(4, WRITTEN, None)
+            done[1] = StateSummary(ok)  # no member has asked for this partition yet
+            for begin_ms, left in ((EARLIEST, 9), (LATEST, 0)):
+                async with _coordinator(replicas.members[1], {}, done, begin_ms) as lag:
+                    await lag.look()
+                    assert lag.lags["workers", TOPIC].records == left
             done[0] = StateSummary(ErrorCode.COORDINATOR_NOT_AVAILABLE)
             async with _coordinator(replicas.members[1], {}, done) as lag:
                 await lag.look()

@@ -3,23 +3,31 @@
 from __future__ import annotations
 
 import asyncio
+import functools
 import random
 import sys
 import threading
+import uuid
 from collections import Counter
 from collections.abc import AsyncIterator, Callable
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import asynccontextmanager
+from contextlib import asynccontextmanager, suppress
 from typing import Any
 
 import pytest
 
 import pegel
 from pegel.addons.queues import supply, worker
+from pegel.addons.queues.calls import in_process
 from pegel.addons.queues.work_options import WorkOptions
+from pegel.runtime.timeouts import end_tasks
 from tests.client.addons.queues.real_queue import RealQueue, crash, with_real_queue
 
 AT_ONCE, NEVER = (0.0, 0.0), (3600.0, 3600.0)
+
+
+class TookTooLong(BaseException):
+    pass
 
 
 @pytest.fixture(autouse=True)
@@ -71,6 +79,12 @@ def test_every_way_in_which_a_function_can_fail() -> None:
                 raise ConnectionError
             case "exits":
                 sys.exit(0)
+            case "escapes":
+                raise TookTooLong("1 s")
+            case "interrupts":
+                raise KeyboardInterrupt
+            case "explains":
+                job.reject("no such customer")
             case "cancels":
                 raise asyncio.CancelledError
             case "releases":
@@ -80,6 +94,7 @@ def test_every_way_in_which_a_function_can_fail() -> None:
 
     async def body(real: RealQueue) -> None:
         names = ["good", "raises", "recovers", "exits", "cancels", "releases", "rejects"]
+        names += ["escapes", "interrupts", "explains"]
         await real.client.send_many("jobs", [*map(pegel.to_json, names), b"{"])
         options = {"attempts": 7, "backoff": AT_ONCE, "value_deserializer": pegel.from_json}
         async with working(real, handle, concurrency=3, **options):
@@ -90,6 +105,9 @@ def test_every_way_in_which_a_function_can_fail() -> None:
         assert found == {
             b'"raises"': (7, "KeyError: 'x'"),
             b'"exits"': (7, "SystemExit: 0"),
+            b'"escapes"': (7, "TookTooLong: 1 s"),
+            b'"interrupts"': (7, "KeyboardInterrupt"),
+            b'"explains"': (1, "no such customer"),
             b'"cancels"': (7, "CancelledError"),
             b'"releases"': (7, "the worker released it"),
             b'"rejects"': (1, "the worker rejected it"),
@@ -142,22 +160,117 @@ def test_a_function_that_hangs_has_failed(kind: str) -> None:
         over.set()
 
 
-def test_too_many_threads_that_hang_end_the_worker(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(worker, "STUCK_MAX", 3)
+def test_jobs_whose_threads_end_every_worker_become_dead_letters(monkeypatch) -> None:
+    monkeypatch.setattr(worker, "STUCK_MAX", 2)
     over = threading.Event()
 
     async def body(real: RealQueue) -> None:
-        await real.write(b"job")
-        with pytest.raises(pegel.PegelError, match=r"3 calls .* are still running"):
-            await real.client.work(
-                "jobs", lambda _: over.wait(), group="g", backoff=AT_ONCE, timeout=0.01
-            )
-        assert await real.left() == 1
+        await real.client.admin.alter_config("group", "g", {"share.delivery.count.limit": 3})
+        await real.write(b"1", b"2")
+        options = {"group": "g", "dead_letters": "failed", "backoff": NEVER, "timeout": 0.01}
+        for _ in range(2):
+            with pytest.raises(pegel.PegelError, match=r"2 calls .* are still running"):
+                await real.client.work("jobs", lambda _: over.wait(), **options)
+        async with working(real, lambda _: over.wait(), **options):
+            await drained(real)
+        assert (await errors_of(real)).keys() == {b"1", b"2"}
 
     try:
         with_real_queue(body)
     finally:
         over.set()
+
+
+def test_a_thread_that_succeeds_after_its_timeout_has_done_the_job(caplog) -> None:
+    over, calls = threading.Event(), []
+
+    def handle(job: pegel.Job) -> None:
+        calls.append(job.deliveries)
+        over.wait()
+
+    async def body(real: RealQueue) -> None:
+        await real.write(b"job")
+        async with working(real, handle, attempts=100_000, backoff=(0.01, 0.01), timeout=0.01):
+            await until(lambda: "is still running" in caplog.text)
+            over.set()
+            await drained(real)
+        assert (calls, await real.letters()) == ([1], [])
+
+    with_real_queue(body)
+
+
+def test_a_task_that_ignores_its_cancellation_does_not_keep_its_job(monkeypatch) -> None:
+    monkeypatch.setattr(in_process, "_CLEAN_UP", 0.0)
+
+    async def body(real: RealQueue) -> None:
+        over = asyncio.Event()
+
+        async def handle(_job: pegel.Job) -> None:
+            while not over.is_set():
+                with suppress(asyncio.CancelledError):
+                    await over.wait()
+
+        await real.write(b"job")
+        async with working(real, handle, attempts=2, backoff=AT_ONCE, timeout=0.01):
+            await drained(real)
+            over.set()
+        assert (await errors_of(real))[b"job"][0] == 2
+
+    with_real_queue(body)
+
+
+@pytest.mark.parametrize(("concurrency", "logged"), [(2, "still running"), (1, "it is done")])
+def test_a_job_that_is_delivered_again_does_not_run_again(caplog, concurrency, logged) -> None:
+    caplog.set_level("INFO", "pegel.worker")
+    calls = []
+
+    async def body(real: RealQueue) -> None:
+        async def handle(job: pegel.Job) -> None:
+            calls.append(job.deliveries)
+            crash(real.client)
+            await until(lambda: concurrency == 1 or logged in caplog.text)
+
+        await real.write(b"job")
+        async with working(real, handle, concurrency=concurrency):
+            await drained(real)
+        assert (calls, await real.letters(), logged in caplog.text) == ([1], [], True)
+
+    with_real_queue(body)
+
+
+@pytest.mark.filterwarnings("ignore:coroutine .* was never awaited")
+@pytest.mark.parametrize("decorator", ["drops", "drops in a task", "runs"])
+def test_a_coroutine_that_a_decorator_drops_has_not_done_its_job(decorator: str) -> None:
+    async def send(job: pegel.Job) -> None:
+        done.append(job.value)
+
+    @functools.wraps(send)
+    def drops(job: pegel.Job) -> None:
+        send(job)
+
+    async def drops_in_a_task(*arguments: Any) -> None:
+        send(*arguments)
+
+    @functools.wraps(send)
+    def runs(job: pegel.Job) -> None:
+        asyncio.run(send(job))
+
+    async def body(real: RealQueue) -> None:
+        await real.write(b"1", b"2")
+        handler = {"drops": drops, "drops in a task": drops_in_a_task, "runs": runs}[decorator]
+        async with working(real, handler, attempts=1):
+            await drained(real)
+        errors = [error for _, error in (await errors_of(real)).values()]
+        assert (len(done), len(errors)) == ((2, 0) if decorator == "runs" else (0, 2))
+        assert all("never awaited" in error for error in errors)
+
+    done: list[bytes | None] = []
+    with_real_queue(body)
+
+
+def test_the_id_of_a_job_differs_when_its_topic_is_created_again() -> None:
+    first, second = (pegel.Job("t", uuid.UUID(int=n), 0, 0, 0, None, b"", (), 1) for n in (1, 2))
+    assert (first.origin == second.origin, first.id == second.id) == (True, False)
 
 
 def test_a_job_that_waits_holds_up_no_other_and_outlasts_deployments() -> None:
@@ -232,21 +345,27 @@ def test_a_worker_that_is_ended_gives_back_its_jobs(end: str) -> None:
 
 def test_a_job_that_runs_beside_one_that_kills_workers_is_no_dead_letter() -> None:
     async def body(real: RealQueue) -> None:
-        running: set[bytes | None] = set()
+        async def live_once() -> None:
+            """Until the worker dies, or no job is left."""
+            has_died = asyncio.Event()
 
-        async def handle(job: pegel.Job) -> None:
-            """The bystander is still at work whenever the other one runs."""
-            running.add(job.value)
-            await asyncio.sleep(0.05)
-            if b"poison" in running:
-                crash(real.client)
-            await asyncio.sleep(0.01)
-            running.remove(job.value)
+            async def handle(job: pegel.Job) -> None:
+                if job.value == b"poison":
+                    crash(real.client)
+                    has_died.set()
+                if job.value == b"poison" or job.deliveries < 3:  # in the last one, it is alone
+                    await asyncio.Event().wait()
+
+            options = {"group": "g", "dead_letters": "failed", "concurrency": 2, "attempts": 3}
+            life = asyncio.create_task(real.client.work("jobs", handle, **options))
+            ends = [asyncio.create_task(has_died.wait()), asyncio.create_task(drained(real))]
+            await asyncio.wait(ends, return_when=asyncio.FIRST_COMPLETED)
+            await end_tasks([life, *ends])
 
         await real.write(b"bystander", b"poison")
-        async with working(real, handle, concurrency=2, attempts=3):
-            await drained(real)
-        assert (await errors_of(real)).keys() == {b"poison"}
+        for _ in range(4):
+            await live_once()
+        assert ((await errors_of(real)).keys(), await real.left()) == ({b"poison"}, 0)
 
     with_real_queue(body)
 
@@ -283,6 +402,9 @@ def generator(_job: pegel.Job) -> Any:
         ({"value_deserializer": asyncio.sleep}, "cannot be an `async def`"),
         ({"topics": []}, "give a topic"),
         ({"concurrency": 0}, "concurrency is 1 or more"),
+        ({"processes": 0}, "processes is 1 or more"),
+        ({"processes": 2, "concurrency": 8}, "either processes or concurrency"),
+        ({"processes": 2, "handler": lambda _job: None}, "at the top level of a module"),
         ({"backoff": 5}, r"such as \(1, 60\)"),
         ({"backoff": (60, 1)}, "the last pause of backoff is 60 to"),
         ({"timeout": float("nan")}, "timeout is"),

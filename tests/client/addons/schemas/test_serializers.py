@@ -24,7 +24,8 @@ from confluent_kafka.serialization import MessageField, SerializationContext
 import pegel
 from dev.support.fake_broker import FakeCluster
 from dev.support.schema_registry import SchemaRegistry, schema_registry
-from pegel.addons.queues.handler import Handler
+from pegel.addons.queues.calls.handler import Handler
+from pegel.addons.queues.calls.in_process import InProcess
 from pegel.addons.queues.job import Job
 from pegel.addons.schemas.framing import message_place, place_bytes
 from tests.client.addons.schemas.test_reader import read
@@ -260,8 +261,8 @@ def test_a_worker_finds_the_schema_id_in_a_header(registry: SchemaRegistry) -> N
     deserializer = pegel.SchemaRegistry(registry.url).avro_deserializer()
     job = Job("t", uuid.UUID(int=1), 0, 0, 0, None, data, tuple(headers), 1)
     values: list[object] = []
-    handler = Handler(lambda job: values.append(job.value), deserializer, None)
-    assert asyncio.run(handler.attempt(job, 0)) is None
+    handler = Handler(lambda job: values.append(job.value), deserializer)
+    assert asyncio.run(InProcess(handler, None).attempt(job)) is None
     assert values == [{"city": "Köln"}]
 
 

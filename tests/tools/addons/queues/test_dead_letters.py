@@ -80,8 +80,8 @@ def test_a_job_with_letters_of_its_worker_and_of_a_broker_is_sent_back_once() ->
         while not any(r.value is None for r in await system.records(LETTERS)):
             await asyncio.sleep(0)
         _, table, _ = await command(system, "groups", "describe", "workers")  # type: ignore[arg-type]
-        heads, row = table.splitlines()[-2:]
-        assert row[: heads.index("  OLDEST")].split()[-2:] == ["0", "1"]  # given up, rejected
+        heads, row = table.splitlines()[1:3]
+        assert row[: heads.index("  OLDEST")].split()[-1] == "1"  # given up
         await client.send(LETTERS, b"no letter")
         code, out, err = await system.run()
         assert (code, [line.split()[0] for line in out.splitlines()[1:]]) == (0, ["jobs-0@0"] * 2)
@@ -232,5 +232,25 @@ def test_a_job_in_an_unreadable_batch_does_not_stop_the_others() -> None:
         ((origin, why),) = result.failed
         assert (result.sent, origin) == (2, Place("old", 0, 2))
         assert "offsets 1 to 3" in why
+
+    run(body)
+
+
+@pytest.mark.parametrize("writer", ["worker", "broker"])
+def test_a_job_keeps_its_id_however_often_it_is_sent_back(writer: str) -> None:
+    async def body(system: System) -> None:
+        client, jobs = system.client, []
+        await client.admin.alter_config("group", "g", {"share.auto.offset.reset": "earliest"})
+        await client.send("jobs", b"job", headers=[("trace", b"1")])
+        letters = LETTERS if writer == "worker" else None
+        for offset in range(3):
+            async with client.queue("jobs", group="g", dead_letters=letters) as queue:
+                jobs.append(await anext(queue))
+                jobs[-1].reject()
+            if writer == "broker":
+                await system.letter(offset)
+            await system.topic().send_back()
+        assert (len({job.origin for job in jobs}), len({job.id for job in jobs})) == (3, 1)
+        assert [name for name, _ in jobs[-1].headers] == ["trace", "pegel.dead-letter"]
 
     run(body)

@@ -12,6 +12,7 @@ from pegel.admin.types import (
     GroupDescription,
     GroupMember,
     HeldBack,
+    JobError,
     MemberActivity,
     PartitionLag,
     ProducerDescription,
@@ -160,3 +161,26 @@ def test_brokers_that_tell_less() -> None:
         lags = [replace(lag(5, 60), progress=progress), replace(lag(0, partition=1), progress=None)]
         (found,) = explain_share_group(group, lags)
         assert "slow, stuck, too few, or were killed a moment ago" in found.text
+
+
+@pytest.mark.parametrize(
+    "partition",
+    [
+        lag(3, 60, held=3, retrying=3),
+        lag(500, 60, held=8, retrying=0, failed_in_a_row=40),
+        lag(500, 60, held=100, retrying=99),
+    ],
+)
+def test_jobs_that_fail_are_not_explained_with_too_few_workers(partition: PartitionLag) -> None:
+    error = JobError(7, "ConnectionError: \x1b[2J", 2.0)
+    (text,) = explain(
+        (A,), replace(partition, progress=replace(partition.progress, last_error=error))
+    )
+    assert text.startswith("jobs of t-0 fail: ")
+    assert r"2 s ago, in t-0@7: ConnectionError: \x1b[2J" in text
+    assert "start" not in text
+
+
+def test_one_job_that_fails_does_not_hide_that_workers_are_too_few() -> None:
+    (text,) = explain((A,), lag(500, 60, held=2, retrying=1, failed_in_a_row=1))
+    assert text.endswith("slow or too few; start more")

@@ -12,6 +12,7 @@ import pegel
 from dev.support.node import running_node
 from pegel.admin.types import ConfigResourceType
 from tests.broker.handlers.test_share_offsets import beat, coordinator
+from tests.client.addons.queues.real_queue import with_real_queue
 from tests.tools.cli.harness import pegel as command
 
 pytestmark = pytest.mark.process
@@ -102,5 +103,55 @@ def test_dead_letters_of_a_group_without_workers_keep_the_feature_level():
             lower = ("cluster", "features", "downgrade", "share.version", "1")
             code, _, err = await command(system, *lower)
             assert (code, "dead letters for 1 group, 'workers'" in err) == (1, True)
+
+    asyncio.run(main())
+
+
+def test_waiting_running_and_failed_jobs_are_told_apart():
+    async def body(real):
+        stop, is_busy = asyncio.Event(), asyncio.Event()
+
+        async def handle(job):
+            if job.value == b"rejects":
+                job.reject("no such customer")
+            elif job.value == b"fails":
+                raise ConnectionError("the mail service is down")
+            else:
+                is_busy.set()
+                await stop.wait()
+
+        await real.write(b"rejects", b"fails", b"runs", b"waits", b"waits")
+        options = {"group": "g", "dead_letters": "failed", "backoff": (600, 600), "stop": stop}
+        working = asyncio.create_task(real.client.work("jobs", handle, **options))
+        await is_busy.wait()
+        while await real.left() != 4:
+            await asyncio.sleep(0.01)
+        _, out, _ = await command(real, "groups", "describe", "g")
+        stop.set()
+        await working
+        header, row = out.splitlines()[1:3]
+        assert header.split()[4:9] == ["LEFT", "WAITING", "RUNNING", "RETRYING", "GIVEN"]
+        assert row.split()[4:9] == ["4", "2", "1", "1", "1"]
+        assert "ago, in jobs-0@" in out
+        assert "`pegel topics dead-letters failed`" in out
+
+    with_real_queue(body)
+
+
+@pytest.mark.parametrize(
+    ("reset", "left"), [("earliest", 3), ("by_duration:PT1H", 3), ("latest", 0)]
+)
+def test_jobs_that_no_worker_has_asked_for_are_counted(reset, left):
+    async def main():
+        async with running_node() as node:
+            bootstrap = "{}:{}".format(*node.node.addresses.client)
+            async with pegel.AsyncClient(bootstrap) as client:
+                await client.create_topic("jobs", partitions=1)
+                await client.send_many("jobs", [b"job"] * 3)
+                await client.admin.alter_config(
+                    "group", "workers", {"share.auto.offset.reset": reset}
+                )
+                await beat(await coordinator(node), 0, topics=["jobs"])
+                assert [lag.records for lag in await client.admin.group_lag("workers")] == [left]
 
     asyncio.run(main())

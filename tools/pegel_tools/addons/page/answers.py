@@ -27,7 +27,7 @@ from pegel_tools.addons.page.contents import DecodedRecord, document, parts_of
 from pegel_tools.addons.page.group_topics import all_partitions, whole_lag
 from pegel_tools.addons.page.search import search
 from pegel_tools.addons.page.search_filter import SearchFilter
-from pegel_tools.addons.queues.explain import progress_document
+from pegel_tools.addons.queues.job_counts import progress_document
 from pegel_tools.dry_run.reset_offsets import plan_reset
 from pegel_tools.health.diagnosis import explain_partitions, find_all_problems, find_obstacles
 from pegel_tools.health.explain import document as explanation

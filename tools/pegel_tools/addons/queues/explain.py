@@ -15,6 +15,7 @@ from pegel.admin.types import (
 )
 from pegel.runtime.plurals import counted, span
 from pegel.types import TopicPartition
+from pegel_tools.addons.queues.job_counts import dead_letter_topic, last_error, waiting
 from pegel_tools.health.explain import explain_held_back
 from pegel_tools.health.explain_group import FRESH, Finding, listed, show_record, without_leader
 from pegel_tools.health.lost_members import NO_ACTIVITY, Members
@@ -27,6 +28,8 @@ NOT_OFFERED = (
 _LONG = 30.0
 # So many deliveries in vain are no accident, such as a worker that was killed.
 _FAILS = 2
+# After so many failed attempts without a success, jobs fail in general, and not just a few of them.
+_OUTAGE = 5
 
 
 def explain_share_group(
@@ -54,21 +57,25 @@ def explain_share_group(
                 "no jobs are left. It gets those written since it began; with its workers stopped, "
                 f"`pegel groups reset-offsets {group.group} --to-earliest` lets it do earlier ones"
             )
+        if retrying := sum(lag.progress.retrying or 0 for lag in lags if lag.progress is not None):
+            how += f", of which {retrying} failed and will be tried again"
         if rejected:
-            topic = max(lag.progress.dead_letter_topic for lag in lags if lag.progress is not None)
+            topic = dead_letter_topic(lags)
             look = _list(topic) if topic else "look in the topic for dead letters, if they have one"
             how += (
                 f"; workers have rejected {counted(rejected, 'job')} since the brokers were "
                 f"started: {look}"
             )
+            if error := last_error(lags):
+                how += f". The last error was {error}"
         found = [Finding(f"nothing holds the group up; {how}", is_problem=False)]
     if skipped:
         found.append(Finding(describe_skipped(group.group, skipped), is_problem=False))
     return found
 
 
-def _list(dead_letter_topic: str) -> str:
-    return f"`pegel topics dead-letters {dead_letter_topic}` lists the dead letters"
+def _list(topic: str) -> str:
+    return f"`pegel topics dead-letters {topic}` lists the dead letters"
 
 
 def _is_untouched(lag: PartitionLag) -> bool:
@@ -111,9 +118,13 @@ class _Causes:
                 yield from _failures(tp, lag.progress)
         if members.alive:
             yield from self._of_lost()
-            waiting = [text for tp in self._lags for text in self._of_partition(tp)]
-            yield from waiting
-            if waiting or self._orphans():
+            failing = {tp: lag for tp, lag in self._lags.items() if _is_failing(lag)}
+            yield from (_why_failing(tp, lag) for tp, lag in failing.items())
+            late = [
+                text for tp in self._lags if tp not in failing for text in self._of_partition(tp)
+            ]
+            yield from late
+            if late or self._orphans():
                 yield from self._idle()
 
     # -- workers
@@ -261,7 +272,36 @@ class _Causes:
         if progress.failed_deliveries and (progress.given_up or progress.failed_deliveries > 1):
             return "its workers are busy with jobs that fail; look at their logs"
         more = f"; {has}" if seconds > _LONG else ""
+        if progress.retrying is None:  # the broker cannot tell running jobs from failed ones
+            more += ". If their logs show that jobs fail, fix that instead"
         return f"its workers are busy, but slow or too few; start more{more}"
+
+
+def _is_failing(lag: PartitionLag) -> bool:
+    """Whether failures, and not the speed of the workers, are why jobs are left."""
+    progress = lag.progress
+    if progress is None or not lag.records or not progress.held:
+        return False
+    is_all_that_is_left = bool(progress.retrying) and not waiting(lag) and not progress.running
+    fills_the_workers = (progress.retrying or 0) >= max(progress.max_in_flight // 2, 1)
+    return progress.failed_in_a_row >= _OUTAGE or is_all_that_is_left or fills_the_workers
+
+
+def _why_failing(tp: TopicPartition, lag: PartitionLag) -> str:
+    progress = lag.progress
+    assert progress is not None
+    facts = []
+    if progress.retrying:
+        wait = "waits" if progress.retrying == 1 else "wait"
+        facts.append(f"{counted(progress.retrying, 'job')} {wait} for another attempt")
+    if progress.failed_in_a_row > 1:
+        facts.append(f"the last {progress.failed_in_a_row} attempts have all failed")
+    error = last_error([lag])
+    cause = f"The last error was {error}" if error else "The workers' logs have the errors"
+    return (
+        f"jobs of {tp} fail: {', and '.join(facts)}. {cause}. Fix the cause; more workers would "
+        "not help"
+    )
 
 
 def _expired(progress: ShareProgress) -> str:
@@ -294,9 +334,3 @@ def _failures(tp: TopicPartition, progress: ShareProgress) -> Iterable[str]:
             f"share.delivery.count.limit allows, and never accepted; {look}: "
             f"{show_record(tp, progress.last_given_up)}{why}"
         )
-
-
-def progress_document(lag: PartitionLag) -> dict[str, object]:
-    """What is told about a partition of a share group, beside its lag."""
-    names = ("in_progress", "redelivered", "rejected", "given_up")
-    return {name: getattr(lag.progress, name, None) for name in names}

@@ -7,7 +7,13 @@ from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING
 
 from pegel.runtime.plurals import counted
-from pegel_tools.cli.output import highlight, print_table
+from pegel_tools.addons.queues.job_counts import (
+    dead_letter_topic,
+    last_error,
+    progress_document,
+    waiting,
+)
+from pegel_tools.cli.output import echo, highlight, print_table
 from pegel_tools.cli.times import show_seconds
 
 if TYPE_CHECKING:
@@ -24,26 +30,14 @@ class ShareGroupView:
         print_share_group(group, lags)
 
     def partition_document(self, lag: PartitionLag) -> Mapping[str, object]:
-        from pegel_tools.addons.queues.explain import progress_document
-
         return progress_document(lag)
 
 
 def print_share_group(group: GroupDescription, lags: Sequence[PartitionLag]) -> None:
     if lags:
-        columns = [
-            "topic",
-            "partition",
-            "start",
-            "end",
-            "left",
-            "in progress",
-            "given up",
-            "rejected",
-            "oldest",
-        ]
-        rows = [_partition(lag) for lag in lags]
-        print_table(columns, rows, right=(1, 2, 3, 4, 5, 6, 7, 8), keys=2)
+        columns = ["topic", "partition", "start", "end", "left"]
+        columns += ["waiting", "running", "retrying", "given up", "oldest"]
+        print_table(columns, [_partition(lag) for lag in lags], right=range(1, 10), keys=2)
     if group.members:
         names = group.member_names()
         held = Counter[str]()
@@ -62,6 +56,10 @@ def print_share_group(group: GroupDescription, lags: Sequence[PartitionLag]) -> 
         ]
         columns = ["member", "host", "epoch", "partitions", "in progress"]
         print_table(columns, rows, right=(2, 3, 4))
+    if error := last_error(lags):
+        echo(f"the last error was {error}")
+    if topic := dead_letter_topic(lags):
+        echo(f"`pegel topics dead-letters {topic}` lists the jobs that were given up")
 
 
 def _partition(lag: PartitionLag) -> list[object]:
@@ -73,8 +71,9 @@ def _partition(lag: PartitionLag) -> list[object]:
         "none" if lag.committed is None else lag.committed.offset,
         lag.end_offset,
         highlight(str(lag.records), "yellow") if lag.records else lag.records,
-        None if progress is None else progress.in_progress,
-        None if progress is None else progress.given_up,
-        None if progress is None else progress.rejected,
+        waiting(lag),
+        None if progress is None else progress.running,
+        None if progress is None else progress.retrying,
+        None if progress is None else progress.given_up + progress.rejected,
         highlight("no leader", "red") if lag.end_offset is None else oldest,
     ]

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import importlib
+import inspect
 import itertools
 import logging
 import os
@@ -59,11 +60,53 @@ def _imported(name: str) -> Any:
         raise click.BadParameter(f"the module {module_name!r} has no {path!r}") from None
 
 
+class _ByName:
+    """A function that a child process imports by its name on the command line.
+
+    A pickle would use the function's own name, which a decorator may have changed.
+    """
+
+    def __init__(self, name: str) -> None:
+        self._name = name
+        self.__wrapped__ = _imported(name)
+        with suppress(TypeError, ValueError):  # the worker checks the arguments with this
+            self.__signature__ = inspect.signature(self.__wrapped__, follow_wrapped=False)
+
+    def __call__(self, argument: object) -> object:
+        return self.__wrapped__(argument)
+
+    def __reduce__(self) -> tuple[Callable[[str], Any], tuple[str]]:
+        return _imported, (self._name,)
+
+
+def _set_up_logging(level: str) -> None:
+    """Unless the function's module has done that. The client's info lines count as debug lines."""
+    if logging.getLogger().handlers:
+        return
+    log = logging.StreamHandler()
+    log.setFormatter(_LogFormatter("%(asctime)s %(levelname)s %(name)s: %(message)s"))
+    logging.basicConfig(handlers=[log], level=level.upper())
+    logging.getLogger("pegel.worker").setLevel(level.upper())
+    if level == "info":
+        logging.getLogger("pegel").setLevel(logging.WARNING)
+
+
 @click.command()
 @click.argument("handler", metavar="MODULE:FUNCTION")
 @click.option("--topic", "topics", multiple=True, required=True, help="The jobs. May be repeated.")
 @click.option("--group", required=True, help="The share group: all workers of this queue.")
-@click.option("--concurrency", type=_COUNT, default=1, show_default=True, help="Jobs at a time.")
+@click.option(
+    "--concurrency",
+    type=_COUNT,
+    default=1,
+    show_default=True,
+    help="Jobs at a time, in threads or asyncio tasks.",
+)
+@click.option(
+    "--processes",
+    type=_COUNT,
+    help="Jobs at a time, each in a child process: for jobs that compute, hang or crash.",
+)
 @click.option(
     "--attempts", type=_COUNT, default=10, show_default=True, help="How often a job may fail."
 )
@@ -92,8 +135,15 @@ def _imported(name: str) -> Any:
     metavar="MODULE:FUNCTION",
     help="Converts the value of each job, such as pegel:from_json.",
 )
+@click.option(
+    "--log-level",
+    type=click.Choice(["debug", "info", "warning", "error"], case_sensitive=False),
+    default="info",
+    show_default=True,
+    help="Of the function's and the worker's log lines, unless the module sets up logging.",
+)
 @cluster_options
-def work(*, handler: str, value_deserializer: str | None, **options: Any) -> None:
+def work(*, handler: str, value_deserializer: str | None, log_level: str, **options: Any) -> None:
     """Call a Python function for each job of a queue.
 
     A job is done when the function returns; if it raises, the job is tried again later. SIGTERM or
@@ -104,14 +154,11 @@ def work(*, handler: str, value_deserializer: str | None, **options: Any) -> Non
     pegel work billing:send_invoice --topic invoices --group billing
     """
     # Before the event loop runs: a module may do things on import that are not allowed in one.
-    function = _imported(handler)
+    load = _imported if options["processes"] is None else _ByName
+    function = load(handler)
     if value_deserializer is not None:
-        options["value_deserializer"] = _imported(value_deserializer)
-    if not logging.getLogger().handlers:  # unless the function's module has set logging up
-        log = logging.StreamHandler()
-        log.setFormatter(_LogFormatter("%(asctime)s %(levelname)s %(name)s: %(message)s"))
-        logging.basicConfig(handlers=[log])
-        logging.getLogger("pegel.worker").setLevel(logging.INFO)
+        options["value_deserializer"] = load(value_deserializer)
+    _set_up_logging(log_level)
     run(_work(function, **options))
 
 

@@ -71,6 +71,8 @@ async def share_fetch(request: Request) -> f.ShareFetchResponse:
         named = _places(message.topics)
         groups.sessions.change(owner, named, _forgotten(message))
         allowed, errors = _readable(request, groups.sessions.places(owner))
+        if message.dead_letter_topic:
+            groups.on_members_letter_topic(owner[0], message.dead_letter_topic)
         if not message.is_renew_ack:
             waiting, failed = groups.fetch(
                 *owner,
@@ -181,7 +183,13 @@ def _said(topics: Iterable[Any]) -> dict[Place, list[Acknowledgement]]:
     """Only partitions with acknowledgements."""
     return {
         (topic.topic_id, p.partition_index): [
-            Acknowledgement(b.first_offset, b.last_offset, b.acknowledge_types, b.is_waiting)
+            Acknowledgement(
+                b.first_offset,
+                b.last_offset,
+                b.acknowledge_types,
+                b.is_waiting,
+                b.error[: f.ERROR_MAX],
+            )
             for b in p.acknowledgement_batches
         ]
         for topic in topics

@@ -13,6 +13,7 @@ from pegel.protocol.messages.describe_share_partitions import (
     SharePartition,
     ShareTopic,
 )
+from pegel.security.acl.rules import Operation, Resource
 from pegel_broker.addons.queues.service import Queues
 from pegel_broker.addons.queues.state.records import SharePartitionKey
 from pegel_broker.handlers.context import Broker, Request
@@ -25,13 +26,13 @@ async def describe(request: Request) -> DescribeSharePartitionsResponse:
     assert isinstance(message, DescribeSharePartitionsRequest)
     return DescribeSharePartitionsResponse(
         topics=[
-            await _topic(request.broker, message.group_id, name)
-            for name in dict.fromkeys(message.topics)
+            await _topic(request, message.group_id, name) for name in dict.fromkeys(message.topics)
         ]
     )
 
 
-async def _topic(broker: Broker, group_id: str, name: str) -> ShareTopic:
+async def _topic(request: Request, group_id: str, name: str) -> ShareTopic:
+    broker = request.broker
     topic = broker.image.topics_by_name.get(name)
     if topic is None:
         error = ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
@@ -42,13 +43,19 @@ async def _topic(broker: Broker, group_id: str, name: str) -> ShareTopic:
         if state.leader == broker.node_id
     ]
     await asyncio.gather(*map(broker.service(Queues).groups.check_failures, keys))
-    return ShareTopic(topic_name=name, partitions=[_partition(broker, key) for key in keys])
+    # Errors often quote the job, so they are only for those who may read it.
+    may_read = broker.authorizer is None or broker.authorizer.allows(
+        request.principal, request.address, Operation.READ, Resource.TOPIC, name
+    )
+    partitions = [_partition(broker, key, with_error=may_read) for key in keys]
+    return ShareTopic(topic_name=name, partitions=partitions)
 
 
-def _partition(broker: Broker, key: SharePartitionKey) -> SharePartition:
+def _partition(broker: Broker, key: SharePartitionKey, *, with_error: bool) -> SharePartition:
     found = broker.service(Queues).groups.progress(key)
     now = broker.world.clock.monotonic()
     failing_offset, failed_deliveries = found.most_failed
+    error = found.failures.last_error if with_error else None
     return SharePartition(
         partition_index=key.partition,
         in_flight=found.in_flight,
@@ -67,12 +74,18 @@ def _partition(broker: Broker, key: SharePartitionKey) -> SharePartition:
         dead_letter_topic=broker.service(Queues).groups.options(key.group_id).dead_letters.topic,
         archiving=found.archiving,
         archiving_problem=found.archiving_problem,
+        retrying=found.retrying,
+        failed_in_a_row=found.failed_in_a_row,
+        last_error="" if error is None else error.text,
+        last_error_offset=-1 if error is None else error.offset,
+        last_error_ms=0 if error is None else int(1000 * (now - error.at)),
+        members_letter_topic=broker.service(Queues).groups.members_letter_topic(key.group_id),
         holders=[
             Holder(
                 member_id=member_id,
                 records=held.records,
                 longest_offset=held.longest,
-                longest_ms=int(1000 * (now - held.since)),
+                longest_ms=0 if held.longest < 0 else int(1000 * (now - held.since)),
             )
             for member_id, held in sorted(found.held.items())
         ],

@@ -48,6 +48,8 @@ class PartitionProgress(NamedTuple):
         most_failed: the record in flight that was delivered in vain most often, and how often.
         held_back: records that members get only once a transaction has ended.
         archiving: records that wait for their dead letters; ``archiving_problem``: why, or "".
+        retrying: held records that have failed, and wait for another attempt.
+        failed_in_a_row: attempts that have failed since a record was last accepted.
     """
 
     limits: ShareLimits
@@ -59,6 +61,8 @@ class PartitionProgress(NamedTuple):
     most_failed: tuple[int, int] = (-1, 0)
     archiving: int = 0
     archiving_problem: str = ""
+    retrying: int = 0
+    failed_in_a_row: int = 0
 
 
 class ShareGroups:
@@ -86,6 +90,8 @@ class ShareGroups:
         # Of leaders that are gone, because nobody needed them or they were not leaders any more;
         # with the epoch of the state in which it counts.
         self._failures: dict[SharePartitionKey, tuple[int, Failures]] = {}
+        # By group: where its members say that they write dead letters.
+        self._members_letter_topics: dict[str, str] = {}
 
     def options(self, group_id: str) -> ShareOptions:
         configs, offered = self._configs(group_id), dead_letters_offered(self._replicas.image)
@@ -104,6 +110,26 @@ class ShareGroups:
             if leader.core is not None:
                 found[leader.key.group_id] += leader.core.in_flight
         return found
+
+    def retrying(self) -> Counter[str]:
+        """Records that have failed and wait in a member for another attempt, by group."""
+        found: Counter[str] = Counter()
+        for leader in self.leaders():
+            if (core := leader.core) is not None:
+                found[leader.key.group_id] += core.retrying
+        return found
+
+    def on_members_letter_topic(self, group_id: str, topic: str) -> None:
+        """A member writes the group's dead letters to this topic; tools point there."""
+        known = self._members_letter_topics
+        if topic in self._replicas.image.topics_by_name:
+            known.pop(group_id, None)
+            known[group_id] = topic
+            if len(known) > _OPTIONS_MAX:
+                del known[next(iter(known))]
+
+    def members_letter_topic(self, group_id: str) -> str:
+        return self._members_letter_topics.get(group_id, "")
 
     def archiving(self) -> int:
         """Records that wait for their dead letters."""
@@ -124,6 +150,8 @@ class ShareGroups:
             most_failed=core.most_failed(),
             archiving=core.archiving,
             archiving_problem=leader.archiver.problem,
+            retrying=core.retrying,
+            failed_in_a_row=core.failed_in_a_row,
         )
 
     def _held_back(self, key: SharePartitionKey) -> int:

@@ -109,6 +109,7 @@ class ShareLeader:
         self._dead_letters = dead_letters
         self._options = options
         self._counters = counters
+        self._counted_failed = 0  # of the core's records, how many are in ``counters.failed``
         self._on_gone = on_gone
         self._loop = asyncio.get_running_loop()
         self._stock = _EMPTY
@@ -213,6 +214,7 @@ class ShareLeader:
         if self._is_gone:
             return
         self._is_gone = True
+        self._count_failed()
         self._replica.watchers.pop(self._watcher, None)
         for task in (self._loading, self._reading, self._writing, self.archiver.task):
             if task is not None and task is not asyncio.current_task():
@@ -246,6 +248,7 @@ class ShareLeader:
         self._scheduled = False
         if self._is_gone:
             return
+        self._count_failed()
         if not self.is_current:
             self.end(ErrorCode.NOT_LEADER_OR_FOLLOWER)
             return
@@ -373,6 +376,14 @@ class ShareLeader:
             self.core.limits = self._options().limits
             self.core.release_all(member)
             self._serve_soon()
+
+    def _count_failed(self) -> None:
+        if self.core is None:
+            return
+        failed = self.core.failures.given_up + self.core.failures.rejected
+        if failed > self._counted_failed:
+            self._counters.count_failed(self.key.group_id, failed - self._counted_failed)
+            self._counted_failed = failed
 
     def _arm(self, core: SharePartition) -> None:
         deadline = core.next_deadline()

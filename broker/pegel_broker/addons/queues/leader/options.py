@@ -5,9 +5,10 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
+from pegel.runtime.iso_duration import duration_ms
 from pegel_broker.addons.queues.leader.partition import ShareLimits
 from pegel_controller.config import Value
-from pegel_controller.config.group_keys import BY_DURATION, duration_ms
+from pegel_controller.config.group_keys import BY_DURATION
 from pegel_controller.config.group_keys import EARLIEST as FROM_START
 
 # Special timestamps of ListOffsets.

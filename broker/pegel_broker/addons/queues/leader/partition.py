@@ -26,6 +26,9 @@ from pegel.protocol.errors import ErrorCode
 from pegel_broker.addons.queues.state.runs import DeliveryState, Run, Runs, StateBatch
 from pegel_broker.coordinator.runtime.timers import Timers
 
+# Groups whose failed records are counted; each is a series of a metric.
+_GROUPS_MAX = 1_000
+
 
 class AcknowledgeType(IntEnum):
     """What a member says about a record. GAP: there is no record at this offset."""
@@ -43,12 +46,14 @@ class Acknowledgement(NamedTuple):
     ``kinds`` has one entry for all records, or one for each.
 
     ``is_waiting``: the member does not work on the records that it renews or releases.
+    ``error``: why an attempt at the records has just failed, if the member says so.
     """
 
     first: int
     last: int
     kinds: Sequence[int]
     is_waiting: bool = False
+    error: str = ""
 
 
 class Acquired(NamedTuple):
@@ -60,7 +65,10 @@ class Acquired(NamedTuple):
 
 
 class HeldRecords(NamedTuple):
-    """What a member works on: how many records, and which one since when, longer than others."""
+    """How many records a member holds, and which one it has worked on longest, and since when.
+
+    ``longest`` is -1 if all of them only wait.
+    """
 
     records: int
     longest: int
@@ -86,6 +94,14 @@ class StateChanges(NamedTuple):
     completed: int
 
 
+class LastError(NamedTuple):
+    """What a member has said about a failed record, and when (in seconds)."""
+
+    offset: int
+    text: str
+    at: float
+
+
 class Failures(NamedTuple):
     """What the members of a group did not manage in one partition.
 
@@ -96,6 +112,7 @@ class Failures(NamedTuple):
         rejected: records that a member rejected.
         lock_timeouts: records whose locks have run out.
         skipped: records that were there when the group began at the end of the partition.
+        last_error: the latest one that a member has reported.
     """
 
     given_up: int = 0
@@ -104,6 +121,7 @@ class Failures(NamedTuple):
     rejected: int = 0
     lock_timeouts: int = 0
     skipped: int = 0
+    last_error: LastError | None = None
 
     def plus(self, other: Failures) -> Failures:
         return Failures(
@@ -113,6 +131,7 @@ class Failures(NamedTuple):
             self.rejected + other.rejected,
             self.lock_timeouts + other.lock_timeouts,
             self.skipped + other.skipped,
+            other.last_error or self.last_error,
         )
 
 
@@ -153,6 +172,14 @@ class ShareCounters:
     exhausted: int = 0
     dead_letters: int = 0
     acknowledged: Counter[AcknowledgeType] = field(default_factory=Counter)
+    # By group: records that were rejected, or given up after the last delivery.
+    failed: dict[str, int] = field(default_factory=dict)
+
+    def count_failed(self, group_id: str, records: int) -> None:
+        """Beyond ``_GROUPS_MAX`` groups, the one whose last failure is the oldest is forgotten."""
+        self.failed[group_id] = self.failed.pop(group_id, 0) + records
+        if len(self.failed) > _GROUPS_MAX:
+            del self.failed[next(iter(self.failed))]
 
 
 class SharePartition:
@@ -187,6 +214,10 @@ class SharePartition:
         self._locks: Timers[int] = Timers()
         # Records that wait for their dead letters.
         self.archiving = sum(run.size for run in self._runs if run.state is DeliveryState.ARCHIVING)
+        # Records that have failed, and that members keep for another attempt.
+        self.retrying = 0
+        # Attempts that have failed since a record was last accepted.
+        self.failed_in_a_row = 0
         self._log_start = 0
         self._written_start = -1 if is_new else start
         self._changed: list[tuple[int, int]] = []
@@ -229,8 +260,8 @@ class SharePartition:
         found: dict[str, HeldRecords] = {}
         for run in self._runs:
             if run.state is DeliveryState.ACQUIRED:
-                records, first, since = found.get(run.member, (0, run.first, run.since))
-                if run.since < since:
+                records, first, since = found.get(run.member, (0, -1, run.since))
+                if not run.is_waiting and (first < 0 or run.since < since):
                     first, since = run.first, run.since
                 found[run.member] = HeldRecords(records + run.size, first, since)
         return found
@@ -399,18 +430,35 @@ class SharePartition:
                         ErrorCode.INVALID_RECORD_STATE,
                         "Renewing acquisition locks is not enabled for the group.",
                     )
-                held = [
-                    run._replace(is_waiting=each.is_waiting)
-                    for run in self._held(member, first, last)
-                ]
-                steps.append((kind, held))
-        for kind, held in steps:
+                steps.append((kind, each, self._held(member, first, last)))
+        for kind, each, held in steps:
             for run in held:
-                self._apply(run, kind, now)
+                self._apply(self._note_attempt(run, kind, each, now), kind, now)
                 self.counters.acknowledged[kind] += run.size
                 if kind is AcknowledgeType.REJECT:
                     self.failures = self.failures.plus(Failures(rejected=run.size))
         self._runs.drop_complete()
+
+    def _note_attempt(
+        self, run: Run, kind: AcknowledgeType, said: Acknowledgement, now: float
+    ) -> Run:
+        """Note whether an attempt has begun or failed, and return the run as the member has it.
+
+        Workers of earlier releases send no errors, but they let a record wait only after a failure.
+        """
+        is_paused = kind is AcknowledgeType.RENEW and said.is_waiting and not run.is_waiting
+        has_failed = is_paused or bool(said.error)
+        if kind is AcknowledgeType.ACCEPT:
+            self.failed_in_a_row = 0
+        elif has_failed:
+            self.failed_in_a_row += run.size
+        if said.error:
+            self.failures = self.failures._replace(last_error=LastError(run.last, said.error, now))
+        return run._replace(
+            is_waiting=said.is_waiting,
+            is_retrying=said.is_waiting and (has_failed or run.is_retrying),
+            since=now if run.is_waiting and not said.is_waiting else run.since,
+        )
 
     def _held(self, member: str, first: int, last: int) -> list[Run]:
         first = max(first, self.start, self._log_start)
@@ -562,6 +610,7 @@ class SharePartition:
         for run in fresh:
             if run.state is DeliveryState.ACQUIRED:
                 self._locks.set(run.first, run.deadline)
+                self.retrying += run.size * run.is_retrying
             elif run.state is DeliveryState.AVAILABLE:
                 insort(self._available, run.first)
             elif run.state is DeliveryState.ARCHIVING:
@@ -570,6 +619,7 @@ class SharePartition:
     def _forget(self, run: Run) -> None:
         if run.state is DeliveryState.ACQUIRED:
             self._locks.cancel(run.first)
+            self.retrying -= run.size * run.is_retrying
         elif run.state is DeliveryState.AVAILABLE:
             del self._available[bisect_left(self._available, run.first)]
         elif run.state is DeliveryState.ARCHIVING:

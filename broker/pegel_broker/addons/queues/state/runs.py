@@ -32,7 +32,8 @@ class Run(NamedTuple):
     """Records from ``first`` to ``last`` (inclusive) in the same state.
 
     ``member`` holds the records if they are acquired, from ``since`` until ``deadline`` (seconds).
-    ``is_waiting``: it has said that it does not work on them now.
+    ``is_waiting``: it has said that it does not work on them now. ``is_retrying``: they have
+    failed, and wait for the member's next attempt.
     ``is_rejected`` says why they are being archived; it is not persisted. Complete ones have no
     further attributes, so they merge with their neighbours.
     """
@@ -46,6 +47,7 @@ class Run(NamedTuple):
     since: float = 0.0
     is_waiting: bool = False
     is_rejected: bool = False
+    is_retrying: bool = False
 
     @property
     def counted(self) -> int:

@@ -43,13 +43,29 @@ function Group({ name, access }) {
     <${Problem} text=${error} />
     ${found && html`
       <p class="lead">${found.state} · ${found.type} · ${t("groups.members", { n: found.members.length })} · <strong class=${behind ? "warn" : "good"}>${t(isShare ? "groups.left" : "groups.behind", { n: number(behind) })}</strong></p>
-      <${Table} label=${t("column.partitions")} right=${isShare ? [1, 2, 3, 4, 5, 6, 7, 8, 9] : [1, 2, 3, 4, 5]}
-        head=${["topic", "partition", isShare ? "left" : "lag", "age", "read", "end", ...(isShare ? ["busy", "again", "rejected", "givenUp"] : ["member"])].map((key) => t(`column.${key}`))}
+      ${isShare && html`<${Failures} partitions=${partitions} />`}
+      <${Table} label=${t("column.partitions")} right=${isShare ? [1, 2, 3, 4, 5, 6, 7, 8, 9, 10] : [1, 2, 3, 4, 5]}
+        head=${["topic", "partition", isShare ? "left" : "lag", "age", "read", "end", ...(isShare ? ["jobsWaiting", "running", "retrying", "givenUp", "again"] : ["member"])].map((key) => t(`column.${key}`))}
         rows=${partitions.map((p) => [html`<a href=${`#/topics/${encodeURIComponent(p.topic)}`}>${p.topic}</a>`, p.partition, html`<span class=${p.lag ? "warn" : ""}>${number(p.lag)}</span>`,
-          p.lag && p.seconds !== null ? span(p.seconds) : "", p.committed === null ? "–" : number(p.committed), number(p.end), ...(isShare ? [number(p.in_progress), number(p.redelivered), number(p.rejected), number(p.given_up)] : [p.member])])} />
+          p.lag && p.seconds !== null ? span(p.seconds) : "", p.committed === null ? "–" : number(p.committed), number(p.end), ...(isShare ? jobCounts(p) : [p.member])])} />
       ${access === "change" && html`<${Reset} name=${name} topics=${[...new Set(partitions.map((p) => p.topic))]} hasMembers=${found.members.length > 0} onDone=${again} />
         <section class="card">${!isShare && html`<${Forget} group=${name} topics=${[...new Set(partitions.map((p) => p.topic))]} onDone=${again} />`}
           <${Change} what="delete_group" about=${{ group: name }} onDone=${() => { location.hash = "#/groups"; }} /></section>`}`}`;
+}
+
+// Jobs that workers have rejected and those that brokers have given up are the same to a reader.
+function jobCounts(p) {
+  const warning = (count) => html`<span class=${count ? "warn" : ""}>${number(count)}</span>`;
+  return [number(p.waiting), number(p.running), warning(p.retrying), warning(p.given_up === null ? null : p.given_up + p.rejected), number(p.redelivered)];
+}
+
+// The latest error of a share group's workers, and where the jobs that were given up are.
+function Failures({ partitions }) {
+  const [failed] = partitions.filter((p) => p.last_error).sort((a, b) => a.last_error.age - b.last_error.age);
+  const letters = partitions.find((p) => p.dead_letter_topic)?.dead_letter_topic;
+  return html`
+    ${failed && html`<p class="problem">${t("groups.lastError", { job: `${failed.topic}-${failed.partition}@${failed.last_error.offset}`, age: span(failed.last_error.age) })} <code>${failed.last_error.text}</code></p>`}
+    ${letters && html`<p>${t("groups.deadLetters")} <a href=${`#/topics/${encodeURIComponent(letters)}`}>${letters}</a></p>`}`;
 }
 
 // The group does not read the topic any more: its offsets there would count as a lag for ever.

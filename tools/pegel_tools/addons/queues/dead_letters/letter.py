@@ -55,6 +55,7 @@ class Letter(NamedTuple):
         origin: where the job was.
         group, attempts, error: "" or None if the letter does not say.
         digest: of the job's key and value; None if the letter has no copy of them.
+        job_id: the job's ``Job.id``; "" in letters of brokers and of earlier releases.
     """
 
     place: Place
@@ -64,6 +65,7 @@ class Letter(NamedTuple):
     attempts: int | None
     error: str
     digest: bytes | None
+    job_id: str = ""
 
 
 def letter_of(tp: TopicPartition, record: Record) -> Letter | None:
@@ -86,6 +88,7 @@ def letter_of(tp: TopicPartition, record: Record) -> Letter | None:
         attempts=int(attempts) if re.fullmatch("[0-9]{1,9}", attempts) else None,
         error=told.get(names.MESSAGE, ""),
         digest=_digest(record) if has_copy else None,
+        job_id=told.get(names.ID, ""),
     )
 
 
@@ -109,8 +112,8 @@ def by_job(letters: Iterable[Letter]) -> list[list[Letter]]:
     """The letters of each job, in their order, but one with a copy first.
 
     A job has several if a broker failed while it wrote one, if both its worker and a broker wrote
-    one, or if several groups gave it up. Different copies with the same origin are different jobs:
-    their topic was deleted and created again.
+    one, or if several groups gave it up. Different ids or copies with the same origin are different
+    jobs: their topic was deleted and created again.
     """
     jobs: list[list[Letter]] = []
     by_origin: dict[Place, list[list[Letter]]] = {}
@@ -128,6 +131,8 @@ def by_job(letters: Iterable[Letter]) -> list[list[Letter]]:
 
 
 def _may_be_same(one: Letter, other: Letter) -> bool:
+    if one.job_id and other.job_id:
+        return one.job_id == other.job_id
     return one.digest is None or other.digest is None or one.digest == other.digest
 
 
@@ -143,6 +148,14 @@ def from_original(letter: Letter, original: Record | None) -> Content | None:
     else:
         is_same = _digest(original) == letter.digest
     return _content(original) if is_same else None
+
+
+def with_id(job: Content, job_id: str) -> Content:
+    """The job with the header that keeps its ``Job.id``; unchanged if that id is not known."""
+    if not job_id:
+        return job
+    others = (header for header in job.headers if header[0] != names.JOB_ID)
+    return job._replace(headers=(*others, (names.JOB_ID, job_id.encode())))
 
 
 def from_copy(letter: Letter, record: Record | None) -> Content | None:

@@ -11,6 +11,7 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Sequence
 from typing import NamedTuple
 
+from pegel.addons.queues.job import job_id
 from pegel.client import AsyncClient
 from pegel.errors import (
     CorruptResponseError,
@@ -33,6 +34,7 @@ from pegel_tools.addons.queues.dead_letters.letter import (
     from_original,
     letter_of,
     parse_place,
+    with_id,
 )
 from pegel_tools.addons.queues.dead_letters.progress import Progress, waiting_before
 from pegel_tools.addons.queues.dead_letters.records import Records
@@ -233,11 +235,15 @@ class DeadLetterTopic:
             original = await self._records.at(origin) if is_there else None
         except CorruptResponseError as error:
             why_not = f"its letter has no copy, and the job is lost: {error}"
-        job = from_original(letter, original) or from_copy(
-            letter, await self._records.at(letter.place)
-        )
+        job = from_original(letter, original)
+        first_id = next((each.job_id for each in letters if each.job_id), "")
+        if job is not None and not first_id:
+            topic_id = await self._records.topic_id(origin.topic)
+            first_id = job_id(topic_id, origin.partition, origin.offset, job.headers)
+        job = job or from_copy(letter, await self._records.at(letter.place))
         if job is None:
             raise _UnsendableError(why_not)
+        job = with_id(job, first_id)
         marks = [(SENT_BACK, str(each.place).encode()) for each in letters]
         return await producer.send_soon(
             target.topic,

@@ -24,24 +24,21 @@ class Threads:
     """A pool of threads that grows when all are busy.
 
     Threads are reused, because the user's function may keep connections in them.
-
-    Attributes:
-        busy: how many are in a call, whether or not somebody still waits for it.
     """
 
     def __init__(self) -> None:
-        self.busy = 0
+        self._busy = 0  # in a call, whether or not somebody still waits for it
         self._started = 0
         self._calls: SimpleQueue[Callable[[], None] | None] = SimpleQueue()
 
     async def call(self, function: Callable[[], T]) -> T:
         """Return its result, or raise its error. If this is cancelled, the function goes on."""
         ended: asyncio.Future[_Ending] = asyncio.get_running_loop().create_future()
-        if self.busy == self._started:
+        if self._busy == self._started:
             name = f"pegel-work-{self._started + 1}"
             threading.Thread(target=self._serve, name=name, daemon=True).start()
             self._started += 1
-        self.busy += 1
+        self._busy += 1
         self._calls.put(partial(copy_context().run, self._run, function, ended))
         result, error = await ended
         if error is not None:
@@ -62,7 +59,7 @@ class Threads:
             ended.get_loop().call_soon_threadsafe(self._on_ended, ended, ending)
 
     def _on_ended(self, ended: asyncio.Future[_Ending], ending: _Ending) -> None:
-        self.busy -= 1
+        self._busy -= 1
         if not ended.done():
             ended.set_result(ending)
 

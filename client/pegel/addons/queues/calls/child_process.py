@@ -1,0 +1,141 @@
+"""One child process of a worker, as the worker sees it.
+
+The child is a new interpreter, because forking a process that has threads is not safe. It shares a
+process group with the subprocesses that its handler starts, and with a guard: a tiny process that
+kills the group when the worker is gone. The child could not do that itself while its handler holds
+the GIL, and only Linux can signal a process when its parent dies. Ctrl-C in a terminal does not
+reach the group.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import os
+import pickle
+import signal
+import socket
+import subprocess
+import sys
+from contextlib import ExitStack, suppress
+
+from pegel.addons.queues.calls.messages import LENGTH, LogLine, Result, encode
+from pegel.addons.queues.calls.threads import Threads
+
+# Its input ends when the worker does. A fork of the worker would keep that pipe open, so the guard
+# also checks once a second who its parent is.
+_GUARD = """# guards a child process of a Pegel worker
+import os, select, signal, sys
+for number in (signal.SIGHUP, signal.SIGINT, signal.SIGTERM):
+    signal.signal(number, signal.SIG_IGN)
+while os.getppid() == int(sys.argv[1]) and not select.select([0], [], [], 1)[0]:
+    pass
+os.killpg(0, signal.SIGKILL)
+"""
+_CHILD = (
+    "import sys; sys.path[:] = sys.argv[2:]; "
+    "from pegel.addons.queues.calls.child import main; main(int(sys.argv[1]))"
+)
+# Seconds to read the last log lines of a child that has ended.
+_LAST_LINES = 1.0
+
+
+class ChildProcess:
+    """Starts the processes; ``close`` ends them. ``threads`` wait for their ends.
+
+    Raises:
+        OSError: the system cannot start another process.
+    """
+
+    def __init__(self, threads: Threads) -> None:
+        self._socket, theirs = socket.socketpair()
+        with theirs, ExitStack() as undo:
+            undo.enter_context(self._socket)
+            guard = [sys.executable, "-I", "-S", "-c", _GUARD, str(os.getpid())]
+            self._guard = subprocess.Popen(guard, stdin=subprocess.PIPE, process_group=0)
+            undo.enter_context(self._guard)
+            # Unbuffered, or a child that is killed would lose what its handler has printed.
+            self._process = subprocess.Popen(
+                [sys.executable, "-u", "-c", _CHILD, str(theirs.fileno()), *map(str, sys.path)],
+                stdin=subprocess.DEVNULL,
+                pass_fds=[theirs.fileno()],
+                process_group=self._guard.pid,
+            )
+            undo.pop_all()
+        self._socket.setblocking(False)
+        self._loop = asyncio.get_running_loop()
+        self._result: asyncio.Future[Result] = self._loop.create_future()
+        self._reading = asyncio.create_task(self._read(), name="read from a child process")
+        # The end of the connection does not tell: a fork of the child may keep it open.
+        self._life = asyncio.create_task(self._live(threads), name="wait for a child process")
+
+    @property
+    def is_usable(self) -> bool:
+        return self._process.returncode is None and self._guard.poll() is None
+
+    @property
+    def ending(self) -> str:
+        """How the child has ended, such as "exited with code 1"."""
+        code = self._process.returncode
+        if code >= 0:
+            return f"exited with code {code}"
+        name = next((known.name for known in signal.Signals if known == -code), f"signal {-code}")
+        hint = ", perhaps for lack of memory" if -code == signal.SIGKILL else ""
+        return f"was killed by {name}{hint}"
+
+    async def ask(self, message: object) -> Result | None:
+        """Send a message, and return the response; None if the child has ended without one."""
+        result = self._result = self._loop.create_future()
+        with suppress(OSError):  # the child has ended
+            await self._loop.sock_sendall(self._socket, encode(message))
+        await asyncio.wait([result, self._life], return_when=asyncio.FIRST_COMPLETED)
+        return result.result() if result.done() else None
+
+    async def close(self, grace: float = 0.0) -> None:
+        """End the child and its subprocesses; an idle child gets ``grace`` seconds to exit."""
+        try:
+            if grace:
+                with suppress(OSError):
+                    self._socket.shutdown(socket.SHUT_WR)
+                await asyncio.wait([self._life], timeout=grace)
+        finally:
+            if self._process.returncode is None:
+                self._process.kill()  # which makes ``_live`` kill the rest of the group
+        await asyncio.shield(self._life)
+        self._socket.close()
+
+    async def _live(self, threads: Threads) -> None:
+        try:
+            await threads.call(self._wait_and_kill_group)
+            await asyncio.wait([self._reading], timeout=_LAST_LINES)
+        finally:
+            self._reading.cancel()
+            assert self._guard.stdin is not None
+            self._guard.stdin.close()
+
+    def _wait_and_kill_group(self) -> None:
+        self._process.wait()
+        # macOS refuses if only zombies are left.
+        with suppress(ProcessLookupError, PermissionError):
+            os.killpg(self._guard.pid, signal.SIGKILL)
+        self._guard.wait()
+
+    async def _read(self) -> None:
+        with suppress(EOFError, OSError):
+            while True:
+                (size,) = LENGTH.unpack(await self._receive(LENGTH.size))
+                match pickle.loads(await self._receive(size)):
+                    case LogLine(logger, record):
+                        logging.getLogger(logger).handle(logging.makeLogRecord(record))
+                        await asyncio.sleep(0)  # a flood of lines must not hold up the renewals
+                    case result:
+                        self._result.set_result(result)
+
+    async def _receive(self, size: int) -> bytearray:
+        data = bytearray()
+        while len(data) < size:
+            part = await self._loop.sock_recv(self._socket, size - len(data))
+            if not part:
+                raise EOFError
+            data += part
+        return data

@@ -1,0 +1,145 @@
+"""Handlers in child processes: whatever one does is charged to its job, and none is left behind."""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import os
+import subprocess
+import sys
+import uuid
+from contextlib import suppress
+from pathlib import Path
+
+import psutil
+import pytest
+
+import pegel
+from dev.support.processes import WAIT, until
+from pegel.addons.queues.calls.handler import Handler
+from pegel.addons.queues.calls.processes import Processes
+from tests.client.addons.queues.child_handlers import handle
+
+pytestmark = pytest.mark.process
+ROOT = Path(__file__).resolve().parents[4]
+
+
+def job(value):
+    return pegel.Job("t", uuid.UUID(int=1), 0, 0, 0, None, value.encode(), (), 1)
+
+
+def with_child(body):
+    async def main():
+        caller = Processes(Handler(handle, None), 1, None)
+        try:
+            await caller.start()
+            await body(caller)
+        finally:
+            await caller.close()
+
+    asyncio.run(main())
+
+
+def have_ended(pids):
+    for pid in pids:
+        with suppress(psutil.NoSuchProcess):
+            if psutil.Process(int(pid)).status() != psutil.STATUS_ZOMBIE:
+                return False
+    return True
+
+
+def test_every_way_in_which_a_call_can_end(caplog):
+    caplog.set_level(logging.INFO, "shop")
+    expected = {
+        "raises": "Unpicklable: too long",
+        "rejects": "no such customer",
+        "forgets": "the `async def` never_runs was called but never awaited",
+        "forks": "KeyError: 'only the fork has returned'",
+        "exits": "its process exited with code 0",
+        "is killed": "its process was killed by SIGKILL, perhaps for lack of memory",
+    }
+
+    async def body(caller):
+        for value, says in expected.items():
+            failure = await caller.attempt(job(value))
+            assert (failure.text[: len(says)], failure.is_final) == (says, value == "rejects")
+            assert value != "raises" or "child_handlers.py" in str(failure.error)
+        for value in ("awaits", "awaits", "is signalled", "logs"):
+            assert await caller.attempt(job(value)) is None
+        (child,) = caller._children  # one that dies between two jobs is charged to neither
+        child._process.kill()
+        await child._life
+        assert await caller.attempt(job("good")) is None
+
+    with_child(body)
+    assert caplog.record_tuples == [("shop", logging.INFO, "order 17")]
+
+
+@pytest.mark.parametrize("end", ["timeout", "cancellation"])
+def test_a_call_is_ended_with_its_subprocesses(caplog, monkeypatch, end):
+    limits = []
+
+    def noted_timeout(_seconds):
+        limits.append(asyncio.timeout_at(None))
+        return limits[-1]
+
+    async def body(caller):
+        monkeypatch.setattr(asyncio, "timeout", noted_timeout)
+        attempt = asyncio.create_task(caller.attempt(job("hangs")))
+        while not caplog.messages:
+            await asyncio.sleep(0.01)
+        if end == "timeout":
+            limits[0].reschedule(0)
+            assert (await attempt).text.startswith("TimeoutError")
+        else:
+            attempt.cancel()
+            await asyncio.wait([attempt])
+        until(lambda: have_ended(caplog.messages[0].split()), "all processes have ended")
+
+    with_child(body)
+
+
+PROGRAM = """
+import logging, sys, pegel
+from tests.client.addons.queues import child_handlers
+
+def handle(job):
+    child_handlers.handle(job)
+
+if {condition}:
+    logging.basicConfig(stream=sys.stdout, format="%(message)s")
+    with pegel.Client(sys.argv[1]) as client:
+        client.work("jobs", handle, group="g", processes=1)
+"""
+
+
+def start(folder, bootstrap, condition):
+    (folder / "program.py").write_text(PROGRAM.format(condition=condition))
+    return subprocess.Popen(
+        [sys.executable, "program.py", bootstrap],
+        cwd=folder,
+        env=os.environ | {"PYTHONPATH": str(ROOT)},
+        stdout=subprocess.PIPE,
+        stderr=subprocess.PIPE,
+        text=True,
+    )
+
+
+def test_a_child_that_holds_the_gil_does_not_outlive_a_killed_worker(kafka, tmp_path):
+    kafka.write("jobs", b"hangs")
+    with start(tmp_path, kafka.bootstrap, "__name__ == '__main__'") as worker:
+        try:
+            pids = worker.stdout.readline().split()
+            assert (len(pids), have_ended(pids)) == (3, False)
+        finally:
+            worker.kill()
+    until(lambda: have_ended(pids), "all processes have ended")
+
+
+def test_a_script_without_a_guard_for_its_main_part_is_told_so(kafka, tmp_path):
+    with start(tmp_path, kafka.bootstrap, "True") as worker:
+        try:
+            _, errors = worker.communicate(timeout=WAIT)
+        finally:
+            worker.kill()
+    assert (worker.returncode, "__name__" in errors.splitlines()[-1]) == (1, True)
