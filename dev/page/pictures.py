@@ -105,8 +105,11 @@ def main() -> None:
         _fill(client)
         first = {"share.auto.offset.reset": "earliest"}
         client.admin.alter_config(ConfigResourceType.GROUP, "workers", first)
-        with client.queue("jobs", group="workers") as queue, sync_playwright() as playwright:
-            next(iter(queue))
+        client.create_topic("failed-jobs", partitions=1)
+        queue = client.queue("jobs", group="workers", dead_letters="failed-jobs")
+        with queue, sync_playwright() as playwright:
+            next(queue).reject("HTTPStatusError: 422 for https://mail.example.com/send?order=17")
+            next(queue)
             cluster.kill(3)
             browser = playwright.chromium.launch(executable_path=find_browser(), args=FLAGS)
             _all(browser, cluster.page, given.target, given.only)

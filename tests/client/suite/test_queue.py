@@ -52,10 +52,12 @@ def test_what_becomes_of_a_job(client: Any, jobs: str, new_topic: New) -> None:
     """It is given back, or fails, or is rejected."""
     failed = new_topic()
     seen: list[bytes] = []
+    ids = {}
 
     def work() -> None:
         with client.queue(jobs, group=jobs, attempts=2, dead_letters=failed) as queue:
             for job in queue:
+                ids[job.value] = job.id
                 seen.append(job.value)
                 if job.value == b"1" and job.deliveries == 1:
                     job.release()
@@ -81,6 +83,7 @@ def test_what_becomes_of_a_job(client: Any, jobs: str, new_topic: New) -> None:
         ("__dlq.errors.group", jobs),
         ("__dlq.errors.delivery.count", "2"),
         ("__dlq.errors.message", "ZeroDivisionError"),
+        ("__dlq.errors.pegel.id", ids[b"3"]),
     ]
 
 

@@ -40,13 +40,13 @@ def letter_headers(job: Job, group: str, error: str, attempts: int) -> Headers:
     texts = {
         names.ORIGIN: job.origin,
         names.ATTEMPTS: attempts,
-        names.ID: job.id,
         names.TOPIC: job.topic,
         names.PARTITION: job.partition,
         names.OFFSET: job.offset,
         names.GROUP: group,
         names.DELIVERY_COUNT: job.deliveries,
         names.MESSAGE: error[:ERROR_MAX],
+        names.ID: job.id,
     }
     return tuple((name, str(text).encode(errors="replace")) for name, text in texts.items())
 

@@ -113,6 +113,9 @@ class LockKeeper:
         for held in list(self._held.values()):
             self.settle(held, Outcome.RELEASE, is_waiting=True)
 
+    def forget_lost(self) -> None:
+        self._held = {key: held for key, held in self._held.items() if not held.is_lost}
+
     def tell_soon(self) -> None:
         """Otherwise, outcomes go with the next request for jobs or the next renewal."""
         self._has_news.set()
@@ -165,7 +168,8 @@ class LockKeeper:
     def _take_renewals(self, *, everything: bool) -> list[tuple[Place, int, Acknowledgement]]:
         chosen, self._changed = self._changed, {}
         if everything:
-            chosen = self._held = {k: held for k, held in self._held.items() if not held.is_lost}
+            self.forget_lost()
+            chosen = self._held
         renewals = []
         for key, held in chosen.items():
             if not held.is_lost:

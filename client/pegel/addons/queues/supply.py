@@ -147,6 +147,11 @@ class JobSupply:
             await self.write_letter(held, error, attempts)
         self.settle(held, Outcome.REJECT, error)
 
+    def forget_lost(self) -> None:
+        """Free the memory of jobs that brokers have taken back, before the next renewal does."""
+        for keeper in self._keeping:
+            keeper.forget_lost()
+
     # -- fetching
 
     async def fetch(self, most: int, within: float = math.inf) -> None:

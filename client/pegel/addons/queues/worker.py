@@ -196,6 +196,7 @@ class Worker:
 
     def _make_room(self) -> None:
         self._ledger.forget_lost()
+        self._supply.forget_lost()
         if self._ledger.is_full and self._now() >= self._warned_at + _WARN_AGAIN:
             self._warned_at = self._now()
             _log.warning("so many jobs wait for another attempt that no new ones are fetched")

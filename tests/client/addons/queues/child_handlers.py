@@ -51,7 +51,7 @@ def handle(job):
             logging.getLogger("shop").info("order %d", 17, extra={"lock": sys.stdout})
             logging.getLogger("shop").debug("hidden")
         case "hangs":
-            helper = subprocess.Popen(["sleep", "600"])
-            logging.getLogger("shop").warning("%d %d %d", os.getpid(), os.getpgrp(), helper.pid)
+            helper = subprocess.Popen(["sleep", "600"], start_new_session=True)
+            logging.getLogger("shop").warning("%d %d", os.getpid(), helper.pid)
             ctypes.PyDLL(None).sleep(600)  # holds the GIL
     return None

@@ -130,7 +130,7 @@ def test_a_child_that_holds_the_gil_does_not_outlive_a_killed_worker(kafka, tmp_
     with start(tmp_path, kafka.bootstrap, "__name__ == '__main__'") as worker:
         try:
             pids = worker.stdout.readline().split()
-            assert (len(pids), have_ended(pids)) == (3, False)
+            assert (len(pids), have_ended(pids)) == (2, False)
         finally:
             worker.kill()
     until(lambda: have_ended(pids), "all processes have ended")

@@ -76,7 +76,8 @@ def test_a_job_with_letters_of_its_worker_and_of_a_broker_is_sent_back_once() ->
         await client.admin.alter_config("group", "workers", settings)
         await client.send("jobs", b"pay\x1b[2J", key=b"k", headers=[("trace", b"1")])
         async with client.queue("jobs", group="workers", dead_letters=LETTERS) as queue:
-            (await anext(queue)).reject()
+            job = await anext(queue)
+            job.reject()
         while not any(r.value is None for r in await system.records(LETTERS)):
             await asyncio.sleep(0)
         _, table, _ = await command(system, "groups", "describe", "workers")  # type: ignore[arg-type]
@@ -96,6 +97,7 @@ def test_a_job_with_letters_of_its_worker_and_of_a_broker_is_sent_back_once() ->
         assert (again.key, again.value) == (b"k", b"pay\x1b[2J")
         assert list(again.headers) == [
             ("trace", b"1"),
+            ("pegel.job-id", job.id.encode()),
             ("pegel.dead-letter", b"dlq.jobs-0@0"),
             ("pegel.dead-letter", b"dlq.jobs-0@1"),
         ]

@@ -184,3 +184,9 @@ def test_jobs_that_fail_are_not_explained_with_too_few_workers(partition: Partit
 def test_one_job_that_fails_does_not_hide_that_workers_are_too_few() -> None:
     (text,) = explain((A,), lag(500, 60, held=2, retrying=1, failed_in_a_row=1))
     assert text.endswith("slow or too few; start more")
+
+
+def test_earlier_failures_do_not_hide_a_job_that_hangs() -> None:
+    failures = {"retrying": 5, "failed_in_a_row": 5, "last_error": JobError(6, "KeyError", 50.0)}
+    (text,) = explain((A,), lag(9, 60, held=6, idle=50.0, longest={"1": (7, 50.0)}, **failures))
+    assert "has had the one at offset 7 for 50 s" in text

@@ -15,7 +15,7 @@ from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from pegel.runtime.plurals import counted
-from pegel_tools.addons.locks.process_family import Guard, ProcessFamily
+from pegel.runtime.process_family import Guard, ProcessFamily
 from pegel_tools.cli.output import echo
 from pegel_tools.cli.signals import ending_signals
 

@@ -1,10 +1,9 @@
 """One child process of a worker, as the worker sees it.
 
-The child is a new interpreter, because forking a process that has threads is not safe. It shares a
-process group with the subprocesses that its handler starts, and with a guard: a tiny process that
-kills the group when the worker is gone. The child could not do that itself while its handler holds
-the GIL, and only Linux can signal a process when its parent dies. Ctrl-C in a terminal does not
-reach the group.
+The child is a new interpreter, because forking a process that has threads is not safe. It has a
+session of its own, so Ctrl-C in a terminal does not reach it. A guard process kills the child and
+its subprocesses when the worker is gone: the child could not do that itself while its handler holds
+the GIL, and only Linux can signal a process when its parent dies.
 """
 
 from __future__ import annotations
@@ -17,21 +16,13 @@ import signal
 import socket
 import subprocess
 import sys
+import uuid
 from contextlib import ExitStack, suppress
 
 from pegel.addons.queues.calls.messages import LENGTH, LogLine, Result, encode
 from pegel.addons.queues.calls.threads import Threads
+from pegel.runtime.process_family import Guard, ProcessFamily
 
-# Its input ends when the worker does. A fork of the worker would keep that pipe open, so the guard
-# also checks once a second who its parent is.
-_GUARD = """# guards a child process of a Pegel worker
-import os, select, signal, sys
-for number in (signal.SIGHUP, signal.SIGINT, signal.SIGTERM):
-    signal.signal(number, signal.SIG_IGN)
-while os.getppid() == int(sys.argv[1]) and not select.select([0], [], [], 1)[0]:
-    pass
-os.killpg(0, signal.SIGKILL)
-"""
 _CHILD = (
     "import sys; sys.path[:] = sys.argv[2:]; "
     "from pegel.addons.queues.calls.child import main; main(int(sys.argv[1]))"
@@ -48,30 +39,34 @@ class ChildProcess:
     """
 
     def __init__(self, threads: Threads) -> None:
+        self._threads = threads
         self._socket, theirs = socket.socketpair()
+        mark = f"PEGEL_WORK_{uuid.uuid4().hex}"
         with theirs, ExitStack() as undo:
             undo.enter_context(self._socket)
-            guard = [sys.executable, "-I", "-S", "-c", _GUARD, str(os.getpid())]
-            self._guard = subprocess.Popen(guard, stdin=subprocess.PIPE, process_group=0)
-            undo.enter_context(self._guard)
             # Unbuffered, or a child that is killed would lose what its handler has printed.
             self._process = subprocess.Popen(
                 [sys.executable, "-u", "-c", _CHILD, str(theirs.fileno()), *map(str, sys.path)],
                 stdin=subprocess.DEVNULL,
                 pass_fds=[theirs.fileno()],
-                process_group=self._guard.pid,
+                env=os.environ | {mark: "1"},
+                start_new_session=True,
             )
+            undo.enter_context(self._process)
+            undo.callback(self._process.kill)
+            self._family = ProcessFamily(self._process.pid, mark)
+            self._guard = Guard(self._family)
             undo.pop_all()
         self._socket.setblocking(False)
         self._loop = asyncio.get_running_loop()
         self._result: asyncio.Future[Result] = self._loop.create_future()
         self._reading = asyncio.create_task(self._read(), name="read from a child process")
         # The end of the connection does not tell: a fork of the child may keep it open.
-        self._life = asyncio.create_task(self._live(threads), name="wait for a child process")
+        self._life = asyncio.create_task(self._live(), name="wait for a child process")
 
     @property
     def is_usable(self) -> bool:
-        return self._process.returncode is None and self._guard.poll() is None
+        return self._process.returncode is None and self._guard.is_alive
 
     @property
     def ending(self) -> str:
@@ -100,25 +95,26 @@ class ChildProcess:
                 await asyncio.wait([self._life], timeout=grace)
         finally:
             if self._process.returncode is None:
-                self._process.kill()  # which makes ``_live`` kill the rest of the group
+                await self._threads.call(self._kill_family)
         await asyncio.shield(self._life)
         self._socket.close()
 
-    async def _live(self, threads: Threads) -> None:
+    async def _live(self) -> None:
         try:
-            await threads.call(self._wait_and_kill_group)
+            await self._threads.call(self._wait_and_clean_up)
             await asyncio.wait([self._reading], timeout=_LAST_LINES)
         finally:
             self._reading.cancel()
-            assert self._guard.stdin is not None
-            self._guard.stdin.close()
 
-    def _wait_and_kill_group(self) -> None:
+    def _wait_and_clean_up(self) -> None:
         self._process.wait()
-        # macOS refuses if only zombies are left.
-        with suppress(ProcessLookupError, PermissionError):
-            os.killpg(self._guard.pid, signal.SIGKILL)
-        self._guard.wait()
+        try:
+            self._kill_family()
+        finally:
+            self._guard.dismiss()
+
+    def _kill_family(self) -> None:
+        self._family.send(signal.SIGKILL)
 
     async def _read(self) -> None:
         with suppress(EOFError, OSError):

@@ -32,7 +32,11 @@ def _install_hook() -> None:
     def report(coroutine: CoroutineType[Any, Any, Any]) -> None:
         if (on_dropped := _on_dropped.get(None)) is not None:
             on_dropped(coroutine)
-        warn(coroutine)
+        if coroutine.cr_origin is not None:  # asyncio's debug mode: it says where it was created
+            warn(coroutine)
+        else:  # the original function would name this line as the place of the mistake
+            text = f"coroutine {coroutine.__qualname__!r} was never awaited"
+            warnings.warn(text, RuntimeWarning, stacklevel=2, source=coroutine)
 
     setattr(warnings, _HOOK, report)
 

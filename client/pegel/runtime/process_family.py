@@ -10,6 +10,7 @@ The guard runs this file as a script, so it imports nothing of Pegel.
 from __future__ import annotations
 
 import os
+import select
 import signal
 import subprocess
 import sys
@@ -85,8 +86,9 @@ class Guard:
     """Kills a family when this process exits, even by SIGKILL, which runs no ``finally``."""
 
     def __init__(self, family: ProcessFamily) -> None:
+        arguments = [str(family.leader), family.mark, str(os.getpid())]
         self._process = subprocess.Popen(
-            [sys.executable, "-I", "-S", __file__, str(family.leader), family.mark],
+            [sys.executable, "-I", "-S", __file__, *arguments],
             stdin=subprocess.PIPE,
             stdout=subprocess.DEVNULL,
             stderr=subprocess.DEVNULL,
@@ -94,12 +96,23 @@ class Guard:
             start_new_session=True,
         )
 
+    @property
+    def is_alive(self) -> bool:
+        return self._process.poll() is None
+
     def dismiss(self) -> None:
         """The family will not be killed."""
         self._process.kill()
         self._process.communicate()
 
 
+def _wait_for_end(guarded: int) -> None:
+    """The input ends when the guarded process does, unless a fork of it keeps the pipe open."""
+    while os.getppid() == guarded and not select.select([sys.stdin], [], [], 1.0)[0]:
+        pass
+
+
 if __name__ == "__main__":
-    sys.stdin.buffer.read()  # ends when the guarded process does
+    signal.signal(signal.SIGTERM, signal.SIG_IGN)  # a supervisor may send it to all processes
+    _wait_for_end(int(sys.argv[3]))
     ProcessFamily(int(sys.argv[1]), sys.argv[2]).send(signal.SIGKILL)
