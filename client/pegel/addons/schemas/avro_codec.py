@@ -8,15 +8,33 @@ from typing import Any
 
 from fastavro import _read_py, parse_schema, schemaless_reader, schemaless_writer
 
-from pegel.addons.schemas.avro_references import self_contained
+from pegel.addons.schemas.avro_defaults import MISFIT, Defaults
+from pegel.addons.schemas.avro_references import named_types, self_contained
 from pegel.addons.schemas.registry import Source
 
 Parsed = Any  # as fastavro returns it
 
 
-def parse(source: Source) -> Parsed:
-    """Raises whatever the library does."""
-    return parse_schema(self_contained(source.text, source.references))
+def parse(source: Source, *, strict: bool = False) -> Parsed:
+    """Raises whatever the library does.
+
+    Registries hold schemas with defaults that do not fit their types. Such a field counts as having
+    no default, or with ``strict``, is an error.
+    """
+    schema = self_contained(source.text, source.references)
+    if strict:
+        parse_schema(schema)
+    types = named_types(schema)
+    defaults = Defaults(types)
+    # The library would take a default as it is: a string, even if the field has bytes.
+    fields = [f for each in types.values() for f in each.get("fields", ()) if "default" in f]
+    values = [defaults.value(field["type"], field["default"]) for field in fields]
+    for field, value in zip(fields, values, strict=True):
+        if value is MISFIT:
+            del field["default"]
+        else:
+            field["default"] = value
+    return parse_schema(schema, _ignore_default_error=True)
 
 
 def avro_writer(schema: Parsed, before: bytes) -> Callable[[Any], bytes]:

@@ -8,17 +8,20 @@ from __future__ import annotations
 
 from base64 import b64encode
 from collections.abc import Callable, Mapping, Sequence
-from datetime import date, time
 from io import BytesIO
 
 from avro.io import BinaryDecoder, DatumReader
 from avro.name import Names
 from avro.schema import Schema, make_avsc_object
 
-from pegel.addons.schemas.avro_references import self_contained
+from pegel.addons.schemas.avro_logical import shown
+from pegel.addons.schemas.avro_references import definitions, self_contained
 
 # Values per record: an array of nulls can have billions in a few bytes.
 VALUES_MAX = 100_000
+# Logical types are hidden from the library under this name. It warns about those that it does not
+# know, and fails on times that Python cannot represent.
+_LOGICAL = "pegelLogicalType"
 
 
 class _Reader(DatumReader):
@@ -33,7 +36,8 @@ class _Reader(DatumReader):
         if self._left < 0:
             raise ValueError(f"it has more than {VALUES_MAX} values")
         found: object = super().read_data(writers_schema, readers_schema, decoder)
-        return found
+        logical_type = writers_schema.get_prop(_LOGICAL)
+        return found if logical_type is None else shown(logical_type, writers_schema.props, found)
 
 
 def avro_reader(
@@ -41,6 +45,9 @@ def avro_reader(
 ) -> tuple[str, Callable[[bytes], object]]:
     """The schema's name, and a function that decodes data. Raises whatever the library does."""
     whole = self_contained(text, references)
+    for each in definitions(whole):
+        if "logicalType" in each:
+            each[_LOGICAL] = each.pop("logicalType")
     schema = make_avsc_object(whole, Names(validate_names=False), False, False)
     if schema.type == "bytes":  # Confluent's serializers write them without Avro's length
         return "bytes", _plain
@@ -66,8 +73,4 @@ def _plain(value: object) -> object:
             return [_plain(each) for each in value]
         case float() if value - value != 0:  # infinite or NaN
             return str(value)
-        case date() | time():  # includes datetime
-            return value.isoformat()
-        case None | bool() | int() | float() | str():
-            return value
-    return str(value)  # decimals, UUIDs
+    return value

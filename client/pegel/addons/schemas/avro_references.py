@@ -7,8 +7,10 @@ of them define the same type.
 from __future__ import annotations
 
 import json
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from typing import Any
+
+from pegel.addons.schemas.schema_text import avro_json
 
 NAMED = ("record", "error", "enum", "fixed")
 
@@ -21,8 +23,26 @@ def self_contained(text: str, references: Iterable[tuple[str, str]]) -> Any:
     """
     types: dict[str, Any] = {}
     for _, each in references:
-        _take_apart(json.loads(each), "", types)
-    return _put_together(_take_apart(json.loads(text), "", types), types)
+        _take_apart(json.loads(avro_json(each)), "", types)
+    return _put_together(_take_apart(json.loads(avro_json(text)), "", types), types)
+
+
+def definitions(schema: Any) -> Iterator[dict[str, Any]]:
+    """Every type in a ``self_contained`` schema that is written as an object."""
+    if isinstance(schema, list):
+        for branch in schema:
+            yield from definitions(branch)
+    elif isinstance(schema, dict):
+        yield schema
+        if schema["type"] in {"record", "error"}:
+            yield from definitions([field["type"] for field in schema["fields"]])
+        elif schema["type"] in {"array", "map"}:
+            yield from definitions(schema["items" if schema["type"] == "array" else "values"])
+
+
+def named_types(schema: Any) -> dict[str, Any]:
+    """The records, enums and fixed types of a ``self_contained`` schema by full name."""
+    return {each["name"]: each for each in definitions(schema) if each["type"] in NAMED}
 
 
 def _take_apart(part: Any, namespace: str, types: dict[str, Any]) -> Any:

@@ -9,6 +9,8 @@ from google.protobuf.descriptor_pb2 import FileDescriptorProto
 from google.protobuf.text_format import Parse
 
 FOLDERS = ("google/protobuf/", "google/type/", "confluent/")
+# Declares Confluent's options, such as ``confluent.field_meta``.
+META_FILE = "confluent/meta.proto"
 # The packages protobuf and googleapis-common-protos have a module for each of these.
 _GOOGLE = re.compile(r"(google/(?:protobuf|type)/[a-z_]+)\.proto")
 
@@ -45,7 +47,7 @@ _CONFLUENT = {
             field {_field("metadata", 1, "bytes")}
             field {_field("value", 2, "bytes")}
         }}""",
-    "confluent/meta.proto": f"""
+    META_FILE: f"""
         package: "confluent"
         dependency: "google/protobuf/descriptor.proto"
         message_type {{

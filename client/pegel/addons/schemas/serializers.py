@@ -21,6 +21,7 @@ from pegel.addons.schemas.framing import (
     split,
 )
 from pegel.addons.schemas.registry import Registry, SilentRegistryError, Source
+from pegel.addons.schemas.schema_text import avro_json, without_mark
 from pegel.consumer.deserialized import SchemaDeserializer
 from pegel.errors import SchemaRegistryError
 from pegel.producer.serializers import Field, TopicSerializer
@@ -95,7 +96,7 @@ class SchemaRegistry:
         with _extra():
             from pegel.addons.schemas import avro_codec as codec
 
-        wanted = None if schema is None else codec.parse(Source("AVRO", schema))
+        wanted = None if schema is None else codec.parse(Source("AVRO", schema), strict=True)
 
         def begin(source: Source, start: int) -> Callable[[bytes], Any]:
             if source.kind != "AVRO":
@@ -157,6 +158,7 @@ class SchemaRegistry:
             if source.kind != kind:
                 raise SchemaRegistryError(f"{subject} has a schema for {source.kind}, not {kind}")
             return number, source
+        schema = avro_json(schema) if kind == "AVRO" else without_mark(schema)
         number, _ = self._registry.enter(
             subject, {"schema": schema, "schemaType": kind, "references": []}, register=register
         )

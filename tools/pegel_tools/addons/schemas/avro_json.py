@@ -6,16 +6,30 @@ Bytes are in base64, dates and times in ISO 8601, and the value of a union has n
 from __future__ import annotations
 
 import json
+import re
 from base64 import b64decode
 from collections.abc import Callable
-from datetime import date, datetime, time
+from datetime import UTC, date, datetime, time, timedelta
 from decimal import Decimal
 from typing import Any
 from uuid import UUID
 
-from pegel.addons.schemas.avro_references import NAMED
+from pegel.addons.schemas.avro_references import NAMED, named_types
 
 _INTEGER_BITS = {"int": 32, "long": 64}
+
+
+def _nanoseconds(text: str) -> int:
+    """Since 1970. A time without an offset counts as UTC. ``datetime`` ends at microseconds."""
+    moment = datetime.fromisoformat(text)
+    since = moment.replace(tzinfo=moment.tzinfo or UTC) - datetime.fromtimestamp(0, UTC)
+    rest = re.search(r"[.,]\d{6}(\d{1,3})", text)
+    count = since // timedelta(microseconds=1) * 1000 + (int(rest[1].ljust(3, "0")) if rest else 0)
+    if count.bit_length() >= _INTEGER_BITS["long"]:
+        raise OverflowError
+    return count
+
+
 _FROM_TEXT: dict[str, Callable[[str], object]] = {
     "date": date.fromisoformat,
     "time-millis": time.fromisoformat,
@@ -24,6 +38,8 @@ _FROM_TEXT: dict[str, Callable[[str], object]] = {
     "timestamp-micros": datetime.fromisoformat,
     "local-timestamp-millis": datetime.fromisoformat,
     "local-timestamp-micros": datetime.fromisoformat,
+    "timestamp-nanos": _nanoseconds,
+    "local-timestamp-nanos": _nanoseconds,
     "decimal": Decimal,
     "uuid": UUID,
 }
@@ -38,22 +54,11 @@ class AvroJson:
 
     def __init__(self, schema: Any) -> None:
         self._schema = schema
-        self._named: dict[str, Any] = {}
-        self._collect(schema)
+        self._named: dict[str, Any] = named_types(schema)
 
     def value(self, text: str) -> Any:
         """Raises ValueError."""
         return self._convert(self._schema, json.loads(text, parse_float=Decimal), "")
-
-    def _collect(self, part: Any) -> None:
-        if isinstance(part, list):
-            for branch in part:
-                self._collect(branch)
-        elif isinstance(part, dict):
-            if part["type"] in NAMED:
-                self._named[part["name"]] = part
-            self._collect([field["type"] for field in part.get("fields", ())])
-            self._collect([part.get("items"), part.get("values")])
 
     def _resolved(self, part: Any) -> Any:
         return self._named.get(part, {"type": part}) if isinstance(part, str) else part

@@ -1,0 +1,68 @@
+"""Checks the default of an Avro field against its type, and converts it to a value. Pure."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping
+from typing import Any
+
+_INTEGER_BITS = {"int": 32, "long": 64}
+# Java also reads a floating-point default from a string, as JSON has no NaN.
+_NUMBER_IN_TEXT = re.compile(r"[-+]?(NaN|Infinity|(\d++\.?\d*+|\.\d++)([eE][-+]?\d++)?)")
+# The result for a default that is not of its field's type.
+MISFIT = object()
+
+
+class Defaults:
+    """``types`` has the records, enums and fixed types by the names that refer to them."""
+
+    def __init__(self, types: Mapping[str, Any]) -> None:
+        self._types = types
+        # Without it, unions of records inside each other would take exponential time.
+        self._records: dict[tuple[str, int], tuple[object, object]] = {}
+
+    def value(self, part: Any, default: Any) -> object:
+        """What ``default`` means for the type ``part``, or ``MISFIT``.
+
+        Any branch of a union may fit, as in Avro 1.12. The characters of a string stand for bytes.
+        """
+        if isinstance(part, list):
+            values = (self.value(branch, default) for branch in part)
+            return next((value for value in values if value is not MISFIT), MISFIT)
+        schema = self._types.get(part, {"type": part}) if isinstance(part, str) else part
+        kind = schema["type"]
+        match kind, default:
+            case ("null", None) | ("boolean", bool()) | ("string", str()):
+                return default
+            case _, bool():
+                return MISFIT
+            case "int" | "long", int() if max(default, ~default).bit_length() < _INTEGER_BITS[kind]:
+                return default
+            case "float" | "double", int() | float():
+                return default
+            case "float" | "double", str() if _NUMBER_IN_TEXT.fullmatch(default):
+                return float(default)
+            case "bytes" | "fixed", str():
+                return default.encode("latin-1", errors="replace")
+            case "enum", str() if default in schema["symbols"]:
+                return default
+            case "array", list():
+                items = [self.value(schema["items"], item) for item in default]
+                return MISFIT if MISFIT in items else items
+            case "map", dict():
+                entries = {key: self.value(schema["values"], each) for key, each in default.items()}
+                return MISFIT if MISFIT in entries.values() else entries
+            case "record" | "error", dict():
+                place = schema["name"], id(default)
+                if place not in self._records:  # keeping the default keeps its id taken
+                    self._records[place] = default, MISFIT  # if it turns out to contain itself
+                    self._records[place] = default, self._record(schema, default)
+                return self._records[place][1]
+        return MISFIT
+
+    def _record(self, schema: Mapping[str, Any], default: Mapping[str, Any]) -> object:
+        found = {}
+        for field in schema["fields"]:
+            given = default.get(field["name"], field.get("default", MISFIT))
+            found[field["name"]] = self.value(field["type"], given)
+        return MISFIT if MISFIT in found.values() else found
