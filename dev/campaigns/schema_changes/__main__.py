@@ -1,14 +1,25 @@
-"""Check the verdicts of the schema registry on random changes: ``make schema-changes``."""
+"""Check the schema registry on random changes and spellings: ``make schema-changes``."""
 
 from __future__ import annotations
 
 import argparse
 import sys
 
-from dev.campaigns.schema_changes import avro_changes, json_changes, protobuf_changes
+from dev.campaigns.schema_changes import (
+    avro_changes,
+    avro_spellings,
+    json_changes,
+    json_spellings,
+    protobuf_changes,
+    protobuf_spellings,
+)
 
-_CHECKS = {"avro": avro_changes, "protobuf": protobuf_changes, "json": json_changes}
-# Each change of Protobuf runs protoc three times.
+_CHECKS = {
+    "avro": {"changes": avro_changes.check, "spellings": avro_spellings.check},
+    "protobuf": {"changes": protobuf_changes.check, "spellings": protobuf_spellings.check},
+    "json": {"changes": json_changes.check, "spellings": json_spellings.check},
+}
+# Each seed of Protobuf runs protoc three times.
 _COUNTS = {"avro": 5_000, "protobuf": 500, "json": 5_000}
 _SHOWN = 5
 
@@ -22,13 +33,14 @@ def main() -> int:
     is_wrong = False
     for name in [given.only] if given.only else _CHECKS:
         count = given.changes or _COUNTS[name]
-        print(f"{name}: {count:,} changes, each in both directions … ", end="", flush=True)
-        tally = _CHECKS[name].check(range(given.seed, given.seed + count))
-        print(", ".join(f"{n:,} {what}" for what, n in sorted(tally.counts.items())))
-        for problem in tally.wrong[:_SHOWN]:
-            print(f"WRONG: {problem}")
-        print(f"{name}: {len(tally.wrong):,} wrong")
-        is_wrong |= bool(tally.wrong)
+        for kind, check in _CHECKS[name].items():
+            print(f"{name}: {kind} of {count:,} schemas … ", end="", flush=True)
+            tally = check(range(given.seed, given.seed + count))
+            print(", ".join(f"{n:,} {what}" for what, n in sorted(tally.counts.items())))
+            for problem in tally.wrong[:_SHOWN]:
+                print(f"WRONG: {problem}")
+            print(f"{name}: {len(tally.wrong):,} wrong")
+            is_wrong |= bool(tally.wrong)
     return int(is_wrong)
 
 

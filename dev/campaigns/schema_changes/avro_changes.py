@@ -44,7 +44,7 @@ class _Generator:
         old = [self._record(3) if self._random.random() < 0.85 else self._type(3)]
         new = deepcopy(old)
         for _ in range(self._random.choice((1, 1, 2, 3))):
-            self._change(*self._random.choice(list(_places(new, 0))))
+            self._change(*self._random.choice(list(places(new, 0))))
         return json.dumps(old[0]), json.dumps(new[0])
 
     def _fresh(self, prefix: str) -> str:
@@ -154,19 +154,19 @@ def _union_name(part: Any) -> str:
     return part if isinstance(part, str) else part.get("name", part["type"])
 
 
-def _places(holder: Any, key: Any) -> Iterator[tuple[Any, Any]]:
+def places(holder: Any, key: Any) -> Iterator[tuple[Any, Any]]:
     """Where ``holder[key]`` and all types inside it are."""
     yield holder, key
     part = holder[key]
     if isinstance(part, list):
         for at in range(len(part)):
-            yield from _places(part, at)
+            yield from places(part, at)
     elif isinstance(part, dict):
         for field in part.get("fields", ()):
-            yield from _places(field, "type")
+            yield from places(field, "type")
         for inner in ("items", "values"):
             if inner in part:
-                yield from _places(part, inner)
+                yield from places(part, inner)
 
 
 def changes(seeds: Iterable[int]) -> Iterator[tuple[int, str, str]]:
@@ -177,12 +177,12 @@ def changes(seeds: Iterable[int]) -> Iterator[tuple[int, str, str]]:
         yield seed, old, new
 
 
-def java_verdicts(pairs: Iterable[tuple[str, str]]) -> list[str]:
-    """For each reader and writer. Raises ClusterError if Maven cannot bring the library."""
+def ask_java(program: str, questions: Iterable[Iterable[str]]) -> list[str]:
+    """A word for each question. Raises ClusterError if Maven cannot fetch the library."""
     jars = classpath(f"avro-{JAVA_VERSION}", {"org.apache.avro:avro": JAVA_VERSION})
     return subprocess.run(
-        ["java", "-cp", jars, str(Path(__file__).with_name("Verdicts.java"))],
-        input="".join(f"{reader}\t{writer}\n" for reader, writer in pairs),
+        ["java", "-cp", jars, str(Path(__file__).with_name(program))],
+        input="".join("\t".join(texts) + "\n" for texts in questions),
         capture_output=True,
         encoding="utf-8",
         check=True,
@@ -202,7 +202,7 @@ def check(seeds: Iterable[int]) -> Tally:
             asked.append((seed, verdict, new.text, old.text))
         asked.append((seed, verdict, reader, writer))
         tally.counts[verdict.lower()] += 1
-    theirs = java_verdicts((reader, writer) for _, _, reader, writer in asked)
+    theirs = ask_java("Verdicts.java", ((reader, writer) for _, _, reader, writer in asked))
     for (seed, verdict, reader, writer), expected in zip(asked, theirs, strict=True):
         if verdict != expected:
             tally.fail(seed, f"{verdict}, but Java says {expected}", reader, writer)

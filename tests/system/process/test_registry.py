@@ -23,6 +23,7 @@ from dev.campaigns.registry.copies import Copies
 from dev.support.manual import PAGES, examples
 from dev.support.processes import PATIENT, WAIT, until
 from dev.support.registry_client import RegistryClient, record
+from dev.support.registry_core import confluents
 from pegel.testing import LocalCluster
 from pegel_tools.addons.registry import extra
 from pegel_tools.addons.registry.metrics import REGISTRY
@@ -170,3 +171,30 @@ def test_a_restore_keeps_ids_and_does_not_free_deleted_ones(tmp_path: Path) -> N
             assert api.ok("GET /subjects") == ["a"]
             assert api.ok("GET /config/a") == {"compatibilityLevel": "FULL"}
             assert api.register("d", record("d")) == 4
+
+
+def test_a_takeover_is_checked_without_writing(kafka: Any) -> None:
+    topic = "schemas-of-the-old-registry"
+
+    def check(*more: str) -> Any:
+        words = ["registry", "-b", kafka.bootstrap, "--topic", topic, "--check-takeover", *more]
+        command = [sys.executable, "-m", "pegel", *words]
+        return subprocess.run(command, capture_output=True, text=True, timeout=WAIT, check=False)
+
+    with pegel.Client(kafka.bootstrap) as client:
+        missing = check()
+        assert (missing.returncode, "there is no topic" in missing.stderr) == (1, True)
+        client.create_topic(topic, partitions=1, config={"cleanup.policy": "compact"})
+        assert check().returncode == 1, "an empty topic proves nothing"
+        key, value = confluents("orders-value", 1, 1, record("Order", "id"))
+        client.send(topic, value, key=key)
+        clean = check("--json")
+        assert (clean.returncode, json.loads(clean.stdout)["differences"]) == (0, [])
+        key, value = confluents("carts-key", 1, 2, record("shop-db.Key", "id"))
+        assert client.send(topic, value, key=key).offset == 1
+        found = check()
+    assert found.returncode == 1
+    assert found.stdout.startswith("subject carts-key, version 1 (id 2)\n")
+    assert found.stdout.endswith("1 difference in 2 subjects with 2 versions\n")
+    assert max(map(len, found.stdout.splitlines())) <= 80
+    assert check("--listen", ":0").returncode == 2

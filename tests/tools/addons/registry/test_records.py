@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 import random
-from collections.abc import Callable, Iterable
+from collections.abc import Callable
 from contextlib import suppress
 from functools import partial
 from typing import Any
@@ -12,6 +12,7 @@ from typing import Any
 import pytest
 
 from dev.support.registry_client import record
+from dev.support.registry_core import confluents, replay
 from pegel_tools.addons.registry.core import decisions
 from pegel_tools.addons.registry.core.decisions import Decision, Policy, Proposal
 from pegel_tools.addons.registry.core.errors import Code, RegistryError
@@ -21,7 +22,6 @@ from pegel_tools.addons.registry.core.records import (
     NOOP,
     Record,
     UnreadableRecordError,
-    decode,
     encode,
 )
 from pegel_tools.addons.registry.core.state import State
@@ -31,24 +31,10 @@ PARSER, POLICY = CachingParser(), Policy(level="NONE")
 ONE = record("R", "a")
 
 
-def replay(records: Iterable[Record]) -> State:
-    state = State()
-    for key, value in records:
-        if (change := decode(key, value)) is not None:
-            state.apply(change)
-    return state
-
-
 def register(state: State, subject: str, text: str, **chosen: Any) -> Decision[Version]:
     proposal = Proposal(subject, Schema("AVRO", text), **chosen)
     finding = examine(decisions.inquiry_to_register(state, proposal, POLICY), PARSER)
     return decisions.register(state, proposal, finding, POLICY)
-
-
-def confluents(subject: str, version: int, schema_id: int, text: str, **more: object) -> Record:
-    key = f'{{"keytype":"SCHEMA","subject":"{subject}","version":{version},"magic":1}}'
-    value = {"subject": subject, "version": version, "id": schema_id, "schema": text}
-    return Record(key.encode(), json.dumps(value | {"deleted": False} | more).encode())
 
 
 def test_keys_have_confluents_bytes() -> None:

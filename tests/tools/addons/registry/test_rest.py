@@ -71,6 +71,7 @@ def test_requests_as_clients_send_them(api: RegistryClient) -> None:
     assert api.ok("GET /subjects/?limit=-1&deleted_only=False") == ["a/b ü"]
     assert api.ok(f"GET /subjects?subjectPrefix={quote(':*:')}") == ["a/b ü"]
     assert api.ok("GET /subjects?subjectPrefix=b") == []
+    assert api.ok("GET /subjects?limit=0&deleted=undefined") == ["a/b ü"]
     assert api.ask("HEAD /subjects") == (200, "")
     assert api.error("GET /associations/resources/-/orders?resourceType=topic") == 404
 
@@ -169,18 +170,40 @@ def test_soft_deletion_comes_first_and_keeps_ids_readable(api: RegistryClient) -
     assert api.ok("DELETE /subjects/s/versions/latest") == 2
     assert api.error("DELETE /subjects/s/versions/2") == 40406
     assert api.ok("GET /subjects/s/versions/latest")["version"] == 1
-    assert api.ok("GET /subjects/s/versions?deleted=true&deletedAsNegative=true") == [1, -2]
+    assert api.ok("GET /subjects/s/versions?deletedAsNegative=true") == [1, -2]
     assert api.ok("GET /schemas/ids/2")["schema"] == TWO
     assert api.register("s", TWO) == 2
     assert api.error("DELETE /subjects/s?permanent=true") == 40405
     api.ok("PUT /config/s", {"compatibility": "FULL"})
     assert api.ok("DELETE /subjects/s") == [1, 3]
     assert api.error("DELETE /subjects/s") == 40404
-    assert api.error("GET /config/s") == 40408
+    assert api.ok("GET /config/s") == {"compatibilityLevel": "FULL"}
     assert (api.ok("GET /subjects"), api.ok("GET /subjects?deletedOnly=true")) == ([], ["s"])
     assert api.ok("DELETE /subjects/s?permanent=true") == [1, 2, 3]
+    assert api.error("GET /config/s") == 40408
     assert api.error("GET /schemas/ids/2") == 40403
     assert api.register("s", THREE) == 3, "ids are not given out again"
+
+
+def test_settings_go_with_the_last_version(api: RegistryClient) -> None:
+    api.register("s", ONE)
+    api.ok("PUT /config/s", {"compatibility": "FULL"})
+    api.ok("DELETE /subjects/s/versions/1")
+    assert api.ok("GET /config/s") == {"compatibilityLevel": "FULL"}
+    api.ok("DELETE /subjects/s/versions/1?permanent=true")
+    assert api.error("GET /config/s") == 40408
+
+
+def test_an_import_replaces_only_the_soft_deleted_version_in_its_way(api: RegistryClient) -> None:
+    api.register("s", ONE)
+    api.register("s", TWO)
+    api.ok("DELETE /subjects/s")
+    api.ok("PUT /mode/s", {"mode": "IMPORT"})
+    assert api.register("s", THREE, id=50, version=1) == 50
+    assert api.ok("GET /schemas/ids/2")["schema"] == TWO
+    assert api.error("POST /subjects/s/versions", {"schema": BREAKING, "id": 1}) == 42205
+    assert api.register("s", TWO, id=2, version=2) == 2
+    assert api.ok("GET /subjects/s/versions") == [1, 2]
 
 
 def test_a_version_stays_while_an_id_depends_on_it(api: RegistryClient) -> None:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import json
+import logging
 import os
 import random
 import secrets
@@ -33,6 +34,18 @@ if TYPE_CHECKING:
 
 _FILE = click.Path(exists=True, dir_okay=False)
 _DEFAULT = Policy()
+_FOR_SERVING = frozenset(
+    (
+        "listen",
+        "web_certificate",
+        "web_ca",
+        "web_tokens",
+        "is_open",
+        "super_users",
+        "wait",
+        "until_eof",
+    )
+)
 
 
 class _Web(NamedTuple):
@@ -118,6 +131,12 @@ class _Web(NamedTuple):
     metavar="SECONDS",
     help="Keep trying for this long if the cluster is not ready yet.",
 )
+@click.option(
+    "--check-takeover",
+    is_flag=True,
+    help="Do not serve: read the topic of another registry, and report every schema and setting "
+    "that would be treated differently. Writes nothing. Exits with 0 only if there is none.",
+)
 @click.option("--json", "as_json", is_flag=True, help="Print one JSON document when it is ready.")
 @click.option(
     "--until-eof",
@@ -140,6 +159,7 @@ def registry(
     is_open: bool,
     super_users: tuple[str, ...],
     wait: float,
+    check_takeover: bool,
     as_json: bool,
     until_eof: bool,
     also_http: bool,
@@ -153,6 +173,7 @@ def registry(
     \b
     pegel registry
     pegel registry --bootstrap kafka.example:9092 --listen :8081
+    pegel registry --bootstrap kafka.example:9092 --check-takeover
     """
     from pegel import AsyncClient, ClientOptions
     from pegel.config import parse_bootstrap
@@ -177,9 +198,12 @@ def registry(
         credentials=login_credentials(),
         tls=chosen_tls(),
     )
+    policy = Policy(level=compatibility, versions_max=max_versions, bytes_max=max_bytes)
+    if check_takeover:
+        _check_takeover(bootstrap, options, topic, policy, as_json=as_json)
+        return
     web = _Web(web_certificate, web_ca, web_tokens)
     _check_access(options, web, is_open=is_open)
-    policy = Policy(level=compatibility, versions_max=max_versions, bytes_max=max_bytes)
     set_up_logging("info", sys.stderr)
 
     async def serve() -> None:
@@ -220,6 +244,35 @@ def registry(
             await task
 
     run(work(), interrupt_code=0)
+
+
+def _check_takeover(
+    bootstrap: str, options: ClientOptions, topic: str, policy: Policy, *, as_json: bool
+) -> None:
+    from pegel import AsyncClient, TopicNotFoundError
+    from pegel.runtime.clock import RealClock
+    from pegel_tools.addons.registry.takeover.check import check_takeover, print_report
+
+    context = click.get_current_context()
+    for option in context.command.params:
+        source = context.get_parameter_source(option.name or "")
+        if option.name in _FOR_SERVING and source is click.core.ParameterSource.COMMANDLINE:
+            raise click.UsageError(f"--check-takeover does not serve: leave out {option.opts[0]}")
+    logging.getLogger("pegel.registry").setLevel(logging.ERROR)  # skipped records are in the report
+
+    async def work() -> None:
+        async with AsyncClient(bootstrap, options=options) as client:
+            try:
+                report = await check_takeover(client, topic, policy, RealClock())
+            except TopicNotFoundError:
+                raise click.ClickException(
+                    f"there is no topic {topic}: pass the old kafkastore.topic as --topic"
+                ) from None
+        print_report(report, as_json=as_json)
+        if report.differences:
+            raise click.exceptions.Exit(1)
+
+    run(work())
 
 
 def _cancel_when_told(task: asyncio.Task[None], *, until_eof: bool) -> None:

@@ -16,6 +16,7 @@ from pegel.runtime.network import RealNetwork
 from pegel.runtime.parsing.addresses import write_address
 from pegel_tools.addons.registry.core.decisions import Policy
 from pegel_tools.addons.registry.core.rights import Rights
+from pegel_tools.addons.registry.core.state import State
 from pegel_tools.addons.registry.examiner import Examiner
 from pegel_tools.addons.registry.rest.api import RestApi, refusal
 from pegel_tools.addons.registry.service import Registry
@@ -23,14 +24,14 @@ from pegel_tools.addons.registry.storage.store import MemoryStore
 
 
 @contextmanager
-def embedded_registry(policy: Policy | None = None) -> Iterator[str]:
-    """Serve an empty registry on a free port of this machine, from a thread; yields its URL."""
+def embedded_registry(policy: Policy | None = None, state: State | None = None) -> Iterator[str]:
+    """Serve a registry on a free port, from a thread; yields its URL. By default, it is empty."""
     started: Future[str] = Future()
     stopped: Future[None] = Future()
 
     def work() -> None:
         try:
-            asyncio.run(_serve(policy or Policy(), started, stopped))
+            asyncio.run(_serve(policy or Policy(), MemoryStore(state), started, stopped))
         except Exception as error:
             started.set_exception(error)
 
@@ -43,9 +44,11 @@ def embedded_registry(policy: Policy | None = None) -> Iterator[str]:
         thread.join()
 
 
-async def _serve(policy: Policy, started: Future[str], stopped: Future[None]) -> None:
+async def _serve(
+    policy: Policy, store: MemoryStore, started: Future[str], stopped: Future[None]
+) -> None:
     examiner = Examiner()
-    api = RestApi(Registry(MemoryStore(), examiner, policy), partial(Rights, None))
+    api = RestApi(Registry(store, examiner, policy), partial(Rights, None))
     server = HttpServer(RealNetwork(), ThreadDiskQueue, {}, {}, api=api, refusal=refusal)
     try:
         started.set_result(f"http://{write_address(*await server.start(HOST, 0))}")

@@ -4,13 +4,14 @@ from __future__ import annotations
 
 import asyncio
 import threading
+from collections.abc import Hashable
 from concurrent.futures import ThreadPoolExecutor
 
 from pegel_tools.addons.registry.core.errors import Code, RegistryError
 from pegel_tools.addons.registry.core.inquiry import Finding, Inquiry, Referenced, examine
-from pegel_tools.addons.registry.core.model import Schema
+from pegel_tools.addons.registry.core.model import Schema, Version
 from pegel_tools.addons.registry.formats.limits import InvalidSchemaError, SchemaTooLargeError
-from pegel_tools.addons.registry.formats.parsed import ParsedSchema
+from pegel_tools.addons.registry.formats.parsed import Fingerprint, ParsedSchema
 from pegel_tools.addons.registry.formats.schemas import parse
 
 # Checks at a time. They share the interpreter with the event loop, which more would slow down.
@@ -19,6 +20,8 @@ THREADS = 4
 CACHE_SIZE = 2_000_000
 # Counted for each schema on top of its text.
 _CACHE_OVERHEAD = 500
+# Versions whose fingerprints are kept, so that a long history is parsed only once.
+FINGERPRINTS_MAX = 100_000
 
 # A schema, and the ids of the versions that it refers to: their numbers can be given out again.
 _Key = tuple[Schema, tuple[int, ...]]
@@ -31,6 +34,7 @@ class CachingParser:
         self._lock = threading.Lock()
         self._parsed: dict[_Key, ParsedSchema] = {}  # the least recently used first
         self._size = 0
+        self._fingerprints: dict[Hashable, Fingerprint | None] = {}
 
     def parse(self, schema: Schema, referenced: Referenced) -> ParsedSchema:
         """Raises InvalidSchemaError."""
@@ -38,6 +42,27 @@ class CachingParser:
             return self._parse(schema, referenced, {})
         except RecursionError:
             raise SchemaTooLargeError("its references are nested too deeply") from None
+
+    def fingerprint(
+        self, version: Version, referenced: Referenced, *, normalize: bool
+    ) -> Fingerprint | None:
+        """None if the version cannot be parsed."""
+        direct = (referenced.get(each[1:]) for each in version.schema.references)
+        key = version.guid, normalize, *(None if each is None else each.id for each in direct)
+        with self._lock:
+            if key in self._fingerprints:
+                return self._fingerprints[key]
+        try:
+            found = self.parse(version.schema, referenced).fingerprint(normalize=normalize)
+        except SchemaTooLargeError:
+            return None  # not kept: protoc may only have been killed
+        except InvalidSchemaError:
+            found = None
+        with self._lock:
+            if len(self._fingerprints) >= FINGERPRINTS_MAX:
+                self._fingerprints.clear()
+            self._fingerprints[key] = found
+        return found
 
     def _parse(
         self, schema: Schema, referenced: Referenced, done: dict[_Key, ParsedSchema]
@@ -90,7 +115,7 @@ class Examiner:
 
         try:
             return await asyncio.wrap_future(self._threads.submit(work))
-        except InvalidSchemaError as error:
+        except (InvalidSchemaError, RecursionError) as error:
             raise RegistryError(
                 Code.INVALID_SCHEMA, f"The stored schema is invalid: {error}"
             ) from None

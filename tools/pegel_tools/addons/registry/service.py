@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from contextlib import suppress
+from dataclasses import replace
 from functools import partial
 from typing import TypeVar
 
@@ -15,8 +16,8 @@ from pegel_tools.addons.registry.core.decisions import (
     Proposal,
 )
 from pegel_tools.addons.registry.core.errors import Code, RegistryError
-from pegel_tools.addons.registry.core.inquiry import Inquiry, inquire, referenced_by
-from pegel_tools.addons.registry.core.model import PROTOBUF, Schema, Version
+from pegel_tools.addons.registry.core.inquiry import Inquiry, inquire
+from pegel_tools.addons.registry.core.model import AVRO, PROTOBUF, Schema, Version
 from pegel_tools.addons.registry.core.state import LATEST, State
 from pegel_tools.addons.registry.examiner import Examiner
 from pegel_tools.addons.registry.storage.store import Store
@@ -25,6 +26,8 @@ T = TypeVar("T")
 
 # How often a schema is examined while others keep changing its subject.
 _EXAMINATIONS_MAX = 100
+# The values of the parameter ``format`` that change a text, by its type.
+_FORMATS = {(PROTOBUF, "serialized"), (AVRO, "resolved")}
 
 
 class Registry:
@@ -65,7 +68,9 @@ class Registry:
 
     async def change(self, decide: Callable[[State], Decision[T]]) -> T:
         """See ``Store.write``."""
-        return await self._store.write(decide)
+        return await self._store.write(
+            lambda state: decisions.with_retired_ids(state, decide(state))
+        )
 
     async def register(self, proposal: Proposal) -> Version:
         """The schema is examined before the write begins, so that other writes need not wait."""
@@ -84,7 +89,7 @@ class Registry:
         )
 
     async def look_up(self, proposal: Proposal, *, deleted: bool) -> Version:
-        """The newest version of the subject that is this schema."""
+        """The version of the subject that is this schema."""
 
         def ask(state: State) -> Inquiry:
             versions = state.existing_versions(proposal.subject, deleted=deleted)
@@ -109,11 +114,15 @@ class Registry:
             # The first version of a subject is compatible, whichever way clients ask.
             if number is not None and (earlier or number != LATEST):
                 earlier = [state.version(proposal.subject, number)]
-            level = self.policy.level_of(state, proposal.subject)
-            normalize = proposal.normalizes(state)
-            return inquire(
-                state, proposal.schema, normalize=normalize, earlier=earlier, level=level
+            inquiry = inquire(
+                state,
+                proposal.schema,
+                normalize=proposal.normalizes(state),
+                candidates=state.versions(proposal.subject),
+                earlier=earlier,
+                rules=self.policy.rules_of(state, proposal.subject),
             )
+            return replace(inquiry, always_compares=True)
 
         inquiry = await self.read(ask)
         if not self._store.is_current:  # the subject may have versions that this copy has not seen
@@ -123,7 +132,7 @@ class Registry:
         return (await self._examiner.examine(inquiry)).problems
 
     async def text_of(self, schema: Schema, form: str) -> str:
-        """``form`` is the parameter ``format`` of a request; only Protobuf has others."""
-        if not form or schema.type != PROTOBUF:
+        """``form`` is the parameter ``format`` of a request."""
+        if (schema.type, form) not in _FORMATS:
             return schema.text
-        return await self._examiner.formatted(schema, referenced_by(self.state, [schema]), form)
+        return await self._examiner.formatted(schema, self.state.referenced_by([schema]), form)

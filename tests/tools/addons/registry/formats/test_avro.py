@@ -39,7 +39,7 @@ def test_spellings_of_one_schema_have_one_text() -> None:
     )
 
 
-def test_only_normalizing_ignores_the_order_of_properties() -> None:
+def test_only_normalizing_sorts_the_stored_properties() -> None:
     one, other = avro({"type": "int", "a": 1, "b": 2}), avro({"type": "int", "b": 2, "a": 1})
     assert one.text != other.text
     assert one.normalized_text == other.normalized_text
@@ -99,6 +99,54 @@ def test_a_refusal_names_the_field_and_what_is_allowed(
 ) -> None:
     (found,) = incompatibilities(level, avro(new), [avro(old)], [4])
     assert [part for part in message if part not in found] == []
+
+
+@pytest.mark.parametrize(
+    ("kind", "fitting", "misfit"),
+    [
+        ("string", "", None),
+        ("int", 2**31 - 1, 2**31),
+        ("long", 0, False),
+        ("double", "NaN", "many"),
+        (["null", "long"], 1, "null"),
+        (enum("A"), "A", "B"),
+        ({"type": "map", "values": "int"}, {"a": 1}, {"a": "1"}),
+        (record("Inner", a="int"), {"a": 1}, {}),
+        (["null", "shop.Order"], {"f": None}, {}),
+    ],
+)
+def test_a_default_that_does_not_fit_is_a_flaw(
+    kind: object, fitting: object, misfit: object
+) -> None:
+    def flaw(default: object) -> str:
+        return avro(record() | {"fields": [{"name": "f", "type": kind, "default": default}]}).flaw
+
+    assert flaw(fitting) == ""
+    assert flaw(misfit).startswith("field f of record shop.Order: the default")
+
+
+def test_comments_are_not_part_of_a_schema() -> None:
+    text = json.dumps(record() | {"doc": "http://a /* b */"})
+    commented = f'/* "licence" */ {text[:-1]} // the "end\r\n}}'
+    assert parse("AVRO", commented, {}).text == parse("AVRO", text, {}).text
+    assert "http://a /* b */" in parse("AVRO", commented, {}).text
+    with pytest.raises(InvalidSchemaError, match="line 2 column 1"):
+        parse("AVRO", f"{text}\n/* never closed", {})
+
+
+def test_a_wide_table_with_a_long_history_can_still_change() -> None:
+    def table(count: int, last: str = "string") -> ParsedSchema:
+        kinds = ["string"] * (count - 1) + [last]
+        fields = [
+            {"name": f"c{at}", "type": ["null", kind], "default": None}
+            for at, kind in enumerate(kinds)
+        ]
+        return avro(record() | {"fields": fields})
+
+    history = [table(300)] * 460
+    assert incompatibilities("FULL_TRANSITIVE", table(310), history) == []
+    assert "Order.c299" in incompatibilities("FULL_TRANSITIVE", table(300, "int"), history)[0]
+    assert incompatibilities("FULL", table(5_000), [table(4_999)]) == []
 
 
 def test_levels() -> None:

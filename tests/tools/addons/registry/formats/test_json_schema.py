@@ -4,13 +4,21 @@ from __future__ import annotations
 
 import json
 import re
+from itertools import product
+from random import Random
 
 import pytest
+from jsonschema import Draft7Validator
 
 from dev.campaigns.schema_changes import json_changes
+from dev.support.seeds import quick_first
 from pegel_tools.addons.registry.formats.limits import InvalidSchemaError
 from pegel_tools.addons.registry.formats.parsed import ParsedSchema
-from pegel_tools.addons.registry.formats.schemas import incompatibilities, parse
+from pegel_tools.addons.registry.formats.schemas import (
+    first_incompatibilities,
+    incompatibilities,
+    parse,
+)
 
 TEXT, WHOLE, NUMBER, NULL = ({"type": each} for each in ("string", "integer", "number", "null"))
 DRAFT_4 = {"$schema": "http://json-schema.org/draft-04/schema#"}
@@ -81,6 +89,65 @@ def test_loosening_passes_and_tightening_is_explained(
 def test_a_new_branch_of_one_of_must_not_overlap() -> None:
     old, new = schema({"oneOf": [WHOLE]}), schema({"oneOf": [WHOLE, NUMBER]})
     assert "Use anyOf" in incompatibilities("BACKWARD", new, [old])[0]
+
+
+def test_a_union_whose_tag_is_optional_can_grow() -> None:
+    """Pydantic does not require a tag that has a default."""
+
+    def way(kind: str, **more: object) -> dict[str, object]:
+        return closed(kind={"const": kind}, holder=TEXT, **more) | {"required": ["holder"]}
+
+    def problems(new: list[object], old: list[object]) -> list[str]:
+        return incompatibilities("BACKWARD", schema({"oneOf": new}), [schema({"oneOf": old})])
+
+    card, bank = way("card"), way("bank")
+    assert problems([way("card", expires=TEXT), bank], [card, bank]) == []
+    assert problems([card, bank, way("cash")], [card, bank]) == []
+    assert "several branches" in problems([card, bank], [card])[0], "it allowed no tag"
+    marked = way("card", expires=TEXT)
+    assert "several branches" in problems([marked, way("bank", expires=TEXT)], [marked, bank])[0]
+
+
+@pytest.mark.parametrize("first", quick_first([0, 100, 200, 300], 1))
+def test_all_values_confirm_the_verdicts_on_tagged_unions(first: int) -> None:
+    choices = product((None, "a", "b", "c"), (None, "", 1), (None, "", 1))
+    values = [{k: v for k, v in zip("txy", each, strict=True) if v is not None} for each in choices]
+
+    def branch(random: Random, tag: str) -> dict[str, object]:
+        others = {
+            name: random.choice((TEXT, TEXT, WHOLE)) for name in "xy" if random.random() < 0.5
+        }
+        model = random.choice((closed, closed, open_))(t={"const": tag}, **others)
+        return model | {"required": [name for name in ("t", *others) if random.random() < 0.2]}
+
+    passed = 0
+    for random in map(Random, range(first, first + 100)):
+        old = [branch(random, tag) for tag in "ab"]
+        new = random.choice(([*old, branch(random, "c")], [branch(random, "a"), old[1]]))
+        if not incompatibilities("BACKWARD", schema({"oneOf": new}), [schema({"oneOf": old})]):
+            passed += 1
+            wrote, reads = (Draft7Validator({"oneOf": each}).is_valid for each in (old, new))
+            assert [value for value in values if wrote(value) and not reads(value)] == []
+    assert passed > 20
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "passes"),
+    [
+        (open_(a=TEXT), open_(a=TEXT, b=TEXT), True),
+        (open_(), open_(b=TEXT | {"default": ""}) | {"required": ["b"]}, True),
+        (closed(a=TEXT, b=TEXT), closed(a=TEXT), True),
+        (open_(a=TEXT), closed(a=TEXT), True),
+        (open_(), open_(b=TEXT) | {"required": ["b"]}, False),
+        (open_(a=TEXT), open_(a=WHOLE), False),
+        (open_() | {"additionalProperties": TEXT}, open_(b=WHOLE), False),
+    ],
+)
+def test_the_lenient_policy(old: object, new: object, passes: bool) -> None:
+    for lenient in False, True:
+        earlier = [("version 1", schema(old))]
+        found = first_incompatibilities("BACKWARD", schema(new), earlier, lenient=lenient)
+        assert (found == []) == (passes and lenient)
 
 
 def test_descriptions_change_freely_and_the_order_of_keys_only_counts_without_normalizing() -> None:

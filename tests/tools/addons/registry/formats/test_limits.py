@@ -14,7 +14,14 @@ import pytest
 from google.protobuf.descriptor_pb2 import FileDescriptorProto
 
 from pegel_tools.addons.registry.formats import protoc
-from pegel_tools.addons.registry.formats.limits import InvalidSchemaError, SchemaTooLargeError
+from pegel_tools.addons.registry.formats.limits import (
+    CHECK_STEPS_MAX,
+    COMPARISON_STEPS_MAX,
+    Budget,
+    CheckTooLongError,
+    InvalidSchemaError,
+    SchemaTooLargeError,
+)
 from pegel_tools.addons.registry.formats.schemas import parse
 
 # Prints the outcome of registering the second schema after the first. Processor time is limited,
@@ -98,13 +105,15 @@ def test_checks_that_would_take_long_end_within_a_cap() -> None:
     choices = [{"anyOf": [{"minimum": n}, {"maximum": n}]} for n in range(60)]
     many = [_record(f"T{n}", "int") for n in range(2_000)]
     wide = [_record(f"T{n}", *["int"] * 5_000) for n in range(5)]
+    widened = [_record(f"T{n}", *["long"] * 5_000) for n in range(5)]
     chain = [_record(f"T{n}", f"T{n + 1}") for n in range(5_000)] + [_record("T5000")]
     fields = "".join(f"optional int32 f{n} = {n};" for n in range(1, 15_000))
     _check_under_a_cap(
         [
             ("JSON", {"allOf": choices}, {"minLength": 0}, "too complex"),
             ("AVRO", many, many[::-1], "too complex"),
-            ("AVRO", wide, wide, "too complex"),
+            ("AVRO", wide, wide, "compatible"),
+            ("AVRO", wide, widened, "too complex"),
             ("AVRO", "", chain, "nested too deeply"),
             ("PROTOBUF", f"message A {{{fields}}}", f"message A {{{fields}}}", "compatible"),
             ("PROTOBUF", "", "; x " * 50_000, "InvalidSchemaError: line 1"),
@@ -119,6 +128,16 @@ def test_protoc_is_stopped_at_its_limit(monkeypatch: pytest.MonkeyPatch) -> None
     monkeypatch.setattr(protoc, "_PROGRAM", limits + "while True: pass")
     with pytest.raises(SchemaTooLargeError, match="protoc cannot compile the schema in 5 seconds"):
         parse("PROTOBUF", "message A {}", {})
+
+
+def test_the_steps_of_a_check_are_limited_for_each_version_and_in_all() -> None:
+    budget = Budget()
+    for _ in range(CHECK_STEPS_MAX // COMPARISON_STEPS_MAX):
+        budget.begin_comparison()
+        budget.spend(COMPARISON_STEPS_MAX)
+    budget.begin_comparison()
+    with pytest.raises(CheckTooLongError):
+        budget.spend()
 
 
 def test_references_count_towards_the_size() -> None:

@@ -12,6 +12,7 @@ from google.protobuf.descriptor_pb2 import FileDescriptorProto
 
 from dev.campaigns.schema_changes import protobuf_changes
 from dev.support.seeds import quick_first
+from pegel.addons.schemas.protobuf_data import protobuf_reader
 from pegel_tools.addons.registry.formats.limits import InvalidSchemaError
 from pegel_tools.addons.registry.formats.parsed import ParsedSchema
 from pegel_tools.addons.registry.formats.schemas import incompatibilities, parse
@@ -98,6 +99,32 @@ def test_normalizing_sorts_fields_but_not_messages() -> None:
     schema = proto("message Z { optional int32 b = 2; optional int32 a = 1; } message A {}")
     assert re.findall(r"\b[abAZ]\b", schema.text) == ["Z", "b", "a", "A"]
     assert re.findall(r"\b[abAZ]\b", schema.normalized_text) == ["Z", "a", "b", "A"]
+
+
+def test_confluents_options_need_no_import() -> None:
+    """As Kafka Connect's converter writes a SMALLINT column."""
+    option = '(confluent.field_meta) = { params: [{ key: "connect.type", value: "int16" }] }'
+    schema = proto(f"message Value {{ optional int32 shelf = 1 [{option}]; }} // the end")
+    assert 'value: "int16"' in schema.text
+    assert descriptor(schema).dependency == ["confluent/meta.proto"]
+
+
+def test_editions_import_the_features_of_a_language() -> None:
+    text = """edition = "2023"; import "google/protobuf/go_features.proto";
+        option features.(pb.go).api_level = API_OPAQUE; message Ping { int32 n = 1; }"""
+    schema = parse("PROTOBUF", text, {})
+    assert "API_OPAQUE" in schema.text
+    assert from_descriptor(descriptor(schema)).text == schema.text
+    read = protobuf_reader(schema.formatted("serialized"), ())
+    assert read(b"\0\x08\x05") == ("Ping", {"n": 5})
+
+
+def test_an_optional_field_is_not_a_oneof() -> None:
+    old, new = (
+        parse("PROTOBUF", f'syntax = "proto3"; message M {{ optional int32 _id = {n}; }}', {})
+        for n in (1, 2)
+    )
+    assert incompatibilities("FULL", new, [old]) == []
 
 
 def test_changes_that_pass() -> None:

@@ -9,10 +9,13 @@ from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, Generic, TypeVar
 
+from pegel_tools.addons.registry.core.config import RULE_SETS, effective, has_content
 from pegel_tools.addons.registry.core.errors import Code, RegistryError
-from pegel_tools.addons.registry.core.inquiry import Finding, Inquiry, inquire, referenced_by
+from pegel_tools.addons.registry.core.guids import confluent_guid
+from pegel_tools.addons.registry.core.inquiry import Finding, Inquiry, Rules, inquire
 from pegel_tools.addons.registry.core.model import (
     IMPORT,
+    MODES,
     NUMBER_MAX,
     READONLY,
     READONLY_OVERRIDE,
@@ -49,6 +52,18 @@ class Policy:
     def level_of(self, state: State, subject: str | None) -> str:
         return str(state.config(subject).get("compatibilityLevel", self.level))
 
+    def config_of(self, state: State, subject: str | None) -> dict[str, Any]:
+        """The settings that apply, and none that another registry has stored in vain."""
+        return {"compatibilityLevel": self.level} | effective(state.config(subject))
+
+    def rules_of(self, state: State, subject: str) -> Rules:
+        config = state.config(subject)
+        return Rules(
+            self.level_of(state, subject),
+            validates=config.get("validateNewSchemas") is not False,
+            lenient=config.get("compatibilityPolicy") == "LENIENT",
+        )
+
 
 @dataclass(frozen=True, slots=True)
 class Proposal:
@@ -68,20 +83,35 @@ class OutdatedFindingError(Exception):
     """The subject has changed since the schema was examined."""
 
 
+def with_retired_ids(state: State, decision: Decision[T]) -> Decision[T]:
+    """Let a write also record the ids that another registry has deleted.
+
+    Compaction will remove the last trace of them, and they could then get another meaning.
+    """
+    if not decision.changes or not state.unrecorded:
+        return decision
+    retired = [IdRetired(*each) for each in sorted(state.unrecorded.items())]
+    return Decision(decision.result, [*retired, *decision.changes])
+
+
 # -- registering
 
 
 def inquiry_to_register(state: State, proposal: Proposal, policy: Policy) -> Inquiry:
-    subject = proposal.subject
-    is_import = state.mode(subject) == IMPORT
-    return inquire(
-        state,
-        proposal.schema,
-        normalize=proposal.normalizes(state),
-        candidates=state.versions(subject, deleted=True),
-        earlier=state.versions(subject),
-        level="NONE" if is_import else policy.level_of(state, subject),
-    )
+    subject, normalize = proposal.subject, proposal.normalizes(state)
+    candidates = state.versions(subject, deleted=True)
+    if state.mode(subject) != IMPORT:
+        return inquire(
+            state,
+            proposal.schema,
+            normalize=normalize,
+            candidates=candidates,
+            earlier=state.versions(subject),
+            rules=policy.rules_of(state, subject),
+        )
+    if proposal.id is not None:  # it may have versions in any subject
+        candidates = list(state.with_id(proposal.id))
+    return inquire(state, proposal.schema, normalize=normalize, candidates=candidates)
 
 
 def register(
@@ -97,28 +127,54 @@ def register(
     subject, schema = proposal.subject, finding.schema
     for known in reversed(finding.same):
         is_meant = proposal.id in {None, known.id} and proposal.number in {None, known.number}
-        if is_meant and not known.deleted:
+        if is_meant and known.subject == subject and not known.deleted:
             return Decision(known)
     _check_writable(state, subject)
     _check_room(state, subject, schema, policy)
     versions = state.versions(subject, deleted=True)
     next_number = versions[-1].number + 1 if versions else 1
+    removals: list[Change] = []
+    source_guid = ""
     if state.mode(subject) == IMPORT:
         schema_id, number = _imported_id(state, proposal, finding), proposal.number or next_number
-        if state.find(subject, number) is not None:
-            raise RegistryError(
-                Code.NOT_PERMITTED, f"Subject '{subject}' already has a version {number}."
-            )
+        removals = _make_way(state, subject, number, schema_id)
+        source_guid = "" if schema == proposal.schema else confluent_guid(proposal.schema, {})
     else:
         _check_successor(state, proposal, finding, next_number)
-        same = finding.same or state.with_schema(schema)
-        schema_id, number = min(v.id for v in same) if same else state.highest_id + 1, next_number
+        schema_id, number = _id_for(state, proposal, finding), next_number
     if max(schema_id, number) > NUMBER_MAX:
         raise RegistryError(Code.NOT_PERMITTED, f"Ids and versions end at {NUMBER_MAX}.")
-    version = Version(subject, number, schema_id, schema, schema.guid)
+    version = Version(subject, number, schema_id, schema, schema.guid, source_guid=source_guid)
     if others := state.with_id(schema_id):  # an id has one text and one GUID
         version = others[0]._replace(subject=subject, number=number, deleted=False)
-    return Decision(version, [version])
+    return Decision(version, [*removals, version])
+
+
+def _id_for(state: State, proposal: Proposal, finding: Finding) -> int:
+    """That of a deleted version, or of the same text in another subject, or a new one."""
+    references = sorted(finding.schema.references)
+    # The references of a deleted version may be deleted too, so a resolved schema cannot return.
+    if deleted := [v for v in finding.same if sorted(v.schema.references) == references]:
+        return deleted[-1].id
+    others = (*state.with_schema(finding.schema), *state.with_schema(proposal.schema))
+    # With another subject's id, this one would also get its metadata and rules.
+    return min((v.id for v in others if not v.contract), default=state.highest_id + 1)
+
+
+def _make_way(state: State, subject: str, number: int, schema_id: int) -> list[Change]:
+    """An import takes the place of a soft-deleted version with its number.
+
+    Confluent's registry removes all soft-deleted versions when the mode becomes IMPORT. Removing
+    only those that are in the way keeps the other ids readable.
+    """
+    present = state.find(subject, number)
+    if present is not None and not present.deleted:
+        raise RegistryError(
+            Code.NOT_PERMITTED, f"Subject '{subject}' already has a version {number}."
+        )
+    if present is None or present.id == schema_id:
+        return []
+    return _deletions(state, [present], permanent=True)
 
 
 def _check_room(state: State, subject: str, schema: Schema, policy: Policy) -> None:
@@ -151,19 +207,27 @@ def _check_successor(state: State, proposal: Proposal, finding: Finding, number:
                 f"Invalid schema: it refers to version {other_number} of '{other}', "
                 "which is deleted.",
             )
-    live = state.versions(subject)
-    if live and (live[-1].foreign or {}).get("ruleSet"):
-        # Confluent passes rules on to the next version. Without them, producers would silently stop
-        # encrypting fields.
+    live, config = state.versions(subject), state.config(subject)
+    # Confluent puts these rules into the next version. Without them, producers would silently stop
+    # encrypting fields.
+    if live and "ruleSet" in live[-1].contract:
         raise RegistryError(
             Code.INVALID_RULE_SET,
             f"Subject '{subject}' has rules, which this registry cannot pass on to a new version.",
         )
+    for name in RULE_SETS:
+        if has_content(config.get(name)):
+            raise RegistryError(
+                Code.INVALID_RULE_SET,
+                f"Subject '{subject}' is configured with a {name}, which this registry cannot "
+                "apply: delete that configuration, and set the level again.",
+            )
     if finding.problems:
+        level = finding.inquiry.rules.level
         raise RegistryError(
             Code.INCOMPATIBLE,
             f"Schema being registered is incompatible with an earlier schema for subject "
-            f"'{subject}' at the level {finding.inquiry.level}: {'; '.join(finding.problems)}.",
+            f"'{subject}' at the level {level}: {'; '.join(finding.problems)}.",
         )
 
 
@@ -174,12 +238,13 @@ def _imported_id(state: State, proposal: Proposal, finding: Finding) -> int:
             f"Subject '{proposal.subject}' is in import mode: give an id, or set the mode "
             "READWRITE.",
         )
-    schemas = (finding.schema, proposal.schema)  # another registry's text may be as it was sent
     if owners := state.with_id(proposal.id):
-        is_free = owners[0].schema in schemas or any(v.id == proposal.id for v in finding.same)
+        is_free = owners[0] in finding.same
     else:
-        meanings = {_meaning(state, each, each.guid) for each in schemas}
-        is_free = state.retired.get(proposal.id) in {None, *meanings}
+        # Another registry's text may be as it was sent.
+        meanings = {state.meaning(each) for each in (finding.schema, proposal.schema)}
+        former = state.retired.get(proposal.id) or state.unrecorded.get(proposal.id)
+        is_free = former in {None, *meanings}
     if not is_free:
         raise RegistryError(
             Code.NOT_PERMITTED,
@@ -187,15 +252,6 @@ def _imported_id(state: State, proposal: Proposal, finding: Finding) -> int:
             "records may have been written with it.",
         )
     return proposal.id
-
-
-def _meaning(state: State, schema: Schema, guid: str) -> str:
-    """The schema's GUID, and those of all that it refers to.
-
-    Its own is not enough: after hard deletions, the same references can name other schemas.
-    """
-    referenced = referenced_by(state, [schema])
-    return " ".join([guid, *(referenced[place].schema.guid for place in sorted(referenced))])
 
 
 # -- deleting
@@ -216,11 +272,14 @@ def delete_version(state: State, subject: str, number: int, *, permanent: bool) 
             Code.VERSION_SOFT_DELETED,
             f"{about} was soft deleted. Set permanent=true to delete permanently.",
         )
-    return Decision(version.number, _deletions(state, [version], permanent=permanent))
+    changes = _deletions(state, [version], permanent=permanent)
+    if permanent and len(state.versions(subject, deleted=True)) == 1:
+        changes += _removal_of_settings(state, subject)
+    return Decision(version.number, changes)
 
 
 def delete_subject(state: State, subject: str, *, permanent: bool) -> Decision[list[int]]:
-    """Also removes the subject's settings. The result has the numbers that were deleted."""
+    """The result has the numbers that were deleted. Only a permanent deletion removes settings."""
     _check_writable(state, subject)
     everything, live = state.existing_versions(subject, deleted=True), state.versions(subject)
     if permanent and live:
@@ -235,11 +294,14 @@ def delete_subject(state: State, subject: str, *, permanent: bool) -> Decision[l
         )
     versions = everything if permanent else live
     changes = _deletions(state, versions, permanent=permanent)
-    if subject in state.configs:
-        changes.append(ConfigSet(subject, None))
-    if subject in state.modes:
-        changes.append(ModeSet(subject, None))
+    if permanent:
+        changes += _removal_of_settings(state, subject)
     return Decision([version.number for version in versions], changes)
+
+
+def _removal_of_settings(state: State, subject: str) -> list[Change]:
+    changes: list[Change] = [ConfigSet(subject, None)] if subject in state.configs else []
+    return [*changes, ModeSet(subject, None)] if subject in state.modes else changes
 
 
 def _deletions(state: State, versions: Sequence[Version], *, permanent: bool) -> list[Change]:
@@ -262,7 +324,7 @@ def _deletions(state: State, versions: Sequence[Version], *, permanent: bool) ->
     if not permanent:
         return [version._replace(deleted=True) for version in versions]
     retired = {
-        version.id: IdRetired(version.id, _meaning(state, version.schema, version.guid))
+        version.id: IdRetired(version.id, state.meaning(version.schema))
         for version in versions
         if not staying(state.with_id(version.id))
     }
@@ -285,8 +347,7 @@ def delete_config(state: State, subject: str | None, policy: Policy) -> Decision
     _check_writable(state, subject)
     if subject is not None and subject not in state.configs:
         raise RegistryError(Code.SUBJECT_NOT_FOUND, f"Subject '{subject}' has no configuration.")
-    before = {"compatibilityLevel": policy.level_of(state, subject)} | state.config(subject)
-    return Decision(before, [ConfigSet(subject, None)])
+    return Decision(policy.config_of(state, subject), [ConfigSet(subject, None)])
 
 
 def set_mode(state: State, subject: str | None, mode: str, *, force: bool) -> Decision[None]:
@@ -301,16 +362,21 @@ def set_mode(state: State, subject: str | None, mode: str, *, force: bool) -> De
     return Decision(None, [] if state.modes.get(subject) == mode else [ModeSet(subject, mode)])
 
 
-def delete_mode(state: State, subject: str | None) -> Decision[str]:
-    """The result is the mode before."""
+def delete_mode(state: State, subject: str | None, *, recursive: bool = False) -> Decision[str]:
+    """The result is the mode before. ``recursive`` also removes those of all subjects."""
     if subject is not None and subject not in state.modes:
         raise RegistryError(Code.SUBJECT_NOT_FOUND, f"Subject '{subject}' has no mode.")
-    return Decision(state.modes.get(subject, state.mode(None)), [ModeSet(subject, None)])
+    others = sorted(name for name in state.modes if name and recursive and subject is None)
+    changes = [ModeSet(name, None) for name in (subject, *others)]
+    return Decision(state.modes.get(subject, state.mode(None)), changes)
 
 
 def _check_writable(state: State, subject: str | None) -> None:
-    if state.mode(subject) in {READONLY, READONLY_OVERRIDE}:
+    mode = state.mode(subject)
+    # Any other mode is another registry's, and may well be meant to keep writers out.
+    if mode in {READONLY, READONLY_OVERRIDE} or mode not in MODES:
         what = "The registry" if subject is None else f"Subject '{subject}'"
+        which = "read-only mode" if mode in MODES else f"the unsupported mode {mode:.50}"
         raise RegistryError(
-            Code.NOT_PERMITTED, f"{what} is in read-only mode: set the mode READWRITE first."
+            Code.NOT_PERMITTED, f"{what} is in {which}: set the mode READWRITE first."
         )

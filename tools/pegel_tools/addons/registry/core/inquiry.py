@@ -6,17 +6,16 @@ the state changes, and the ``Finding`` is valid as long as the state gives an eq
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
-from contextlib import suppress
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
-from typing import Protocol
+from typing import NamedTuple, Protocol
 
 from pegel_tools.addons.registry.core.errors import Code, RegistryError
-from pegel_tools.addons.registry.core.model import Schema, Version
+from pegel_tools.addons.registry.core.model import AVRO, Schema, Version
 from pegel_tools.addons.registry.core.state import State
 from pegel_tools.addons.registry.formats.limits import InvalidSchemaError, SchemaTooLargeError
-from pegel_tools.addons.registry.formats.parsed import ParsedSchema
-from pegel_tools.addons.registry.formats.schemas import incompatibilities
+from pegel_tools.addons.registry.formats.parsed import Fingerprint, ParsedSchema
+from pegel_tools.addons.registry.formats.schemas import first_incompatibilities
 
 # Versions that one schema may refer to, also indirectly.
 REFERENCES_MAX = 100
@@ -29,22 +28,45 @@ class Parser(Protocol):
     def parse(self, schema: Schema, referenced: Referenced) -> ParsedSchema:
         """Raises InvalidSchemaError."""
 
+    def fingerprint(
+        self, version: Version, referenced: Referenced, *, normalize: bool
+    ) -> Fingerprint | None:
+        """None if the version cannot be parsed."""
+
+
+class Rules(NamedTuple):
+    """What a new version has to meet. By default nothing, as for look-ups and imports.
+
+    ``validates``: it may have no ``flaw``. ``lenient``: the compatibility policy is LENIENT.
+    """
+
+    level: str = "NONE"
+    validates: bool = False
+    lenient: bool = False
+
+
+NO_RULES = Rules()
+
 
 @dataclass(frozen=True, slots=True)
 class Inquiry:
-    """Is ``schema`` one of ``candidates``? If not, may it follow ``earlier`` at this ``level``?"""
+    """Is ``schema`` one of ``candidates``? May it follow ``earlier`` under these ``rules``?
+
+    The second question is skipped for a live candidate, unless ``always_compares``.
+    """
 
     schema: Schema
     normalize: bool
     candidates: tuple[Version, ...]
     earlier: tuple[Version, ...]
-    level: str
+    rules: Rules
     referenced: Referenced
+    always_compares: bool = False
 
 
 @dataclass(frozen=True, slots=True)
 class Finding:
-    """``schema`` has the text to store. ``same``: the candidates that are the same schema."""
+    """``schema`` has the text to store. ``same``: candidates that are this schema, best last."""
 
     inquiry: Inquiry
     schema: Schema
@@ -59,71 +81,121 @@ def inquire(
     normalize: bool,
     candidates: Iterable[Version] = (),
     earlier: Iterable[Version] = (),
-    level: str = "NONE",
+    rules: Rules = NO_RULES,
 ) -> Inquiry:
-    """Raises RegistryError if the schema refers to too many others."""
+    """Raises RegistryError if the schema is new, and refers to too many others."""
     candidates, earlier = tuple(candidates), tuple(earlier)
-    if not level.endswith("_TRANSITIVE"):
-        earlier = () if level == "NONE" else earlier[-1:]
-    referenced = referenced_by(state, [schema])
-    if max(len(referenced), len(schema.references)) > REFERENCES_MAX:
+    if not rules.level.endswith("_TRANSITIVE"):
+        earlier = () if rules.level == "NONE" else earlier[-1:]
+    referenced = state.referenced_by([schema])
+    is_stored = any(version.schema == schema for version in candidates)
+    if max(len(referenced), len(schema.references)) > REFERENCES_MAX and not is_stored:
         raise RegistryError(
             Code.TOO_LARGE,
             f"A schema may refer to at most {REFERENCES_MAX} others, including indirectly.",
         )
-    referenced |= referenced_by(state, [version.schema for version in candidates + earlier])
-    return Inquiry(schema, normalize, candidates, earlier, level, referenced)
-
-
-def referenced_by(state: State, schemas: Iterable[Schema]) -> dict[tuple[str, int], Version]:
-    """The versions that these schemas refer to, also indirectly, as far as they exist."""
-    found: dict[tuple[str, int], Version] = {}
-    waiting = list(schemas)
-    while waiting:
-        for _, subject, number in waiting.pop().references:
-            version = state.find(subject, number)
-            if version is not None and (subject, number) not in found:
-                found[subject, number] = version
-                waiting.append(version.schema)
-    return found
+    referenced |= state.referenced_by(version.schema for version in candidates + earlier)
+    return Inquiry(schema, normalize, candidates, earlier, rules, referenced)
 
 
 def examine(inquiry: Inquiry, parser: Parser) -> Finding:
-    """May take seconds. Raises RegistryError if the schema is invalid."""
+    """May take seconds. Raises RegistryError if the schema is invalid, and not stored either."""
     try:
         parsed = parser.parse(inquiry.schema, inquiry.referenced)
     except InvalidSchemaError as error:
+        # Another registry may have accepted it. Then its producers must be able to go on.
+        same = _with_text(inquiry.schema, inquiry.candidates)
+        if _has_live(same) and not inquiry.always_compares:
+            return Finding(inquiry, inquiry.schema, same, ())
         code = Code.TOO_LARGE if isinstance(error, SchemaTooLargeError) else Code.INVALID_SCHEMA
         raise RegistryError(code, f"Invalid schema: {error}") from None
-    schema = inquiry.schema._replace(text=_text(parsed, inquiry))
-    same = tuple(each for each in inquiry.candidates if _is_same(each, schema, inquiry, parser))
-    is_known = any(not version.deleted for version in same)
-    return Finding(inquiry, schema, same, () if is_known else _problems(parsed, inquiry, parser))
+    text = parsed.normalized_text if inquiry.normalize else parsed.text
+    schema = inquiry.schema._replace(text=text)
+    same = _same(parsed, schema, inquiry, parser)
+    if parsed.flaw and inquiry.rules.validates and not same:
+        raise RegistryError(
+            Code.INVALID_SCHEMA,
+            f"Invalid schema: {parsed.flaw}, or set validateNewSchemas to false in the subject's "
+            "configuration",
+        )
+    is_settled = _has_live(same) and not inquiry.always_compares
+    return Finding(inquiry, schema, same, () if is_settled else _problems(parsed, inquiry, parser))
 
 
-def _text(parsed: ParsedSchema, inquiry: Inquiry) -> str:
-    return parsed.normalized_text if inquiry.normalize else parsed.text
+def _has_live(versions: Iterable[Version]) -> bool:
+    return any(not version.deleted for version in versions)
 
 
-def _is_same(version: Version, schema: Schema, inquiry: Inquiry, parser: Parser) -> bool:
-    stored = version.schema
-    if stored.type != schema.type or sorted(stored.references) != sorted(schema.references):
-        return False
-    if stored.text == schema.text:
-        return True
-    if version.foreign is not None or inquiry.normalize:
-        with suppress(InvalidSchemaError):  # another registry may have accepted more
-            return _text(parser.parse(stored, inquiry.referenced), inquiry) == schema.text
-    return False
+def _with_text(schema: Schema, candidates: Iterable[Version]) -> tuple[Version, ...]:
+    return tuple(
+        version
+        for version in candidates
+        if (version.schema.type, version.schema.text) == (schema.type, schema.text)
+        if _have_same_references(schema, version.schema)
+    )
+
+
+def _have_same_references(one: Schema, other: Schema) -> bool:
+    return sorted(one.references) == sorted(other.references)
+
+
+def _possible(
+    parsed: ParsedSchema, schema: Schema, candidates: Iterable[Version]
+) -> Iterator[Version]:
+    """The candidates that have to be parsed to tell whether they are this schema."""
+    sketch = parsed.sketch(parsed.text)
+    for version in candidates:
+        stored = version.schema
+        if stored.type != schema.type:
+            continue
+        if _have_same_references(schema, stored):
+            if sketch is None or parsed.sketch(stored.text) in (sketch, None):
+                yield version
+        # Generated classes carry their schema with the types of its references written out. The
+        # reverse is a new version: its author has moved a type into a reference on purpose.
+        elif schema.type == AVRO and not schema.references:
+            yield version
+
+
+def _same(
+    parsed: ParsedSchema, schema: Schema, inquiry: Inquiry, parser: Parser
+) -> tuple[Version, ...]:
+    """The one place that decides whether a schema is stored already.
+
+    A subject can have several versions that are the same schema, if the registry that stored them
+    told them apart. Each of them is still found by its own spelling.
+    """
+    for spelling in () if inquiry.normalize else (inquiry.schema, schema):
+        if _has_live(exact := _with_text(spelling, inquiry.candidates)):
+            return exact
+    wanted = parsed.fingerprint(normalize=inquiry.normalize)
+    equivalent, equal = [], []
+    for version in _possible(parsed, schema, inquiry.candidates):
+        found = parser.fingerprint(version, inquiry.referenced, normalize=inquiry.normalize)
+        if found == wanted:
+            equal.append(version)
+        elif found is not None and found.identity == wanted.identity:
+            equivalent.append(version)
+    return (*equivalent, *equal)
+
+
+class _UnparsableVersionError(Exception):
+    """The message is for the client."""
 
 
 def _problems(parsed: ParsedSchema, inquiry: Inquiry, parser: Parser) -> tuple[str, ...]:
-    earlier = []
-    for version in inquiry.earlier:
-        try:
-            earlier.append(parser.parse(version.schema, inquiry.referenced))
-        except InvalidSchemaError as error:
-            problem = f"version {version.number} cannot be compared, because it is invalid: {error}"
-            return (f"{problem}. Delete it, or set the level NONE",)
-    numbers = [version.number for version in inquiry.earlier]
-    return tuple(incompatibilities(inquiry.level, parsed, earlier, numbers))
+    def earlier() -> Iterator[tuple[str, ParsedSchema]]:
+        for version in reversed(inquiry.earlier):
+            try:
+                yield f"version {version.number}", parser.parse(version.schema, inquiry.referenced)
+            except InvalidSchemaError as error:
+                raise _UnparsableVersionError(
+                    f"version {version.number} cannot be compared, because it is invalid: {error}. "
+                    "Delete it, or set the level NONE"
+                ) from None
+
+    level, _, lenient = inquiry.rules
+    try:
+        return tuple(first_incompatibilities(level, parsed, earlier(), lenient=lenient))
+    except _UnparsableVersionError as error:
+        return (str(error),)

@@ -9,6 +9,8 @@ from dataclasses import dataclass
 from typing import Any, NamedTuple
 from uuid import UUID
 
+from pegel_tools.addons.registry.core.config import has_content
+
 AVRO, PROTOBUF = "AVRO", "PROTOBUF"
 READWRITE, READONLY, READONLY_OVERRIDE, IMPORT = MODES = (
     "READWRITE",
@@ -48,6 +50,8 @@ class Version(NamedTuple):
 
     ``foreign`` is None if this registry has stored it. Otherwise its text may be spelled in
     another way, and these are the further fields of its record, such as ``metadata``.
+
+    ``source_guid`` is Confluent's GUID for the text as it was imported, if that was another text.
     """
 
     subject: str
@@ -57,6 +61,13 @@ class Version(NamedTuple):
     guid: str
     deleted: bool = False
     foreign: Mapping[str, Any] | None = None
+    source_guid: str = ""
+
+    @property
+    def contract(self) -> dict[str, Any]:
+        """The ``metadata`` and ``ruleSet`` that another registry has stored, unless empty."""
+        fields = self.foreign or {}
+        return {key: fields[key] for key in ("metadata", "ruleSet") if has_content(fields.get(key))}
 
 
 @dataclass(frozen=True, slots=True)

@@ -92,6 +92,8 @@ def _version_value(version: Version) -> bytes:
     if schema.references:
         value["references"] = [reference._asdict() for reference in schema.references]
     value |= {"guid": version.guid} if version.foreign is None else version.foreign
+    if version.source_guid:
+        value["sourceGuid"] = version.source_guid
     return _json(value | {"schema": schema.text, "deleted": version.deleted})
 
 
@@ -148,11 +150,15 @@ def _version(subject: str, number: int, value: dict[str, Any]) -> Version:
         guid = _a(str, value.get("guid") or _guid_of_digest(value.get("md5")) or guid)
         foreign = {k: v for k, v in value.items() if k not in _OWN_FIELDS and v is not None}
     deleted = bool(value.get("deleted"))
-    return Version(subject, number, _a(int, value["id"]), schema, guid, deleted, foreign)
+    source = value.get("sourceGuid")
+    source_guid = source if isinstance(source, str) else ""
+    return Version(
+        subject, number, _a(int, value["id"]), schema, guid, deleted, foreign, source_guid
+    )
 
 
 def _guid_of_digest(md5: object) -> str:
-    """Confluent's GUID of a schema is its digest; "" if there is none."""
+    """Confluent stores the digest only if it has encrypted metadata; "" if there is none."""
     if not isinstance(md5, str):
         return ""
     try:

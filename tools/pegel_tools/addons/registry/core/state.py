@@ -1,14 +1,16 @@
 """The registry's contents. Only ``apply`` changes them, with one record of the topic at a time.
 
 Compaction must not matter: the last record of each key gives the same contents as all records.
+The exception is ``unrecorded``, which therefore goes into the topic with the next write.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any
 
 from pegel_tools.addons.registry.core.errors import Code, RegistryError
+from pegel_tools.addons.registry.core.guids import all_guids
 from pegel_tools.addons.registry.core.model import (
     READONLY_OVERRIDE,
     READWRITE,
@@ -36,6 +38,7 @@ class State:
         text_size: characters in the schemas of these versions.
         configs, modes: by subject; those of the whole registry under None.
         retired: the GUIDs of ids whose last version was hard-deleted.
+        unrecorded: the same for ids that another registry has deleted, without an ``IdRetired``.
     """
 
     def __init__(self) -> None:
@@ -45,6 +48,7 @@ class State:
         self.configs: dict[str | None, Mapping[str, Any]] = {}
         self.modes: dict[str | None, str] = {}
         self.retired: dict[int, str] = {}
+        self.unrecorded: dict[int, str] = {}
         self._subjects: dict[str, dict[int, Version]] = {}
         # Indexes of the same versions. None of their lists is empty.
         self._by_id: dict[int, list[Version]] = {}
@@ -62,6 +66,7 @@ class State:
                 self._remove(subject, number)
             case IdRetired(schema_id, guid):
                 self.retired[schema_id] = guid
+                self.unrecorded.pop(schema_id, None)
                 self.highest_id = max(self.highest_id, schema_id)
             case ConfigSet(subject, config):
                 if config is None:
@@ -85,6 +90,7 @@ class State:
 
     def _put(self, version: Version) -> None:
         self._remove(version.subject, version.number)
+        self.unrecorded.pop(version.id, None)
         self._subjects.setdefault(version.subject, {})[version.number] = version
         for index, key in self._places(version):
             index.setdefault(key, []).append(version)
@@ -96,6 +102,8 @@ class State:
         version = self.find(subject, number)
         if version is None:
             return
+        if len(self.with_id(version.id)) == 1 and version.id not in self.retired:
+            self.unrecorded[version.id] = self.meaning(version.schema)
         del self._subjects[subject][number]
         if not self._subjects[subject]:
             del self._subjects[subject]
@@ -108,7 +116,8 @@ class State:
 
     def _places(self, version: Version) -> Iterator[tuple[dict[Any, list[Version]], object]]:
         yield self._by_id, version.id
-        yield self._by_guid, version.guid
+        for guid in sorted(all_guids(version)):
+            yield self._by_guid, guid
         yield self._by_schema, version.schema
         for reference in version.schema.references:
             yield self._referrers, (reference.subject, reference.version)
@@ -166,6 +175,26 @@ class State:
 
     def referrers(self, version: Version) -> Sequence[Version]:
         return self._referrers.get((version.subject, version.number), ())
+
+    def referenced_by(self, schemas: Iterable[Schema]) -> dict[tuple[str, int], Version]:
+        """The versions that these schemas refer to, also indirectly, as far as they exist."""
+        found: dict[tuple[str, int], Version] = {}
+        waiting = list(schemas)
+        while waiting:
+            for _, subject, number in waiting.pop().references:
+                version = self.find(subject, number)
+                if version is not None and (subject, number) not in found:
+                    found[subject, number] = version
+                    waiting.append(version.schema)
+        return found
+
+    def meaning(self, schema: Schema) -> str:
+        """The schema's GUID, and those of all that it refers to.
+
+        Its own is not enough: after hard deletions, the same references can name other schemas.
+        """
+        referenced = self.referenced_by([schema])
+        return " ".join([schema.guid, *(referenced[at].schema.guid for at in sorted(referenced))])
 
     # -- settings
 

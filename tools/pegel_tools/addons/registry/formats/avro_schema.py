@@ -12,6 +12,10 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import Any, Self
 
+from pegel.addons.schemas.avro_defaults import MISFIT, Defaults
+from pegel.addons.schemas.schema_text import avro_json
+from pegel_tools.addons.registry.formats.avro_columns import without_common_fields
+from pegel_tools.addons.registry.formats.avro_identity import field_names, identity
 from pegel_tools.addons.registry.formats.json_text import check_nesting, dump, excerpt, load
 from pegel_tools.addons.registry.formats.limits import (
     RECORD_FIELDS_MAX,
@@ -32,6 +36,7 @@ CONTENT = {
     "map": "values",
 }
 _NAME = re.compile(r"[^\W\d]\w*")  # Java allows letters of any script
+_NAME_RULE = "Use letters, digits and _, and do not start with a digit"
 _ORDERS = ("ascending", "descending", "ignore")
 _AS_IF_ABSENT: tuple[tuple[str, object], ...] = (
     ("doc", None),
@@ -53,34 +58,63 @@ class AvroSchema(ParsedSchema):
             assert isinstance(other, AvroSchema)
             known |= other._own_types
         parser = _Parser(known)
-        self._root = parser.parse_schema(load(text))
+        self._root = parser.parse_schema(load(avro_json(text)))
         self._own_types: dict[str, Any] = parser.defined
         # Records, enums and fixed types by full name. Inside them, and in ``_root``, every such
         # type is replaced by its full name.
         self._types = known | parser.defined
-        stored = dump(self._written(self._root, "", set(), False))
+        self.flaw = next(self._flaws(), "")
+        stored = self._text(self._own_types, sort=False)
         check_nesting(stored)  # which grows where definitions move
         super().__init__(stored, references)
 
     @property
     def normalized_text(self) -> str:
-        return dump(self._written(self._root, "", set(), True))
+        return self._text(self._own_types, sort=True)
+
+    def identity(self, *, normalize: bool) -> str:
+        return identity(self._root, self._types, normalize=normalize)
+
+    def sketch(self, text: str) -> object:
+        # A schema may repeat the definitions of its references.
+        return None if self.references else field_names(text)
+
+    def formatted(self, name: str | None) -> str:
+        return self._text(self._types, sort=False) if name == "resolved" else self.text
 
     def problems_reading(self, writer: Self, roles: Roles, budget: Budget) -> Iterator[str]:
         from pegel_tools.addons.registry.formats.avro_rules import outline, problems
 
-        reading = outline(self._root, self._types, budget)
-        return problems(reading, outline(writer._root, writer._types, budget), roles, budget)
+        own_types, other_types = without_common_fields(self._types, writer._types, budget)
+        reading = outline(self._root, own_types, budget)
+        return problems(reading, outline(writer._root, other_types, budget), roles, budget)
 
-    def _written(self, part: Any, namespace: str, done: set[str], sort: bool) -> Any:
-        """A type as JSON. A named type is defined where it first appears."""
+    def _flaws(self) -> Iterator[str]:
+        """What Confluent's registry accepted before version 8, and still serves."""
+        defaults = Defaults(self._types)
+        for name, defined in self._own_types.items():
+            where, words = f"{defined['type']} {name:.200}", name.split(".")[:-1]
+            if not all(map(_NAME.fullmatch, words)):
+                yield f"{where}: {excerpt('.'.join(words))} is not a valid namespace. {_NAME_RULE}"
+            for field in defined["fields"] if CONTENT[defined["type"]] == "fields" else ():
+                if "default" in field and defaults.value(field["type"], field["default"]) is MISFIT:
+                    yield (
+                        f"field {field['name']:.200} of {where}: the default "
+                        f"{excerpt(field['default'])} is not of the type {excerpt(field['type'])}. "
+                        "Change the default or the type"
+                    )
+
+    def _text(self, types: Mapping[str, Any], *, sort: bool) -> str:
+        return dump(self._written(self._root, "", dict(types), sort))
+
+    def _written(self, part: Any, namespace: str, unwritten: dict[str, Any], sort: bool) -> Any:
+        """A type as JSON. Each of the ``unwritten`` types is defined where it first appears."""
         if isinstance(part, list):
-            return [self._written(branch, namespace, done, sort) for branch in part]
+            return [self._written(branch, namespace, unwritten, sort) for branch in part]
         if isinstance(part, str):
-            if part in done or part not in self._own_types:
+            if part not in unwritten:
                 return _relative(part, namespace)
-            done.add(part)
-            part = self._own_types[part]
+            part = unwritten.pop(part)
         kind = part["type"]
         found = {"type": kind}
         if kind in {"record", "error", "enum", "fixed"}:
@@ -92,7 +126,7 @@ class AvroSchema(ParsedSchema):
             found["fields"] = [
                 _with_properties(
                     {"name": field["name"]}
-                    | {"type": self._written(field["type"], namespace, done, sort)}
+                    | {"type": self._written(field["type"], namespace, unwritten, sort)}
                     | _picked(field, "doc", "default", "order"),
                     field,
                     sort,
@@ -100,7 +134,7 @@ class AvroSchema(ParsedSchema):
                 for field in part["fields"]
             ]
         elif kind in {"array", "map"}:
-            found[CONTENT[kind]] = self._written(part[CONTENT[kind]], namespace, done, sort)
+            found[CONTENT[kind]] = self._written(part[CONTENT[kind]], namespace, unwritten, sort)
         found = _with_properties(found, part, sort)
         if "aliases" in found and kind not in {*PRIMITIVES, "array", "map"}:
             found["aliases"] = [_relative_alias(alias, namespace) for alias in found["aliases"]]
@@ -200,8 +234,7 @@ class _Parser:
         if isinstance(part.get("namespace"), str):
             namespace = part["namespace"]
         name = _full(name, namespace)
-        for word in name.split("."):
-            _check_name(word, where)
+        _check_name(name.rpartition(".")[2], where)
         if name in PRIMITIVES or name in self.defined:
             raise InvalidSchemaError(f"{where}: there is a type {name} already")
         namespace, where = name.rpartition(".")[0], f"{kind} {name:.200}"
@@ -252,10 +285,7 @@ def _without_defaults(part: dict[str, Any]) -> dict[str, Any]:
 
 def _check_name(name: Any, where: str) -> None:
     if not isinstance(name, str) or not _NAME.fullmatch(name):
-        raise InvalidSchemaError(
-            f"{where}: {excerpt(name)} is not a valid name. Use letters, digits and _, and do not "
-            "start with a digit"
-        )
+        raise InvalidSchemaError(f"{where}: {excerpt(name)} is not a valid name. {_NAME_RULE}")
 
 
 def _check_enum(enum: dict[str, Any], where: str) -> None:

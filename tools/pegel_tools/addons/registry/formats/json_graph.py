@@ -52,10 +52,11 @@ _MALFORMED = (AttributeError, TypeError, ValueError, LookupError)
 class Node:
     """A schema. Values of ``keywords`` contain nodes, possibly in a circle."""
 
-    __slots__ = ("keywords",)
+    __slots__ = ("has_default", "keywords")
 
     def __init__(self, keywords: dict[str, Any]) -> None:
         self.keywords = keywords
+        self.has_default = False
 
 
 ANYTHING = Node({})
@@ -133,6 +134,7 @@ class _Builder:
                     raise InvalidSchemaError(f"{place}: its id must be a URI") from None
             return self._node(part, inside, place)
 
+        node.has_default = "default" in schema
         modern = _modern(schema, draft)
         for keyword, value in modern.items():
             if (found := _converted(keyword, value, f"{where}/{keyword}", inner)) is not None:

@@ -2,6 +2,9 @@
 
 Each demand of the reader has to follow from the writer's. Where that cannot be shown, as for two
 different patterns, the change is refused. So "compatible" always means that all data is valid.
+
+The exception is the lenient policy. It assumes that writers use only the properties that they name,
+and that readers skip those that they do not know and fill in defaults.
 """
 
 from __future__ import annotations
@@ -43,9 +46,12 @@ class _Problem(NamedTuple):
     path: str = ""
 
 
-def problems(reader: Node, writer: Node, roles: Roles, budget: Budget) -> Iterator[str]:
+def problems(
+    reader: Node, writer: Node, roles: Roles, budget: Budget, *, lenient: bool = False
+) -> Iterator[str]:
     """Why ``reader`` may reject data of ``writer``. Raises CheckTooLongError."""
-    for problem in _Comparison(budget).problems(reader, (writer,)):
+    comparison = _Comparison(budget, lenient=lenient, prover=_Comparison(budget))
+    for problem in comparison.problems(reader, (writer,)):
         text = problem.text.replace("<reader>", roles.reader).replace("<writer>", roles.writer)
         remedy = problem.backward if roles.reader_is_new else problem.forward
         yield f"{problem.path.removeprefix('.')[-500:] or 'top level'}: {text}. {remedy}"
@@ -60,8 +66,12 @@ def _demand(demand: str) -> _Problem:
 
 
 class _Comparison:
-    def __init__(self, budget: Budget) -> None:
-        self._budget = budget
+    """``prover`` is a second comparison, which does not share this one's assumptions."""
+
+    def __init__(
+        self, budget: Budget, *, lenient: bool = False, prover: _Comparison | None = None
+    ) -> None:
+        self._budget, self._lenient, self._prover = budget, lenient, prover
         self._refused: dict[tuple[Node, frozenset[Node]], list[_Problem]] = {}
         # In the order in which they were begun. A pair counts as accepted while it is compared,
         # which ends the recursion of schemas that contain themselves.
@@ -173,7 +183,8 @@ class _Comparison:
     def _required(self, keywords: dict[str, Any], case: Case) -> Iterator[_Problem]:
         for name in sorted(keywords.get("required", ())):
             self._budget.spend(len(case.nodes))
-            if not case.requires(name):
+            has_default = keywords.get("properties", {}).get(name, ANYTHING).has_default
+            if not case.requires(name) and not (self._lenient and has_default):
                 yield _Problem(
                     "<reader> requires this property, and <writer> does not",
                     'Leave it out of "required"',
@@ -211,9 +222,11 @@ class _Comparison:
             for schema in (*certain, *(each for each in possible if each not in shared)):
                 found = self._named(schema, name, case)
                 if found and name not in written:
-                    yield _added(name)
+                    if not self._lenient or any(each.keywords for each in case.property(name)):
+                        yield _added(name)
                 elif found and name not in declared and schema is NOTHING:
-                    yield _removed(name)
+                    if not self._lenient:
+                        yield _removed(name)
                 else:
                     yield from (each._replace(path=f".{name}{each.path}") for each in found)
         for pattern, schema in patterns.items():
@@ -224,6 +237,9 @@ class _Comparison:
                 yield from self._unnamed(f".({pattern})", schema, case, ())
         if "additionalProperties" in keywords:
             schema = keywords["additionalProperties"]
+            is_open = not any(each.keywords for each in case.all("additionalProperties"))
+            if self._lenient and (is_open or schema is NOTHING):
+                return
             found = list(self._unnamed(".*", schema, case, patterns))
             yield from [_CLOSED] if found and schema is NOTHING else found
 
@@ -262,6 +278,8 @@ class _Comparison:
             outcomes = (keywords.get(each, ANYTHING) for each in ("then", "else"))
             if not all(self._accepts(outcome, case) for outcome in outcomes):
                 yield _unchangeable("if")
+        if self._lenient and case.type == "object":
+            return
         unevaluated = _UNEVALUATED.get(case.type, "")
         if keywords.get(unevaluated, ANYTHING).keywords and not any(
             self._same(reader, node) for node in case.nodes
@@ -281,8 +299,12 @@ class _Comparison:
                 "Branches can be added or loosened, but not removed or tightened",
                 "Branches can be removed or tightened, but not added or loosened",
             )
-        elif keyword == "oneOf" and not all(
-            self._excludes(case, each) for at, each in enumerate(branches) if at != chosen
+        elif (
+            keyword == "oneOf"
+            and not self._lenient
+            and not all(
+                self._excludes(case, each) for at, each in enumerate(branches) if at != chosen
+            )
         ):
             remedy = "Use anyOf, or give the branches a required property with different constants"
             yield _Problem(
@@ -294,10 +316,28 @@ class _Comparison:
 
     def _excludes(self, case: Case, schema: Node) -> bool:
         """Whether it is certain that no value of the case matches the schema."""
-        # Only equality counts: the pairs that are assumed to be accepted prove nothing here.
-        return self._disjoint(case, schema, 2) or any(
-            self._same(schema, each) for each in case.excluded
+        # The pairs that this comparison assumes to be accepted prove nothing here.
+        return (
+            self._disjoint(case, schema, 2)
+            or any(self._same(schema, each) for each in case.excluded)
+            or self._is_overlap_excluded(case, schema)
         )
+
+    def _is_overlap_excluded(self, case: Case, schema: Node) -> bool:
+        """Whether the writer already rejects the values that match both the case and the schema.
+
+        If the tag of a union is optional, a value without it matches several branches. But then it
+        was invalid for the writer's oneOf too.
+        """
+        if self._prover is None or not case.excluded:
+            return False
+        overlaps = (
+            Case(case.nodes + other.nodes, (), case.type, case.constant, case.value)
+            for other in cases((schema,), self._budget)
+            if other.type == case.type
+        )
+        accepts = self._prover._accepts
+        return all(any(accepts(each, overlap) for each in case.excluded) for overlap in overlaps)
 
     def _disjoint(self, case: Case, schema: Node, depth: int) -> bool:
         """Whether types or constants tell them apart, in up to ``depth`` levels of properties."""

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from collections.abc import Iterator, Mapping
 from typing import Self
 
@@ -30,5 +31,18 @@ class JsonSchema(ParsedSchema):
     def normalized_text(self) -> str:
         return dump(load(self.text), sort_keys=True)
 
+    def identity(self, *, normalize: bool) -> str:
+        """The order of keys counts without ``normalize``: tools turn it into that of columns."""
+        return self.normalized_text if normalize else self.text
+
+    def sketch(self, text: str) -> object:
+        try:
+            return json.loads(text)
+        except (ValueError, RecursionError):
+            return None
+
     def problems_reading(self, writer: Self, roles: Roles, budget: Budget) -> Iterator[str]:
         return problems(self._root, writer._root, roles, budget)
+
+    def lenient_problems(self, writer: Self, roles: Roles, budget: Budget) -> Iterator[str]:
+        return problems(self._root, writer._root, roles, budget, lenient=True)

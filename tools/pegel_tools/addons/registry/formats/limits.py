@@ -15,9 +15,11 @@ PROTOC_SECONDS_MAX = 5
 PROTOC_BYTES_MAX = 512 << 20
 # Fields of one Avro record: Apache's library takes quadratic time for them.
 RECORD_FIELDS_MAX = 5_000
-# Comparisons in one check, with all earlier versions together. Steps are counted instead of
-# seconds, so that a busy registry comes to the same verdict as an idle one.
-CHECK_STEPS_MAX = 500_000
+# Steps for comparing a schema with one version in one direction, and with all versions together.
+# Steps are counted instead of seconds, so that a busy registry comes to the same verdict as an idle
+# one.
+COMPARISON_STEPS_MAX = 500_000
+CHECK_STEPS_MAX = 20_000_000
 
 
 class InvalidSchemaError(ValueError):
@@ -36,10 +38,14 @@ class Budget:
     """The steps that one compatibility check has left."""
 
     def __init__(self) -> None:
-        self._steps_left = CHECK_STEPS_MAX
+        self._spent = 0
+        self._limit = COMPARISON_STEPS_MAX
+
+    def begin_comparison(self) -> None:
+        self._limit = min(self._spent + COMPARISON_STEPS_MAX, CHECK_STEPS_MAX)
 
     def spend(self, steps: int = 1) -> None:
         """Raises CheckTooLongError."""
-        self._steps_left -= steps
-        if self._steps_left < 0:
+        self._spent += steps
+        if self._spent > self._limit:
             raise CheckTooLongError

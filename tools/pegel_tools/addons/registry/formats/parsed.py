@@ -1,9 +1,10 @@
-"""A valid schema of any format."""
+"""A parsed schema of any format."""
 
 from __future__ import annotations
 
 from abc import ABC, abstractmethod
 from collections.abc import Iterator, Mapping
+from hashlib import sha256
 from typing import ClassVar, NamedTuple, Self
 
 from pegel_tools.addons.registry.formats.limits import Budget
@@ -17,14 +18,26 @@ class Roles(NamedTuple):
     reader_is_new: bool
 
 
+class Fingerprint(NamedTuple):
+    """Digests of a schema's ``identity``, and of the text that would be stored for it."""
+
+    identity: bytes
+    text: bytes
+
+
 class ParsedSchema(ABC):
-    """A valid schema with those that it refers to. It never changes, so threads can share it."""
+    """A schema with those that it refers to. It never changes, so threads can share it.
+
+    Attributes:
+        flaw: why it would be refused as a new schema, although it can be used; "" if it has none.
+    """
 
     schema_type: ClassVar[str]
+    flaw = ""
 
     def __init__(self, text: str, references: Mapping[str, ParsedSchema]) -> None:
-        # What to store and return. It is also the schema's key: ways to spell the same schema have
-        # the same text, and parsing this text gives it again.
+        # What to store and return; parsing this text gives it again. GUIDs are computed from it,
+        # and registries of earlier releases compare it, so its spelling must not change.
         self.text = text
         self.references = dict(references)
 
@@ -33,16 +46,36 @@ class ParsedSchema(ABC):
     def normalized_text(self) -> str:
         """Like ``text``, with everything sorted whose order means nothing: ``normalize=true``."""
 
+    @abstractmethod
+    def identity(self, *, normalize: bool) -> str:
+        """A text that is equal for all ways to write this schema, and for no other schema."""
+
+    @abstractmethod
+    def sketch(self, text: str) -> object:
+        """A part of the identity of ``text``, a schema with the same references; None if unknown.
+
+        It is found without parsing, which would take seconds for a subject with a long history.
+        """
+
+    def fingerprint(self, *, normalize: bool) -> Fingerprint:
+        texts = self.identity(normalize=normalize), self.normalized_text if normalize else self.text
+        return Fingerprint(*(sha256(text.encode()).digest() for text in texts))
+
     def formatted(self, name: str | None) -> str:
         """The text for a request with ``format=name``; ``text`` if the format has no such form.
 
-        Protobuf has "serialized": a FileDescriptorProto in base64.
+        Protobuf has "serialized": a FileDescriptorProto in base64. Avro has "resolved": with the
+        types of its references written out.
         """
         return self.text
 
     @abstractmethod
     def problems_reading(self, writer: Self, roles: Roles, budget: Budget) -> Iterator[str]:
         """Why this schema cannot read all that ``writer`` allows. Raises CheckTooLongError."""
+
+    def lenient_problems(self, writer: Self, roles: Roles, budget: Budget) -> Iterator[str]:
+        """Like ``problems_reading``, under ``compatibilityPolicy=LENIENT``."""
+        return self.problems_reading(writer, roles, budget)
 
 
 def all_references(references: Mapping[str, ParsedSchema]) -> list[tuple[str, ParsedSchema]]:

@@ -149,7 +149,9 @@ def _all(messages: Iterable[Message]) -> Iterator[Message]:
 
 def _is_synthetic(oneof: Any) -> bool:
     """Whether protoc made it for an ``optional`` field of proto3."""
-    return len(oneof.fields) == 1 and oneof.name == f"_{oneof.fields[0].name}"
+    # The name is the field's with one leading underscore, and with Xs before it until it is unique.
+    name = f"_{oneof.fields[0].name.removeprefix('_')}"
+    return len(oneof.fields) == 1 and oneof.name.lstrip("X") == name
 
 
 def _is_map(field: Field) -> bool:

@@ -8,18 +8,25 @@ from __future__ import annotations
 import re
 from base64 import b64decode, b64encode
 from collections.abc import Iterable, Iterator, Mapping
+from functools import cache
 from typing import Any, Self
 
 from google.protobuf.descriptor_pb2 import FileDescriptorProto
 from google.protobuf.descriptor_pool import DescriptorPool
 from google.protobuf.message import DecodeError
 
-from pegel.addons.schemas.protobuf_builtin import builtin_file
+from pegel.addons.schemas.protobuf_builtin import META_FILE, builtin_file
 from pegel_tools.addons.registry.formats.limits import Budget, InvalidSchemaError
 from pegel_tools.addons.registry.formats.parsed import ParsedSchema, Roles, all_references
+from pegel_tools.addons.registry.formats.protobuf_identity import identity
 from pegel_tools.addons.registry.formats.protobuf_rules import problems
 from pegel_tools.addons.registry.formats.protobuf_text import to_text
-from pegel_tools.addons.registry.formats.protoc import FILE_NAME, SourceText
+from pegel_tools.addons.registry.formats.protoc import (
+    FILE_NAME,
+    SourceText,
+    bundled_source,
+    declared_names,
+)
 
 _BASE64 = re.compile(r"[A-Za-z0-9+/\r\n]++={0,2}")
 # Declares the messages that hold options.
@@ -40,14 +47,20 @@ class ProtobufSchema(ParsedSchema):
         if _BASE64.fullmatch(text.strip()):
             # The descriptor is not trusted: protoc checks far more than a pool does.
             text = _text(_deserialized(text), references)
-        source = SourceText(text)
-        file = source.compile(_imported(source.imports(), references))
+        file = _compiled(text, references)
         self._serialized = file.SerializeToString()  # a tenth of the size of the objects
         super().__init__(_text(file, references), references)
 
     @property
     def normalized_text(self) -> str:
         return _text(self._file(FILE_NAME), self.references, normalize=True)
+
+    def identity(self, *, normalize: bool) -> str:
+        file = self._file(FILE_NAME)
+        return identity(file, _pool(file, self.references), normalize=normalize)
+
+    def sketch(self, text: str) -> object:
+        return None if _BASE64.fullmatch(text.strip()) else declared_names(text)
 
     def formatted(self, name: str | None) -> str:
         if name != "serialized":
@@ -66,6 +79,33 @@ class ProtobufSchema(ParsedSchema):
         schemas = [self, *(other for _, other in all_references(self.references))]
         budget.spend(sum(len(each.text) for each in schemas) // 200)
         return _pool(self._file(FILE_NAME), self.references).FindFileByName(FILE_NAME)
+
+
+def _compiled(text: str, references: Mapping[str, ParsedSchema]) -> FileDescriptorProto:
+    source = SourceText(text)
+    imported = _imported(source.imports(), references)
+    has_own_copy = any(
+        file.package == "confluent" and file.extension and file.name != META_FILE
+        for file in imported
+    )
+    # Kafka Connect's converter uses these options without importing their file.
+    if source.uses_confluent_options() and META_FILE not in source.imports() and not has_own_copy:
+        source = SourceText(f'{text}\nimport "{META_FILE}";\n')
+        imported = _imported(source.imports(), references)
+    return source.compile(imported)
+
+
+def _builtin(name: str) -> FileDescriptorProto | None:
+    file = builtin_file(name)
+    if file is None and (text := bundled_source(name)) is not None:
+        file = FileDescriptorProto.FromString(_compiled_once(text))
+        file.name = name
+    return file
+
+
+@cache
+def _compiled_once(text: str) -> bytes:
+    return _compiled(text, {}).SerializeToString()
 
 
 def _deserialized(text: str) -> FileDescriptorProto:
@@ -121,7 +161,7 @@ def _imported(
         begun.add(name)
         schema = available.get(name)
         file = schema._file(name) if isinstance(schema, ProtobufSchema) else None
-        file = file or (builtin_file(name) if isinstance(name, str) else None)
+        file = file or (_builtin(name) if isinstance(name, str) else None)
         if file is None:
             raise InvalidSchemaError(
                 f"the schema imports {name!r:.200}, which is not among its references. Register "

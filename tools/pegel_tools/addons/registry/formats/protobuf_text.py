@@ -120,7 +120,7 @@ class _Printer:
             lines = [line for field in run for line in self._field(field, implied)]
             if run[0].extendee:
                 yield _block(f"extend {run[0].extendee}", lines)
-            elif owner is not None and _in_oneof(run[0]):
+            elif owner is not None and in_oneof(run[0]):
                 oneof = owner.oneof_decl[run[0].oneof_index]
                 yield _block(f"oneof {oneof.name}", self._statements(oneof.options) + lines)
             else:
@@ -148,7 +148,7 @@ class _Printer:
             return "repeated "
         if field.label == Field.LABEL_REQUIRED:
             return "required "
-        is_optional = field.proto3_optional or (self._syntax == "proto2" and not _in_oneof(field))
+        is_optional = field.proto3_optional or (self._syntax == "proto2" and not in_oneof(field))
         return "optional " if is_optional else ""
 
     def _enum(self, enum: EnumDescriptorProto) -> list[str]:
@@ -236,7 +236,7 @@ def _keeps_order(
     return declared == [name for name in names if name in implied]
 
 
-def _in_oneof(field: Field) -> bool:
+def in_oneof(field: Field) -> bool:
     return field.HasField("oneof_index") and not field.proto3_optional
 
 
@@ -244,7 +244,7 @@ def _runs(fields: Iterable[Field]) -> list[list[Field]]:
     """Each field by itself, but those of a oneof together."""
     runs: dict[tuple[str, int], list[Field]] = {}
     for field in fields:
-        key = ("oneof", field.oneof_index) if _in_oneof(field) else ("field", field.number)
+        key = ("oneof", field.oneof_index) if in_oneof(field) else ("field", field.number)
         runs.setdefault(key, []).append(field)
     return list(runs.values())
 

@@ -6,6 +6,7 @@ take the registry with it. The files that the text imports are passed in compile
 
 from __future__ import annotations
 
+import os
 import re
 import subprocess
 import sys
@@ -40,14 +41,17 @@ sys.exit(_protoc_compiler.run_main([b"protoc", *map(os.fsencode, sys.argv[1:])])
 """
 _ERRORS_MAX = 5
 # A comment or string that is never closed is a token too, so that the search takes linear time.
-_TOKEN = re.compile(
-    r"""//[^\n]*+|/\*.*?(?:\*/|\Z)|"(?:[^"\\\n]|\\.)*+"?|'(?:[^'\\\n]|\\.)*+'?|\w++|\S""",
-    re.DOTALL | re.ASCII,
+_COMMENT_OR_STRING = re.compile(
+    r"""//[^\n]*+|/\*.*?(?:\*/|\Z)|"(?:[^"\\\n]|\\.)*+"?|'(?:[^'\\\n]|\\.)*+'?""", re.DOTALL
 )
+_TOKEN = re.compile(rf"{_COMMENT_OR_STRING.pattern}|\w++|\S", re.DOTALL | re.ASCII)
 # Confluent's serializer for Java spells out the message behind a map, with an option that protoc
 # refuses. A nested enum takes the place of that option while protoc runs.
 _MAP_ENTRY_OPTION = ["option", "map_entry", "=", "true", ";"]
 _MAP_ENTRY_MARK = "PegelMapEntry"
+_CONFLUENT_OPTION = re.compile(r"\( (\. )?confluent \. \w+_meta \)")
+_GOOGLE_FILE = re.compile(r"google/protobuf/(compiler/)?[a-z_]+\.proto")
+_DECLARATION = re.compile(r"(?:\b(\w++)\s++|[>{};]\s*+)(\w++)\s*+=\s*+(?=[-\d])")
 
 
 class SourceText:
@@ -84,6 +88,10 @@ class SourceText:
             found.append(name[1:-1])
         return found
 
+    def uses_confluent_options(self) -> bool:
+        """Whether an option such as ``(confluent.field_meta)`` appears."""
+        return _CONFLUENT_OPTION.search(" ".join(self._words)) is not None
+
     def compile(self, imported: Iterable[FileDescriptorProto]) -> FileDescriptorProto:
         """``imported`` must contain all ``imports``, or protoc would look for them on the disk.
 
@@ -109,6 +117,26 @@ class SourceText:
                 pieces.append(f"enum {_MAP_ENTRY_MARK} {{ PEGEL_MAP_ENTRY = 0; }}")
                 done = self._tokens[at + 4].end()
         return "".join([*pieces, self._text[done:]])
+
+
+def declared_names(text: str) -> frozenset[str]:
+    """The names of the fields and enum values in a .proto file, found without compiling it.
+
+    They are equal for all ways to write a schema. So "key" and "value" are left out, which appear
+    where the entry of a map is spelled out.
+    """
+    code = _COMMENT_OR_STRING.sub(" ", text)
+    names = {name for before, name in _DECLARATION.findall(code) if before != "option"}
+    return frozenset(names - {"key", "value"})
+
+
+def bundled_source(name: str) -> str | None:
+    """The text of one of Google's files that come with protoc, such as the features of editions."""
+    package = find_spec("grpc_tools")
+    if not _GOOGLE_FILE.fullmatch(name) or package is None or package.origin is None:
+        return None
+    path = Path(package.origin).with_name("_proto") / name
+    return path.read_text(encoding="utf-8") if os.path.isfile(path) else None
 
 
 def _restore_map_entries(messages: Iterable[DescriptorProto]) -> None:

@@ -6,11 +6,13 @@ call them from a thread.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import islice
 
+from pegel.addons.schemas.schema_text import without_mark
 from pegel_tools.addons.registry.formats.limits import (
     CHECK_STEPS_MAX,
+    COMPARISON_STEPS_MAX,
     SCHEMA_BYTES_MAX,
     TOTAL_BYTES_MAX,
     Budget,
@@ -32,16 +34,17 @@ LEVELS = (
 )
 _MESSAGES_MAX = 20
 _TOO_COMPLEX = (
-    f"the schemas are too complex to compare: a check may take {CHECK_STEPS_MAX:,} steps, and "
-    "follow about 100 types inside each other. Simplify the schema, or set a level that compares "
-    "less: one that is not transitive, or NONE"
+    f"the schemas are too complex to compare: a check may take {COMPARISON_STEPS_MAX:,} steps for "
+    f"each version and {CHECK_STEPS_MAX:,} in all, and follow about 100 types inside each other. "
+    "Simplify the schema, or set a level that compares less: one that is not transitive, or NONE"
 )
 
 
 def parse(schema_type: str, text: str, references: Mapping[str, ParsedSchema]) -> ParsedSchema:
     """Check a schema. ``references`` are those that it refers to directly, by its names for them.
 
-    Protobuf may be source text, or a FileDescriptorProto in base64.
+    Protobuf may be source text, or a FileDescriptorProto in base64. A schema that can be used is
+    accepted, even if it has a ``flaw``.
 
     Raises:
         InvalidSchemaError: also its subclass SchemaTooLargeError.
@@ -58,8 +61,7 @@ def parse(schema_type: str, text: str, references: Mapping[str, ParsedSchema]) -
             )
     try:
         _check_size(text, references)
-        # Editors on Windows put a byte order mark at the start of a file.
-        schema = _parse(schema_type, text.removeprefix("\ufeff"), references)
+        schema = _parse(schema_type, without_mark(text), references)
         _check_size(schema.text, references)  # or what is stored could not be parsed again
     except RecursionError:
         raise SchemaTooLargeError("the schema and its references are nested too deeply") from None
@@ -106,16 +108,27 @@ def incompatibilities(
     ``versions`` are their numbers, for the messages. Each message names a field and says what
     would be allowed.
     """
-    if level not in LEVELS:
-        raise ValueError(f"there is no compatibility level {level!r}")
     names = [f"version {number}" for number in versions] or ["the earlier schema"] * len(earlier)
     named = list(zip(names, earlier, strict=True))
     if not level.endswith("_TRANSITIVE"):
         named = named[-1:]
+    return first_incompatibilities(level, new, reversed(named), lenient=False)
+
+
+def first_incompatibilities(
+    level: str, new: ParsedSchema, earlier: Iterable[tuple[str, ParsedSchema]], *, lenient: bool
+) -> list[str]:
+    """The problems with the first of the ``earlier`` schemas that has any; each has a name.
+
+    They are taken one at a time, so a long history need not be in memory at once.
+    """
+    if level not in LEVELS:
+        raise ValueError(f"there is no compatibility level {level!r}")
     budget = Budget()
     try:
-        for name, old in reversed(named):
-            if found := list(islice(_problems(level, new, old, name, budget), _MESSAGES_MAX)):
+        for name, old in earlier:
+            problems = _problems(level, new, old, name, budget, lenient)
+            if found := list(islice(problems, _MESSAGES_MAX)):
                 return list(dict.fromkeys(found))
     except (CheckTooLongError, RecursionError):
         return [_TOO_COMPLEX]
@@ -123,7 +136,7 @@ def incompatibilities(
 
 
 def _problems(
-    level: str, new: ParsedSchema, old: ParsedSchema, old_name: str, budget: Budget
+    level: str, new: ParsedSchema, old: ParsedSchema, old_name: str, budget: Budget, lenient: bool
 ) -> Iterator[str]:
     if level == "NONE":
         return
@@ -133,7 +146,11 @@ def _problems(
             f"{old.schema_type}. Use another subject, or set the level NONE"
         )
         return
-    if level.startswith(("BACKWARD", "FULL")):
-        yield from new.problems_reading(old, Roles("the new schema", old_name, True), budget)
-    if level.startswith(("FORWARD", "FULL")):
-        yield from old.problems_reading(new, Roles(old_name, "the new schema", False), budget)
+    for direction, reader, writer, roles in (
+        ("BACKWARD", new, old, Roles("the new schema", old_name, True)),
+        ("FORWARD", old, new, Roles(old_name, "the new schema", False)),
+    ):
+        if level.startswith((direction, "FULL")):
+            budget.begin_comparison()
+            compare = reader.lenient_problems if lenient else reader.problems_reading
+            yield from compare(writer, roles, budget)

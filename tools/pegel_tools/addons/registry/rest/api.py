@@ -16,6 +16,7 @@ from pegel_tools.addons.registry.core.errors import Code, RegistryError
 from pegel_tools.addons.registry.core.rights import Rights
 from pegel_tools.addons.registry.rest import schemas, settings, subjects
 from pegel_tools.addons.registry.rest.call import Call, Handler, RawText, Routes
+from pegel_tools.addons.registry.rest.parameters import check_query
 from pegel_tools.addons.registry.service import Registry
 
 _log = logging.getLogger("pegel.registry")
@@ -29,8 +30,8 @@ async def _nothing(_call: Call) -> object:
     return {}
 
 
-async def _contexts(_call: Call) -> object:
-    return ["."]
+async def _contexts(call: Call) -> object:
+    return call.page(["."] if ".".startswith(call.query.get("contextPrefix", "")) else [])
 
 
 # Any other path gets a 404 with an error code. Serializers depend on that: they ask for
@@ -93,6 +94,7 @@ class RestApi:
             _check_origin(asked)
             rights = self._rights_of(asked.request.user or "", asked.peer.rpartition(":")[0])
             call = Call(self._registry, rights, path, dict(asked.request.query), asked.body)
+            check_query(call.query)
             page = _response(await handler(call))
         except RegistryError as error:
             page = refusal(str(error), error.code.status, error.code)

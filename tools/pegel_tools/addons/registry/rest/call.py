@@ -1,7 +1,4 @@
-"""One request, with its path, parameters and body as the registry's types.
-
-Clients send parameters and fields that they need no answer to, so unknown ones are ignored.
-"""
+"""One request, with its path, parameters and body as the registry's types."""
 
 from __future__ import annotations
 
@@ -14,16 +11,20 @@ from typing import Any, NamedTuple, TypeVar
 from pegel_tools.addons.registry.core.decisions import Proposal
 from pegel_tools.addons.registry.core.errors import Code, RegistryError
 from pegel_tools.addons.registry.core.model import AVRO, NUMBER_MAX, Reference, Schema
-from pegel_tools.addons.registry.core.records import CONTEXT_PREFIX
 from pegel_tools.addons.registry.core.rights import Rights
 from pegel_tools.addons.registry.core.state import LATEST
+from pegel_tools.addons.registry.rest.parameters import (
+    ABSENT,
+    DEFAULT_CONTEXT,
+    check_context,
+    check_schema_fields,
+)
 from pegel_tools.addons.registry.service import Registry
 
 T = TypeVar("T")
 
 # Characters of a subject, and of the name of a reference.
 NAME_LENGTH_MAX = 1024
-_DEFAULT_CONTEXT = ":.:"
 _NUMBER = re.compile(r"-?[0-9]{1,10}")
 # Control characters, and what is left of bytes that were not UTF-8.
 _UNPRINTABLE = re.compile("[\x00-\x1f\x7f-\x9f\ud800-\udfff]")
@@ -74,12 +75,15 @@ class Call:
         return self.query.get("format", "").lower()
 
     def flag(self, name: str) -> bool:
-        return self.query.get(name, "").lower() == "true"
+        text = self.query.get(name, "").lower()
+        if text not in {"true", "false", *ABSENT}:
+            raise RegistryError(Code.BAD_REQUEST, f"{name} is true or false, not {text!r:.50}.")
+        return text == "true"
 
     def page(self, items: Sequence[T]) -> list[T]:
-        """The part that ``offset`` and ``limit`` ask for; a negative limit means none."""
+        """The part that ``offset`` and ``limit`` ask for; a limit below 1 means none."""
         offset, limit = max(0, self._number("offset", 0)), self._number("limit", -1)
-        return list(items[offset:] if limit < 0 else items[offset : offset + limit])
+        return list(items[offset:] if limit <= 0 else items[offset : offset + limit])
 
     def _number(self, name: str, default: int) -> int:
         text = self.query.get(name, str(default))
@@ -100,10 +104,7 @@ class Call:
     def proposal(self) -> Proposal:
         """The schema in the body, for the subject in the path."""
         document = self.document()
-        # Dropping these silently could leave fields unencrypted that rules are meant to encrypt.
-        for name, code in ("ruleSet", Code.INVALID_RULE_SET), ("metadata", Code.INVALID_SCHEMA):
-            if _has_content(document.get(name)):
-                raise RegistryError(code, f"This registry does not support {name}: leave it out.")
+        check_schema_fields(document)
         text, schema_type = document.get("schema"), document.get("schemaType") or AVRO
         if not isinstance(text, str) or not isinstance(schema_type, str):
             raise RegistryError(
@@ -132,9 +133,8 @@ Routes = Mapping[str, Handler]
 
 
 def checked_subject(name: str) -> str:
-    name = name.removeprefix(_DEFAULT_CONTEXT)
-    if name.startswith(CONTEXT_PREFIX):
-        raise RegistryError(Code.INVALID_SUBJECT, "This registry has only the default context.")
+    check_context(name)
+    name = name.removeprefix(DEFAULT_CONTEXT)
     if not _is_name(name):
         raise RegistryError(
             Code.INVALID_SUBJECT,
@@ -148,10 +148,6 @@ def _is_name(name: object) -> bool:
     if not isinstance(name, str):
         return False
     return 0 < len(name) <= NAME_LENGTH_MAX and not _UNPRINTABLE.search(name)
-
-
-def _has_content(value: object) -> bool:
-    return any(value.values()) if isinstance(value, dict) else bool(value)
 
 
 def _chosen(document: Mapping[str, Any], name: str) -> int | None:

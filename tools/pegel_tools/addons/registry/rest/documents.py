@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
+from pegel_tools.addons.registry.core.guids import guid_for_clients
 from pegel_tools.addons.registry.core.model import Version
 from pegel_tools.addons.registry.rest.call import Call
 
@@ -13,7 +14,9 @@ _FOREIGN_FIELDS = ("metadata", "ruleSet")
 
 async def schema_document(call: Call, version: Version) -> dict[str, Any]:
     schema, foreign = version.schema, version.foreign or {}
-    document: dict[str, Any] = {"guid": version.guid, "schemaType": schema.type}
+    # Clients cache the response under this GUID, so it has to be the one that they asked for.
+    guid = call.path.get("guid", "").lower() or guid_for_clients(version)
+    document: dict[str, Any] = {"guid": guid, "schemaType": schema.type}
     if schema.references:
         document["references"] = [reference._asdict() for reference in schema.references]
     document |= {name: foreign[name] for name in _FOREIGN_FIELDS if name in foreign}

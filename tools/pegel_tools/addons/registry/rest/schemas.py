@@ -26,7 +26,8 @@ def _versions(call: Call, state: State) -> list[Version]:
             Code.FORBIDDEN,
             "Reading this schema needs the right to describe a topic whose subject has it.",
         )
-    return readable
+    # Versions with metadata or rules share their own GUID with the plain text.
+    return readable if guid is None else sorted(readable, key=lambda each: bool(each.contract))
 
 
 async def _first(call: Call) -> Version:

@@ -7,21 +7,12 @@ from typing import Any
 
 from pegel.security.acl.rules import Operation
 from pegel_tools.addons.registry.core import decisions
+from pegel_tools.addons.registry.core.config import FLAGS, POLICIES, UNSUPPORTED, has_content
 from pegel_tools.addons.registry.core.errors import Code, RegistryError
 from pegel_tools.addons.registry.core.model import MODES
 from pegel_tools.addons.registry.core.state import State
 from pegel_tools.addons.registry.formats.schemas import LEVELS
 from pegel_tools.addons.registry.rest.call import Call, Routes
-
-# Settings of Confluent's registry that would have no effect here.
-_UNSUPPORTED = (
-    "alias",
-    "compatibilityGroup",
-    "defaultMetadata",
-    "defaultRuleSet",
-    "overrideMetadata",
-    "overrideRuleSet",
-)
 
 
 def _one_of(value: object, choices: Collection[str], code: Code, what: str) -> str:
@@ -45,8 +36,7 @@ async def get_config(call: Call) -> object:
                 Code.NO_SUBJECT_LEVEL,
                 f"Subject '{call.scope}' does not have subject-level compatibility configured.",
             )
-        level = call.registry.policy.level_of(state, call.scope)
-        return {"compatibilityLevel": level} | state.config(call.scope)
+        return call.registry.policy.config_of(state, call.scope)
 
     return await call.registry.read(query)
 
@@ -54,19 +44,25 @@ async def get_config(call: Call) -> object:
 async def update_config(call: Call) -> object:
     call.rights.check(Operation.ALTER_CONFIGS, call.scope)
     document = call.document()
-    if unsupported := [name for name in _UNSUPPORTED if document.get(name)]:
-        raise RegistryError(
-            Code.NOT_PERMITTED, f"This registry does not support {unsupported[0]}: leave it out."
-        )
+    for name, effect in UNSUPPORTED.items():
+        if has_content(document.get(name)):
+            raise RegistryError(
+                Code.NOT_PERMITTED, f"This registry does not {effect}: leave out {name}."
+            )
     # GET calls the level so. Confluent's registry ignores the name in a PUT, and answers 200.
     if "compatibilityLevel" in document and "compatibility" not in document:
         raise RegistryError(
             Code.INVALID_LEVEL, "To set the level, call it compatibility, not compatibilityLevel."
         )
     given: dict[str, Any] = {}
-    if (normalize := document.get("normalize")) is not None:
-        flag = _one_of(str(normalize), ("TRUE", "FALSE"), Code.BAD_REQUEST, "normalize")
-        given["normalize"] = flag == "TRUE"
+    for name in FLAGS:
+        if name in document:
+            flag = _one_of(str(document[name]), ("TRUE", "FALSE"), Code.BAD_REQUEST, name)
+            given[name] = flag == "TRUE"
+    if policy := document.get("compatibilityPolicy"):
+        given["compatibilityPolicy"] = _one_of(
+            policy, POLICIES, Code.INVALID_LEVEL, "compatibilityPolicy"
+        )
     if "compatibility" in document or not given:
         given["compatibilityLevel"] = _one_of(
             document.get("compatibility"), LEVELS, Code.INVALID_LEVEL, "compatibility level"
@@ -106,7 +102,9 @@ async def set_mode(call: Call) -> object:
 
 async def delete_mode(call: Call) -> object:
     call.rights.check(Operation.ALTER_CONFIGS, None)
-    before = await call.registry.change(lambda state: decisions.delete_mode(state, call.scope))
+    before = await call.registry.change(
+        lambda state: decisions.delete_mode(state, call.scope, recursive=call.flag("recursive"))
+    )
     return {"mode": before}
 
 

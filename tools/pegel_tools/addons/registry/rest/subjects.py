@@ -7,6 +7,7 @@ from dataclasses import replace
 from pegel.security.acl.rules import Operation
 from pegel_tools.addons.registry.core import decisions
 from pegel_tools.addons.registry.core.decisions import Proposal
+from pegel_tools.addons.registry.core.errors import Code, RegistryError
 from pegel_tools.addons.registry.core.model import Version
 from pegel_tools.addons.registry.core.state import LATEST, State
 from pegel_tools.addons.registry.rest.call import Call, RawText, Routes
@@ -40,12 +41,14 @@ async def list_versions(call: Call) -> object:
 
     def query(state: State) -> list[Version]:
         call.rights.check_read(state, call.subject)
-        return state.existing_versions(call.subject, deleted=only_deleted or call.flag("deleted"))
+        deleted = only_deleted or call.flag("deleted")
+        versions = state.existing_versions(call.subject, deleted=deleted)
+        return state.versions(call.subject, deleted=True) if as_negative else versions
 
     numbers = [
         -version.number if version.deleted and as_negative else version.number
         for version in await call.registry.read(query)
-        if version.deleted or not only_deleted
+        if version.deleted or as_negative or not only_deleted
     ]
     return call.page(numbers)
 
@@ -94,6 +97,11 @@ async def _proposal(call: Call) -> Proposal:
 
 async def register(call: Call) -> object:
     call.rights.check(Operation.WRITE, call.subject)
+    if call.flag("force"):  # or whoever may write could overrule the subject's level
+        raise RegistryError(
+            Code.NOT_PERMITTED,
+            "This registry does not support force: to skip the check, set the level NONE.",
+        )
     return await version_document(call, await call.registry.register(await _proposal(call)))
 
 
@@ -106,8 +114,14 @@ async def look_up(call: Call) -> object:
 async def check(call: Call) -> object:
     call.rights.check_read(call.registry.state, call.subject)
     number = call.version if "version" in call.path else None
-    problems = await call.registry.check(await _proposal(call), number)
-    messages = {"messages": problems} if call.flag("verbose") else {}
+    proposal, verbose = await _proposal(call), call.flag("verbose")
+    try:
+        problems = await call.registry.check(proposal, number)
+    except RegistryError as error:
+        if error.code != Code.INVALID_SCHEMA or not verbose:
+            raise
+        problems = [str(error)]
+    messages = {"messages": problems} if verbose else {}
     return {"is_compatible": not problems, **messages}
 
 

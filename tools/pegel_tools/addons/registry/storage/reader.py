@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
+from collections.abc import Callable
 
 from pegel import (
     AsyncClient,
@@ -36,8 +37,15 @@ class TopicReader:
     """
 
     def __init__(
-        self, client: AsyncClient, topic: str, clock: Clock, tombstone_seconds: float
+        self,
+        client: AsyncClient,
+        topic: str,
+        clock: Clock,
+        tombstone_seconds: float,
+        on_record: Callable[[int, bytes | None, bytes | None], None] | None = None,
     ) -> None:
+        """``on_record`` gets the offset, key and value of each record, also of skipped ones."""
+        self._on_record = on_record
         self.state = State()
         self.unreadable = 0
         self._client, self._clock = client, clock
@@ -112,6 +120,8 @@ class TopicReader:
     def _apply(self, batch: ConsumerBatch[bytes, bytes]) -> None:
         for offset, key, value in zip(batch.offsets, batch.keys, batch.values, strict=True):
             self._has_seen_watched |= offset == self._watched
+            if self._on_record is not None:
+                self._on_record(offset, key, value)
             try:
                 change = decode(key, value)
             except UnreadableRecordError as error:

@@ -37,8 +37,8 @@ class Store(Protocol):
 class MemoryStore:
     """For one copy, whose schemas end with it."""
 
-    def __init__(self) -> None:
-        self.state = State()
+    def __init__(self, state: State | None = None) -> None:
+        self.state = state or State()
         self.is_current = True
 
     async def catch_up(self) -> bool:

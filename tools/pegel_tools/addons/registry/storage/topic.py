@@ -31,7 +31,12 @@ async def prepare_topic(client: AsyncClient, name: str) -> float:
     Raises:
         UnsafeTopicError, PegelError.
     """
-    topic = await _describe_or_create(client, name)
+    return await check_topic(client, await _describe_or_create(client, name))
+
+
+async def check_topic(client: AsyncClient, topic: TopicDescription) -> float:
+    """Like ``prepare_topic``, for a topic that exists."""
+    name = topic.name
     if len(topic.partitions) != 1:
         raise UnsafeTopicError(
             f"the topic {name} has {len(topic.partitions)} partitions, but schemas need one order: "

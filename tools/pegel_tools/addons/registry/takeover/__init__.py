@@ -1,0 +1,1 @@
+"""Checks a takeover beforehand: ``survey`` finds the differences, ``check`` reads and prints."""

@@ -1,0 +1,95 @@
+"""``pegel registry --check-takeover``: reads another registry's topic, and prints a report."""
+
+from __future__ import annotations
+
+import asyncio
+import math
+import sys
+import textwrap
+from collections.abc import Sequence
+from itertools import groupby
+from typing import NamedTuple
+
+from pegel import AsyncClient
+from pegel.runtime import Clock
+from pegel_tools.addons.registry.core.decisions import Policy
+from pegel_tools.addons.registry.examiner import CachingParser
+from pegel_tools.addons.registry.storage.reader import TopicReader
+from pegel_tools.addons.registry.storage.topic import UnsafeTopicError, check_topic
+from pegel_tools.addons.registry.takeover import survey
+from pegel_tools.addons.registry.takeover.survey import Difference
+from pegel_tools.cli.output import echo, print_json, show_progress
+
+_WIDTH = 80
+
+
+class Report(NamedTuple):
+    topic: str
+    subjects: int
+    versions: int
+    differences: Sequence[Difference]
+    notes: Sequence[str]
+
+
+async def check_takeover(client: AsyncClient, topic: str, policy: Policy, clock: Clock) -> Report:
+    """Neither creates the topic nor writes to it. Raises PegelError."""
+    differences = []
+    try:
+        await check_topic(client, await client.admin.describe_topic(topic))
+    except UnsafeTopicError as error:
+        differences.append(Difference(f"topic {topic}", f"Pegel would not start: {error}."))
+    skipped = survey.SkippedRecords()
+    reader = TopicReader(client, topic, clock, math.inf, on_record=skipped.look_at)
+    _progress(f"reading {topic}")
+    try:
+        await reader.read_to_end()
+    finally:
+        await reader.close()
+    state, parser = reader.state, CachingParser()
+    subjects = state.subjects(deleted=True)
+    if not subjects:
+        text = "It has no schemas that Pegel can serve. Is --topic the old kafkastore.topic?"
+        differences.append(Difference(f"topic {topic}", text))
+    differences += [*skipped.differences(), *survey.of_settings(state, policy)]
+    for done, subject in enumerate(subjects):
+        _progress(f"checked {done:,} of {len(subjects):,} subjects")
+        # On a thread, so that Ctrl-C is noticed between subjects.
+        found = survey.of_subject(state, subject, policy, parser)
+        differences += await asyncio.to_thread(list, found)
+    _progress("")
+    notes = list(survey.notes(state, policy))
+    return Report(topic, len(subjects), state.version_count, differences, notes)
+
+
+def _progress(text: str) -> None:
+    if sys.stderr.isatty():
+        show_progress(text)
+
+
+def print_report(report: Report, *, as_json: bool) -> None:
+    if as_json:
+        listed = [difference._asdict() for difference in report.differences]
+        print_json(report._asdict() | {"differences": listed})
+        return
+    for where, differences in groupby(report.differences, key=lambda each: each.where):
+        _paragraph(where)
+        for difference in differences:
+            _paragraph(difference.text, "  - ")
+        echo("")
+    for note in report.notes:
+        _paragraph(note, "Note: ")
+    count = _counted(len(report.differences), "difference") if report.differences else None
+    size = f"{_counted(report.subjects, 'subject')} with {_counted(report.versions, 'version')}"
+    _paragraph(f"{report.topic}: {count or 'no differences'} in {size}")
+
+
+def _counted(count: int, noun: str) -> str:
+    return f"{count:,} {noun}{'s' * (count != 1)}"
+
+
+def _paragraph(text: str, start: str = "") -> None:
+    indent = " " * len(start)
+    for line in textwrap.wrap(
+        text, _WIDTH, initial_indent=start, subsequent_indent=indent, break_on_hyphens=False
+    ):
+        echo(line)
