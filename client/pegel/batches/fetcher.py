@@ -49,6 +49,7 @@ class Fetched(NamedTuple):
         is_compacted: compaction has removed records between ``at`` and ``next``.
         is_deleted: the log begins after ``at``, at ``next``.
         is_truncated: the log has lost what was read from ``next`` up to ``at`` (KIP-320).
+        last: the batch that ends at ``next``, even a marker or an aborted one, if any was read.
     """
 
     topic_id: UUID
@@ -59,6 +60,7 @@ class Fetched(NamedTuple):
     is_compacted: bool = False
     is_deleted: bool = False
     is_truncated: bool = False
+    last: BatchHeader | None = None
 
 
 class BatchFetcher:
@@ -204,7 +206,7 @@ def _committed(topic_id: UUID, at: Cursor, data: PartitionData) -> Fetched:
     if len(records) > MAGIC_AT and records[MAGIC_AT] != MAGIC:
         raise CorruptBatchError(ErrorCode.INVALID_RECORD, "its format is older than Kafka 0.11")
     aborted = AbortedTransactions(data.aborted_transactions)
-    batches, cursor, is_compacted = [], at, False
+    batches, cursor, is_compacted, last = [], at, False, None
     for place, header in iter_batches(records):
         if header.next_offset <= cursor.offset:
             continue
@@ -213,10 +215,10 @@ def _committed(topic_id: UUID, at: Cursor, data: PartitionData) -> Fetched:
         check_batch(records, place, header)
         is_compacted |= header.base_offset > cursor.offset
         is_compacted |= header.record_count <= header.last_offset_delta
-        cursor = Cursor(header.next_offset, header.partition_leader_epoch)
+        cursor, last = Cursor(header.next_offset, header.partition_leader_epoch), header
         if header.is_control:
             aborted.on_control(records, place, header)
         elif not aborted.cover(header) and header.record_count:
             batches.append(Batch(header, records[place : place + header.size]))
     has_more = cursor.offset < data.last_stable_offset
-    return Fetched(topic_id, at, cursor, batches, has_more, is_compacted)
+    return Fetched(topic_id, at, cursor, batches, has_more, is_compacted, last=last)

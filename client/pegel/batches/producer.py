@@ -90,6 +90,11 @@ class BatchProducer:
         """Whether there is anything to commit."""
         return bool(self._joined)
 
+    @property
+    def producer_id(self) -> int:
+        """The id in its batches and markers; -1 before ``start``."""
+        return self._producer_id
+
     async def start(self) -> None:
         """Fence earlier producers with this id; on return, their transactions have ended."""
         request = InitProducerIdRequest(
@@ -219,7 +224,12 @@ class BatchProducer:
             topic_data=list(topics.values()),
         )
         response = await self._cluster.pool.ask(
-            leader, request, ProduceResponse, purpose=_PURPOSE, max_version=OLD_PRODUCE
+            leader,
+            request,
+            ProduceResponse,
+            purpose=_PURPOSE,
+            max_version=OLD_PRODUCE,
+            is_bulk=True,
         )
         return {
             TopicPartition(topic.name, answer.index): answer

@@ -195,6 +195,7 @@ async def fetch_from(
         purpose=FETCH,
         timeout=timeout,
         max_version=_NAMES_ONLY if NULL_UUID in names else None,
+        is_bulk=True,
     )
     try:
         response = await cluster.while_leading(leader, partitions, asking)

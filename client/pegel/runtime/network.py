@@ -57,6 +57,19 @@ def is_unheard(transport: asyncio.BaseTransport) -> bool:
     return info[_RETRANSMITS_AT] >= _RETRANSMISSIONS
 
 
+def unacknowledged_bytes(transport: asyncio.WriteTransport) -> int:
+    """Bytes written that the peer's host has not acknowledged, as far as the system tells."""
+    waiting = transport.get_write_buffer_size()
+    if sys.platform == "linux" and (connected := transport.get_extra_info("socket")) is not None:
+        import fcntl
+        import termios
+
+        with suppress(OSError):  # sandboxes may not provide SIOCOUTQ, see tcp(7)
+            answer = fcntl.ioctl(connected.fileno(), termios.TIOCOUTQ, bytes(4))
+            waiting += int.from_bytes(answer, sys.byteorder)
+    return waiting
+
+
 def discard_unsent(transport: asyncio.BaseTransport) -> None:
     """Make the kernel discard unsent data when the connection is closed.
 

@@ -34,7 +34,7 @@ from pegel.protocol.schema import Message
 from pegel.runtime import Clock, Network
 from pegel.runtime.encryption import speaks_tls
 from pegel.runtime.handshakes import PASSING, Cause, HandshakeError
-from pegel.runtime.network import can_tell_losses, discard_unsent, is_unheard
+from pegel.runtime.network import can_tell_losses, discard_unsent, is_unheard, unacknowledged_bytes
 from pegel.runtime.parsing.addresses import write_address
 from pegel.runtime.plurals import span
 from pegel.runtime.timeouts import refuse, within
@@ -51,6 +51,8 @@ DEFAULT_TIMEOUT = 30.0
 OVERDUE_MAX = 300.0
 # While responses are outstanding, seconds between checks that the requests reach the broker's host.
 _WATCH_INTERVAL = 0.5
+# How often a transfer looks for progress within its time-out.
+_LOOKS = 4
 # A request that is cancelled after this share of its time has timed out.
 _NEARLY = 0.9
 # Requests that do harm if they arrive after they were sent again on another connection: an old
@@ -428,6 +430,32 @@ class Connection:
             raise RequestTimeoutError(
                 f"{self.address} did not answer {type(message).__name__} in {span(timeout)}"
             ) from None
+
+    async def transfer(self, message: Message, *, version: int, timeout: float) -> Message:
+        """Like ``request``, but only ``timeout`` seconds without progress are a time-out.
+
+        For records: on a slow link, a single batch can take minutes.
+        """
+        future = self.send(message, version)
+        progress, silent_looks = self._progress(), 0
+        try:
+            while not (await asyncio.wait([future], timeout=timeout / _LOOKS))[0]:
+                before, progress = progress, self._progress()
+                silent_looks = silent_looks + 1 if progress == before else 0
+                if silent_looks == _LOOKS:
+                    self.overdue = True
+                    raise RequestTimeoutError(
+                        f"{self.address} did not answer {type(message).__name__} in {span(timeout)}"
+                    )
+            return future.result()
+        finally:
+            future.cancel()
+
+    def _progress(self) -> tuple[int, int, int]:
+        """A value that changes while bytes leave or arrive."""
+        transport = self._wire.transport
+        unsent = 0 if transport is None else unacknowledged_bytes(transport)
+        return self._correlation_id - len(self._pending), self.partial_bytes, unsent
 
     async def drain(self) -> None:
         """Wait until the transport accepts more data. Raises ConnectionFailedError."""

@@ -9,6 +9,7 @@ from __future__ import annotations
 import asyncio
 import os
 import random
+from collections import Counter
 from collections.abc import Callable, Coroutine, Mapping
 from typing import Any, NamedTuple, TypeVar
 
@@ -103,6 +104,8 @@ class ConnectionPool:
         # Replaced connections that still have requests to answer.
         self._retired: list[tuple[tuple[int, str], Connection]] = []
         self._closed = False
+        # How many connections were opened, by node id and purpose.
+        self.opened: Counter[tuple[int, str]] = Counter()
         # The cluster's finalized features, as last reported by a broker.
         self.features: Mapping[str, int] = {}
         self._features_epoch = -1
@@ -237,6 +240,7 @@ class ConnectionPool:
             if connection.greeting != NEWEST_GREETING:
                 self._greetings[address] = connection.greeting
             self._open[key] = connection
+            self.opened[key] += 1
             if connection.session_lifetime:
                 now = self._clock.monotonic()
                 self._renew_at = {c: at for c, at in self._renew_at.items() if not c.closed}
@@ -277,8 +281,11 @@ class ConnectionPool:
         timeout: float | None = None,
         min_version: int = 0,
         max_version: int | None = None,
+        is_bulk: bool = False,
     ) -> Coroutine[Any, Any, M]:
         """Send one request to a broker, connecting if necessary, within ``timeout`` seconds.
+
+        With ``is_bulk``, the request may take any time as long as its bytes keep moving.
 
         Raises:
             PegelError: as ``get`` and ``Connection.request``.
@@ -287,6 +294,11 @@ class ConnectionPool:
         async def answer() -> M:
             wait = self._options.request_timeout if timeout is None else timeout
             connection, left = await self.reach(endpoint, purpose, timeout=wait)
+            if is_bulk:
+                version = connection.version_for(request.api_key, max_version, min_version)
+                response = await connection.transfer(request, version=version, timeout=wait)
+                assert isinstance(response, response_type)
+                return response
             return await ask(
                 connection,
                 request,
