@@ -31,6 +31,8 @@ _log = logging.getLogger("pegel.broker")
 
 # After its first byte, a request must arrive completely within this time (seconds).
 PARTIAL_FRAME_TIMEOUT = 30.0
+# A large request on a slow link earns more: a second for so many bytes, up to so many seconds.
+_SLOWEST_RATE, _EARNED_MAX = 2048, 900.0
 SWEEP_INTERVAL = 10.0
 # Seconds for which a deleted user still gets responses to earlier requests.
 LAST_ANSWERS = 1.0
@@ -338,11 +340,12 @@ class ClientListener:
         self.dismiss()  # an old secret may have expired
         for connection in list(self._connections):
             since = connection.partial_since
-            if since is not None and now - since > PARTIAL_FRAME_TIMEOUT:
+            earned = min(connection.partial_bytes / _SLOWEST_RATE, _EARNED_MAX)
+            if since is not None and now - since > PARTIAL_FRAME_TIMEOUT + earned:
                 _log.warning(
                     "closing %s: a request was still incomplete after %d s",
                     connection.peer,
-                    PARTIAL_FRAME_TIMEOUT,
+                    now - since,
                 )
                 connection.abort()
             elif (

@@ -92,7 +92,12 @@ class Cluster:
                     break
                 turn = left if attempt_timeout is None else min(left, attempt_timeout)
                 try:
-                    async with asyncio.timeout(turn):
+                    async with asyncio.timeout(turn) as limit:
+                        if self.pool.ready(endpoint, purpose) is None:
+                            # On a distant link, connecting would leave no time for the response.
+                            await self.pool.get(endpoint, purpose)
+                            turn = min(turn, deadline - self.clock.monotonic())
+                            limit.reschedule(asyncio.get_running_loop().time() + turn)
                         response = await self.pool.ask(
                             endpoint,
                             request,

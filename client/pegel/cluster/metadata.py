@@ -416,9 +416,9 @@ class Metadata:
     async def _ask_one(
         self, endpoint: Endpoint, request: MetadataRequest
     ) -> tuple[MetadataResponse, int]:
-        connection, left = await self._pool.reach(endpoint, timeout=_ATTEMPT_TIMEOUT)
+        connection, _ = await self._pool.reach(endpoint, timeout=_ATTEMPT_TIMEOUT)
         version = connection.version_for(ApiKey.METADATA)
-        response = await ask(connection, request, MetadataResponse, timeout=left)
+        response = await ask(connection, request, MetadataResponse, timeout=_ATTEMPT_TIMEOUT)
         if response.error_code:
             raise broker_error(response.error_code, f"metadata from {endpoint}")
         self._told_by = endpoint.host, endpoint.port

@@ -402,6 +402,27 @@ def test_an_incomplete_request_times_out(
     run(main)
 
 
+def test_a_large_request_that_keeps_arriving_gets_more_time(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    monkeypatch.setattr(listener_module, "SWEEP_INTERVAL", 0.01)
+    monkeypatch.setattr(listener_module, "PARTIAL_FRAME_TIMEOUT", 0.2)
+
+    async def main(node: NodeUnderTest) -> None:
+        await node.create("t")
+        large, small = await node.connect(), await node.connect()
+        await _still_serves(large)
+        frame = b"".join(encode_request(produce_request("t", records(bytes(500_000))), 9, 1, "x"))
+        await large.write(frame[:-10])
+        await small.write(struct.pack(">i", 100) + bytes(50))
+        assert await small.is_closed()
+        await large.write(frame[-10:])
+        _, response = await large.receive(ProduceResponse, 9)
+        assert response.responses[0].partition_responses[0].error_code == 0
+
+    run(main)
+
+
 def test_an_idle_connection_is_closed(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(listener_module, "SWEEP_INTERVAL", 0.01)
 
