@@ -255,8 +255,11 @@ def test_two_clusters_mirror_each_other_exactly_once(
             with mirror(kafka, pegel, tmp_path, both_ways=True):
                 grows(pegel, "old.orders")
                 grows(kafka, "new.orders")
-    assert kafka.read("billing")
-    assert pegel.read("billing")
+    for cluster in kafka, pegel:
+        # MirrorMaker writes its offset syncs after its transaction. If a kill came in between, a
+        # partition gets no newer sync until it gets another record, as the manual says.
+        cluster.write(range(len(PARTITIONS)))
+        assert cluster.read("billing")
     with mirror(kafka, pegel, tmp_path, both_ways=True):
         compare(kafka, pegel, "old.orders")
         compare(pegel, kafka, "new.orders")
