@@ -205,7 +205,7 @@ debezium: $(STAMP) ## copy a table of PostgreSQL with Debezium and Kafka Connect
 patroni: $(STAMP) ## run Patroni and PostgreSQL with Pegel in the place of etcd, and kill brokers and the primary (PATRONI=PROGRAM)
 	@$(BIN)/python -m dev.campaigns.programs.patroni $(if $(PATRONI),--patroni $(PATRONI))
 
-mirror: $(STAMP) ## run a campaign of the mirror: WITH=outage (needs root), move (needs Java) or backlog
+mirror: $(STAMP) ## run a campaign of the mirror: WITH=verdicts, outage or slow (both need root), move (needs Java) or backlog
 	@$(BIN)/python -m dev.campaigns.mirror.$(or $(WITH),outage) $(ARGS)
 
 mirrormaker: $(STAMP) ## copy between Apache Kafka and Pegel with MirrorMaker 2, which is killed meanwhile (needs Java and Maven)

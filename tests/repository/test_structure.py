@@ -100,6 +100,7 @@ CORES = [
     "tools/pegel_tools/addons/mirror/routes.py",
     "tools/pegel_tools/addons/mirror/routes_file.py",
     "tools/pegel_tools/addons/mirror/settings.py",
+    "tools/pegel_tools/addons/mirror/verdict.py",
     "tools/pegel_tools/copying/settings.py",
     "controller/pegel_controller/raft/durable.py",
     "controller/pegel_controller/raft/election.py",

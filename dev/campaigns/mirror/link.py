@@ -6,6 +6,8 @@ Not every kernel has netem, so the packets pass through a thread, from one TUN d
 from __future__ import annotations
 
 import fcntl
+import heapq
+import math
 import os
 import random
 import select
@@ -13,36 +15,54 @@ import struct
 import subprocess
 import threading
 import time
-from collections import deque
 
 from pegel_bench.chaos.lan import Lan
 
 _TUNSETIFF, _IFF_TUN, _IFF_NO_PI = 0x400454CA, 0x0001, 0x1000  # linux/if_tun.h
 _DEVICE = "wan"
+# A packet that would wait longer for its turn is dropped, as by a router with a full queue.
+_QUEUE_SECONDS = 1.0
 
 
 class Link:
-    """Carries all packets between the two hosts; ``delay`` is for one direction, in seconds."""
+    """Carries all packets between the two hosts.
+
+    ``delay`` in seconds and ``rate`` in bytes per second are for each direction.
+    """
 
     def __init__(
-        self, lan: Lan, one: int, other: int, delay: float, loss: float, seed: int
+        self,
+        lan: Lan,
+        one: int,
+        other: int,
+        delay: float,
+        loss: float,
+        seed: int,
+        rate: float = math.inf,
     ) -> None:
         self.is_up = True
         self._delay, self._loss, self._rng = delay, loss, random.Random(seed)
+        self._rate, self.carried = rate, 0
         first, second = _device(lan, one, other), _device(lan, other, one)
         self._peers = {first: second, second: first}
         threading.Thread(target=self._carry, daemon=True).start()
 
     def _carry(self) -> None:
-        travelling: deque[tuple[float, int, bytes]] = deque()
+        travelling: list[tuple[float, int, bytes]] = []
+        free_at = dict.fromkeys(self._peers, 0.0)
         while True:
             wait = max(0.0, travelling[0][0] - time.monotonic()) if travelling else None
             for device in select.select(list(self._peers), [], [], wait)[0]:
-                packet = os.read(device, 2048)
-                if self.is_up and self._rng.random() >= self._loss:
-                    travelling.append((time.monotonic() + self._delay, self._peers[device], packet))
+                packet, now = os.read(device, 2048), time.monotonic()
+                if not self.is_up or free_at[device] > now + _QUEUE_SECONDS:
+                    continue
+                free_at[device] = max(free_at[device], now) + len(packet) / self._rate
+                self.carried += len(packet)
+                if self._rng.random() >= self._loss:
+                    arrival = free_at[device] + self._delay
+                    heapq.heappush(travelling, (arrival, self._peers[device], packet))
             while travelling and travelling[0][0] <= time.monotonic():
-                _, device, packet = travelling.popleft()
+                _, device, packet = heapq.heappop(travelling)
                 os.write(device, packet)
 
 

@@ -1,1 +1,1 @@
-"""What backups and the mirror share: both copy topics with their settings, at a limited rate."""
+"""What backups and the mirror share: proofs of positions, rules for settings, a limited rate."""

@@ -4,12 +4,13 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Awaitable, Callable, Iterable
+from itertools import compress
 from typing import TypeVar
 
 from pegel.admin.types import ConfigResourceType
 from pegel.client import AsyncClient
 from pegel.cluster.request_splitting import in_portions
-from pegel.errors import TopicNotFoundError
+from pegel.errors import AuthorizationError, TopicNotFoundError
 from pegel_tools.copying.settings import TopicSettings
 
 T = TypeVar("T")
@@ -24,6 +25,23 @@ async def each(items: Iterable[T], ask: Callable[[T], Awaitable[R]]) -> list[R]:
     for portion in in_portions(items, _AT_ONCE):
         found += await asyncio.gather(*map(ask, portion))
     return found
+
+
+async def hidden_topics(client: AsyncClient, unlisted: Iterable[str]) -> frozenset[str]:
+    """Those that the cluster does not list because this user may not see them, or whether they are.
+
+    The others were deleted.
+    """
+
+    async def is_hidden(name: str) -> bool:
+        try:
+            await client.admin.describe_topic(name)
+        except (AuthorizationError, TopicNotFoundError) as error:
+            return isinstance(error, AuthorizationError)
+        return False
+
+    names = sorted(unlisted)
+    return frozenset(compress(names, await each(names, is_hidden)))
 
 
 async def settings_of(

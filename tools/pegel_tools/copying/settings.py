@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Iterable, Mapping
 from typing import NamedTuple
 
@@ -12,6 +13,9 @@ FENCING_LOCK = "fencing.lock"
 # offsets of those that are still to be restored.
 RESTORE_LOCK = "restore-in-progress"
 RETENTION_MS, RETENTION_BYTES, CLEANUP_POLICY = "retention.ms", "retention.bytes", "cleanup.policy"
+# They decide which records are kept, and every broker knows them.
+KEEPING = (CLEANUP_POLICY, RETENTION_MS, RETENTION_BYTES)
+DELETE_RETENTION_MS, DEFAULT_DELETE_RETENTION_MS = "delete.retention.ms", 86_400_000
 MIN_IN_SYNC = "min.insync.replicas"
 _LONG_MAX = str(2**63 - 1)
 # Brokers that assign offsets may also change or refuse timestamps, unless topics are set like this.
@@ -49,3 +53,33 @@ class TopicSettings(NamedTuple):
     @property
     def is_being_restored(self) -> bool:
         return self.own.get(FENCING_LOCK) == RESTORE_LOCK
+
+    def not_inherited(self, wanted: Mapping[str, str]) -> dict[str, str]:
+        """The ``wanted`` values that the brokers would not give this topic, so it has to set them.
+
+        A topic that a client has created has only defaults, which may delete what is copied to it.
+        """
+        return {key: value for key, value in wanted.items() if self.inherited.get(key) != value}
+
+
+def tombstones_kept_ms(settings: Mapping[str, str]) -> int | None:
+    """How long a compacted topic keeps the records that delete a key; ``None`` for others."""
+    if "compact" not in settings.get(CLEANUP_POLICY, ""):
+        return None
+    return int(settings.get(DELETE_RETENTION_MS) or DEFAULT_DELETE_RETENTION_MS)
+
+
+def retention_limit(settings: Mapping[str, str], key: str) -> float:
+    """``RETENTION_MS`` or ``RETENTION_BYTES`` as it takes effect; infinite if it does not."""
+    limit = int(settings.get(key, -1))
+    return limit if limit >= 0 and "delete" in settings.get(CLEANUP_POLICY, "delete") else math.inf
+
+
+def keeps_less(copy: Mapping[str, str], original: Mapping[str, str]) -> list[str]:
+    """The settings that make a copy delete records which its original keeps."""
+    limits = (RETENTION_MS, RETENTION_BYTES)
+    keys = [k for k in limits if retention_limit(copy, k) < retention_limit(original, k)]
+    compacts = tombstones_kept_ms(copy) is not None and tombstones_kept_ms(original) is None
+    if compacts or (keys and "delete" not in original.get(CLEANUP_POLICY, "delete")):
+        return [CLEANUP_POLICY]
+    return keys

@@ -17,7 +17,7 @@ from pegel_tools.addons.mirror.comparing import Log, compare_keys, compare_recor
 from pegel_tools.addons.mirror.ledger import Owner, as_batches, owner_record
 from pegel_tools.addons.mirror.metrics import readings
 from pegel_tools.addons.mirror.mirror import Mirror, ReplacedError
-from pegel_tools.addons.mirror.reports import Progress, findings
+from pegel_tools.addons.mirror.reports import Progress
 from pegel_tools.addons.mirror.routes import MirrorError, Route
 from pegel_tools.copying.pace import Pace
 from tests.tools.addons.mirror.sites import (
@@ -35,8 +35,7 @@ TP, COPY = pegel.TopicPartition("t", 0), pegel.TopicPartition("a.t", 0)
 
 
 async def found_by_status(sites: Sites) -> str:
-    seen = sites.inspect()
-    return "\n".join(findings(ROUTE, await seen.status(), seen.clock.wall_ms()))
+    return "\n".join((await sites.inspect().status()).alarms)
 
 
 async def until_status_says(sites: Sites, text: str) -> None:
@@ -47,7 +46,7 @@ async def until_status_says(sites: Sites, text: str) -> None:
 
 
 async def differences(sites: Sites) -> dict[str, str]:
-    found = await sites.inspect().check(TIMEOUT, lambda size: None)
+    _, found = await sites.inspect().check(TIMEOUT, lambda size: None)
     return {str(tp): result.difference for tp, result in found.items() if result.difference}
 
 
@@ -157,8 +156,10 @@ async def test_new_topics_partitions_and_changed_settings_follow(sites: Sites) -
 @with_sites
 async def test_a_route_without_topics_is_not_called_up_to_date(sites: Sites) -> None:
     async with sites.mirror(replace(ROUTE, topics=("typo",))) as mirror:
-        await sites.until(lambda: mirror.lags is not None)
-        assert Progress(mirror, 0.0).line(1.0) == "a -> b: no topic matches yet"
+        assert (
+            Progress(ROUTE, mirror.totals, 0.0).line(mirror.verdict(), 1.0)
+            == "a -> b: no topic matches yet"
+        )
 
 
 @with_sites
@@ -166,14 +167,14 @@ async def test_a_mistyped_topic_beside_a_correct_one_is_named(sites: Sites) -> N
     route, expected = replace(ROUTE, topics=("t", "typo")), "no topic of a matches typo"
     await sites.a.create_topic("t", partitions=1)
     async with sites.mirror(route) as mirror:
-        assert mirror.omissions == [expected]
+        assert mirror.verdict().alarms == [expected]
         seen = sites.inspect(route)
-        assert list(findings(route, await seen.status(), 0)) == [expected]
+        assert (await seen.status()).alarms == [expected]
         for command in (seen.check(TIMEOUT, print), sites.switch(route)):
             with pytest.raises(MirrorError, match=expected):
                 await command
         await sites.a.create_topic("typo", partitions=1)
-        await sites.until(lambda: not mirror.omissions)
+        await sites.until(lambda: not mirror.verdict().alarms)
 
 
 def test_a_pattern_for_later_topics_or_for_the_opposite_route_is_no_mistake() -> None:
@@ -209,8 +210,10 @@ async def test_deleted_records_and_a_recreated_topic_are_reported(sites: Sites) 
     await a.admin.delete_records({TP: 6})
     mirror = await sites.copy()
     assert "t-0: offsets 4 to 5 were deleted in the source" in await found_by_status(sites)
-    assert mirror.positions[COPY].incident
-    assert "but earlier, in t-0: offsets 4 to 5 were deleted" in (await sites.switch(ROUTE))[1]
+    assert mirror.ledger.positions[COPY].incident
+    with pytest.raises(MirrorError, match=r"offsets 4 to 5 were deleted .* --force accepts"):
+        await sites.switch(ROUTE)
+    assert "t-0: offsets 4 to 5 were deleted" in (await sites.switch(ROUTE, force=True))[0]
     await a.delete_topic("t")
     async with sites.mirror():
         await until_status_says(sites, "the source topic was deleted; records from offset 9")
@@ -237,8 +240,8 @@ async def test_a_refused_record_stops_only_its_partition_until_it_is_accepted(si
         await until_status_says(sites, "refuses the batch at offset 1 of the source")
         assert (await values(b, "a.t"), await values(b, "a.t", 1)) == ([1], [4])
         await b.admin.alter_config("topic", "a.t", {"max.message.bytes": 100_000})
-        await sites.until(lambda: mirror.positions[COPY].offset == 3)
-        assert not mirror.positions[COPY].problem
+        await sites.until(lambda: mirror.ledger.positions[COPY].offset == 3)
+        assert not mirror.ledger.positions[COPY].problem
     assert await values(b, "a.t") == [1, 2, 3]
 
 
@@ -250,10 +253,12 @@ async def test_a_copy_with_other_records_is_left_alone_until_it_is_deleted(sites
         await sites.copied()
         await write(sites.b, "a.t", [99])
         await write(sites.a, "t", [2])
-        await sites.until(lambda: "that this route did not write" in mirror.positions[COPY].problem)
+        await sites.until(
+            lambda: "that this route did not write" in mirror.ledger.positions[COPY].problem
+        )
         assert await values(sites.b, "a.t") == [1, 99]
         await sites.b.delete_topic("a.t")
-        await sites.until(lambda: mirror.positions[COPY].offset == 2)
+        await sites.until(lambda: mirror.ledger.positions[COPY].offset == 2)
     async with sites.connect("b") as fresh:
         assert await values(fresh, "a.t") == [1, 2]
 
@@ -265,7 +270,7 @@ async def test_a_deleted_copy_of_an_idle_topic_is_noticed(sites: Sites) -> None:
     async with sites.mirror() as mirror:
         await sites.copied()
         await sites.b.delete_topic("a.t")
-        await sites.until(lambda: "the copy was deleted" in mirror.positions[COPY].incident)
+        await sites.until(lambda: "the copy was deleted" in mirror.ledger.positions[COPY].incident)
         await sites.copied()
     async with sites.connect("b") as fresh:
         assert await values(fresh, "a.t") == [1]
@@ -296,7 +301,7 @@ async def test_lost_positions_do_not_lead_to_a_second_copy(sites: Sites) -> None
         await sites.new_mirror().run()
     await sites.b.delete_topic(ROUTE.positions_topic)
     async with sites.mirror() as mirror:
-        assert "did not write" in mirror.positions[COPY].problem
+        assert "did not write" in mirror.ledger.positions[COPY].problem
     assert await values(sites.b, "a.t") == [1]
 
 

@@ -15,8 +15,9 @@ from pegel_tools.addons.mirror import settings
 from pegel_tools.addons.mirror.lag import Lag, lag_of
 from pegel_tools.addons.mirror.offset_map import Entry, Pair, Side, entries
 from pegel_tools.addons.mirror.packing import Packed, pack
-from pegel_tools.addons.mirror.positions import Position, advance, resume
+from pegel_tools.addons.mirror.positions import Position, advance, cut_back, resume
 from pegel_tools.addons.mirror.routes import Route
+from pegel_tools.copying.proof import Mark
 from pegel_tools.copying.settings import TopicSettings
 
 HOUR_MS = 3_600_000
@@ -36,10 +37,9 @@ def test_copies_and_topics_of_services_are_not_copied() -> None:
 
 
 def test_a_truncated_source_begins_a_new_generation_after_the_old_records() -> None:
-    fetched = Fetched(UUID(int=1), AT_10.cursor, Cursor(7), is_truncated=True)
-    position = advance(AT_10, fetched, 50, None)
+    position = cut_back(AT_10, Mark.of(batch(6, [b"a"]).header), 0, 50)
     assert (position.cursor, position.end, position.generation) == (Cursor(7), Pair(7, 5), 50)
-    assert "lost its records from offset 7" in position.incident
+    assert "what the source has now from offset 7" in position.incident
     assert Position.decode(position.encode()) == position
 
 
@@ -101,6 +101,8 @@ def test_a_copy_follows_the_settings_of_its_original() -> None:
     before = {"segment.ms": "4", "retention.ms": "9", "flush.ms": "2"}
     copy = TopicSettings(before, {})
     assert settings.update(None, wanted, copy) == ({}, wanted)
+    defaults = TopicSettings({}, {"segment.ms": "5", "retention.ms": "7"})
+    assert settings.update(None, wanted, defaults) == ({"retention.ms": "9"}, wanted)
     assert settings.update(before, wanted, copy) == ({"segment.ms": "5", "flush.ms": None}, wanted)
 
 

@@ -8,7 +8,6 @@ import pytest
 
 import pegel
 from pegel_tools.addons.mirror.groups import Accuracy, GroupTranslator
-from pegel_tools.addons.mirror.reports import findings
 from pegel_tools.addons.mirror.routes import MirrorError, Route
 from tests.tools.addons.mirror.sites import (
     ROUTE,
@@ -80,12 +79,12 @@ async def test_same_names_in_both_directions_do_not_make_records_go_round(sites:
         await sites.copied(MOVE)
         await write(sites.b, "t", [2])
         async with sites.mirror(MOVE.reversed()):
-            await sites.until(lambda: forth.positions[TP].offset > 1)
+            await sites.until(lambda: forth.ledger.positions[TP].offset > 1)
     assert await values(sites.a, "t") == await values(sites.b, "t") == [1, 2]
 
 
 @with_sites
-async def test_groups_follow_but_never_go_back(sites: Sites) -> None:
+async def test_groups_follow_but_offsets_that_others_committed_never_go_back(sites: Sites) -> None:
     a, b, copy = sites.a, sites.b, pegel.TopicPartition("a.t", 0)
     await a.create_topic("t", partitions=1)
     await write_transactions(a, "t", range(6))
@@ -116,15 +115,15 @@ async def test_a_group_does_not_follow_to_records_that_the_copy_has_deleted(site
     typo = "no group typo in a has offsets in a mirrored topic"
     loss = "g would miss records of t-0, because b has deleted them"
     async with sites.mirror(route) as mirror:
-        await sites.until(lambda: mirror.omissions)
-        assert [line.partition(";")[0] for line in mirror.omissions] == [typo, loss]
-        assert list(findings(route, await sites.inspect(route).status(), 0)) == mirror.omissions
+        await sites.until(lambda: mirror.verdict().alarms)
+        assert [line.partition(";")[0] for line in mirror.verdict().alarms] == [typo, loss]
+        assert (await sites.inspect(route).status()).alarms[:2] == mirror.verdict().alarms
         assert not await b.admin.group_offsets("g")
         await a.admin.alter_group_offsets("g", {TP: 2})
-        await sites.until(lambda: mirror.omissions == [typo])
+        await sites.until(lambda: mirror.verdict().alarms == [typo])
         assert await unread(b, "g", "a.t") == [2, 3]
         await b.admin.delete_records({copy: 3})
-        await sites.until(lambda: any(loss in line for line in mirror.omissions))
+        await sites.until(lambda: any(loss in line for line in mirror.verdict().alarms))
 
 
 @with_sites
@@ -136,6 +135,9 @@ async def test_a_switch_leaves_out_neither_a_group_nor_records(sites: Sites) -> 
     with pytest.raises(MirrorError, match="no group typo in a"):
         await sites.switch(replace(ROUTE, groups=("g", "typo")))
     await sites.b.admin.delete_records({pegel.TopicPartition("a.t", 0): -1})
+    with pytest.raises(MirrorError, match="the copy has deleted old records"):
+        await sites.switch(ROUTE)
+    await sites.b.admin.alter_config("topic", "a.t", {"retention.ms": 1000})  # so it is meant
     with pytest.raises(MirrorError, match="g would miss records of t-0"):
         await sites.switch(ROUTE)
     assert not await sites.b.admin.group_offsets("g")

@@ -18,11 +18,13 @@ async def test_all_before_it_is_copied_and_the_rest_after_a_trim(sites: Sites) -
     with pytest.raises(CorruptResponseError, match="offsets 1 to 3"):
         [_ async for _ in Log(BatchFetcher(sites.a), TP, 0, 5, lambda _: None).records()]
     async with sites.mirror() as mirror:
-        await sites.until(lambda: COPY in mirror.positions and mirror.positions[COPY].problem)
-        problem = mirror.positions[COPY].problem
+        await sites.until(
+            lambda: COPY in mirror.ledger.positions and mirror.ledger.positions[COPY].problem
+        )
+        problem = mirror.ledger.positions[COPY].problem
         assert "offsets 1 to 3" in problem
         assert "--before-offset 4" in problem
         assert await values(sites.b, "a.t") == [0]
         await sites.a.admin.delete_records({TP: 4})
-        await sites.until(lambda: mirror.positions[COPY].offset == 5)
+        await sites.until(lambda: mirror.ledger.positions[COPY].offset == 5)
     assert await values(sites.b, "a.t") == [0, 4]

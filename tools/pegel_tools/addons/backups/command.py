@@ -115,6 +115,11 @@ def create(
                 on_progress=_shown(as_json),
             )
         _report_created(done, as_json=as_json)
+        if done.hidden:
+            fail(
+                f"this backup lacks {', '.join(done.hidden)}, which the last one has: the user may "
+                "no longer see that; give the right back, unless that is intended"
+            )
 
     _with(store, lambda: run(work()))
 
@@ -138,6 +143,10 @@ def _report_created(done: Created, *, as_json: bool) -> None:
                 "held_back": [
                     {"topic": tp.topic, "partition": tp.partition} for tp in done.held_back
                 ],
+                "not_compared": [
+                    {"topic": tp.topic, "partition": tp.partition} for tp in done.unproven
+                ],
+                "hidden": done.hidden,
             }
         )
         return
@@ -150,6 +159,8 @@ def _report_created(done: Created, *, as_json: bool) -> None:
             f"{tp}: the backup ends before a transaction that is still open; `pegel transactions` "
             "shows it"
         )
+    for topic in sorted({tp.topic for tp in done.unproven}):
+        echo(f"{topic}: not compared with the last backup, whose last batch is compacted")
     what = counted(len(topics), "topic") if topics else done.moment.access_text
     echo(
         f"backed up {what} as of {time_text(done.moment.taken_ms)}; "

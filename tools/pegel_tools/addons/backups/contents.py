@@ -32,7 +32,9 @@ def moments(store: Store, newest: int | None = None) -> Iterator[Moment]:
     return (decode_moment(store.read(path), path) for path in paths[::-1][:newest])
 
 
-def each_data_file(store: Store, after: int = 0) -> Iterator[DataFile]:
+def each_data_file(
+    store: Store, after: int = 0, *, newest_first: bool = False
+) -> Iterator[DataFile]:
     """The descriptions of data files with a higher number, a few at a time. Raises BackupError."""
     paths = [
         path
@@ -42,7 +44,7 @@ def each_data_file(store: Store, after: int = 0) -> Iterator[DataFile]:
     if not paths:
         return
     with ThreadPoolExecutor(_AT_ONCE) as threads:
-        for portion in in_portions(paths, _AT_ONCE):
+        for portion in in_portions(paths[::-1] if newest_first else paths, _AT_ONCE):
             yield from threads.map(lambda path: decode_data_file(store.read(path), path), portion)
 
 

@@ -6,19 +6,20 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
-from pegel_tools.addons.backups.format import COMPACT, DataFile, Extent, Moment
+from pegel_tools.addons.backups.format import DataFile, Extent, Moment
+from pegel_tools.copying.proof import Mark
+from pegel_tools.copying.settings import DEFAULT_DELETE_RETENTION_MS, tombstones_kept_ms
 
-# How long compacted topics keep the records that delete a key, unless they are set otherwise.
-DELETE_RETENTION_MS = 86_400_000
-# Reading may take the rest of that time.
+# A compacted topic is continued within half of its delete.retention.ms: reading may take the rest.
 _SHARE = 2
 
 
 @dataclass(slots=True)
 class Copy:
-    """What a backup has of a topic. ``began``: as in ``Piece.copy``; ``ends``: by partition.
+    """What a backup has of a topic. ``began``: as in ``Piece.copy``;
 
-    ``complete_ms``: it had everything that was in the topic then.
+    ``complete_ms``: it had everything that was in the topic then. ``ends`` and ``marks`` are by
+    partition; marks are missing if the last backup was interrupted, or made by 0.2.0 or earlier.
     """
 
     topic_id: str
@@ -26,6 +27,7 @@ class Copy:
     complete_ms: int
     compacted: bool = False
     ends: dict[int, int] = field(default_factory=dict)
+    marks: dict[int, Mark] = field(default_factory=dict)
 
 
 class Present(NamedTuple):
@@ -42,8 +44,10 @@ def copies(last: Moment | None, newer: Iterable[DataFile]) -> dict[str, Copy]:
     for topic in last.topics if last is not None else ():
         assert last is not None
         ends = {number: extent.end for number, extent in enumerate(topic.partitions)}
-        compacted = COMPACT in {**topic.inherited, **topic.settings}.get("cleanup.policy", "")
+        compacted = tombstones_kept_ms({**topic.inherited, **topic.settings}) is not None
         found[topic.name] = Copy(topic.topic_id, topic.copy, last.began_ms, compacted, ends)
+    for name, number, mark in last.marks if last is not None else ():
+        found[name].marks[number] = mark
     for file in newer:
         for piece in file.pieces:
             copy = found.get(piece.topic)
@@ -51,11 +55,12 @@ def copies(last: Moment | None, newer: Iterable[DataFile]) -> dict[str, Copy]:
                 copy = found[piece.topic] = Copy(piece.topic_id, piece.copy, piece.copy)
             if piece.copy == copy.began:
                 copy.ends[piece.partition] = max(piece.end, copy.ends.get(piece.partition, 0))
+                copy.marks.pop(piece.partition, None)
     return found
 
 
 def why_again(copy: Copy, now: Present, now_ms: int) -> str:
-    """Why a topic has to be read from its beginning; "" if the copy can be continued."""
+    """Why a topic has to be read from its beginning; "" if only its marks remain to be checked."""
     if copy.topic_id != now.topic_id:
         return "it was deleted and created again"
     for number, end in copy.ends.items():
@@ -65,7 +70,7 @@ def why_again(copy: Copy, now: Present, now_ms: int) -> str:
     # A record that deletes a key may itself be gone by now: the copy would keep the key for ever.
     retention = now.delete_retention_ms
     if retention is None and copy.compacted:
-        retention = DELETE_RETENTION_MS
+        retention = DEFAULT_DELETE_RETENTION_MS
     if retention is not None and (now_ms - copy.complete_ms) * _SHARE > retention:
         return "it is compacted, and the last backup is too old"
     return ""

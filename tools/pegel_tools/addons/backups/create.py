@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+from collections import deque
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 
@@ -11,16 +12,19 @@ from pegel.cluster.stored_batches import read_partitions
 from pegel.errors import PegelError
 from pegel.types import TopicPartition
 from pegel_tools.addons.backups import snapshot
-from pegel_tools.addons.backups.batches import Seen, seen_by_readers
+from pegel_tools.addons.backups.batches import Seen, seen_by_readers, split
 from pegel_tools.addons.backups.contents import data_files, moments, next_number
-from pegel_tools.addons.backups.copies import copies, why_again
+from pegel_tools.addons.backups.continuing import prove_copies, require_proofs
+from pegel_tools.addons.backups.copies import Copy, copies, why_again
 from pegel_tools.addons.backups.format import BackupError, Extent, Moment, TopicBackup, encode
 from pegel_tools.addons.backups.shared_state import note_backup, values_of
 from pegel_tools.addons.backups.snapshot import OffsetsOfGroups, TopicNow
 from pegel_tools.addons.backups.stores import Store
 from pegel_tools.addons.backups.writing import FILE_BYTES, DataWriter
+from pegel_tools.copying.asking import hidden_topics
 from pegel_tools.copying.group_settings import settings_of_groups
 from pegel_tools.copying.pace import Pace, Progress
+from pegel_tools.copying.proof import Doubts, Mark, Proof
 
 # How long to wait for open transactions: as long as they last by default.
 TRANSACTION_WAIT = 60.0
@@ -32,7 +36,9 @@ class Created:
 
     ``missed``: records that were deleted before they could be copied, by partition. ``held_back``:
     partitions with a transaction that did not end. ``not_noted``: why the cluster, and so its
-    metric, does not know of this backup.
+    metric, does not know of this backup. ``unproven``: partitions whose last stored batch has been
+    compacted, so that it could not be compared. ``hidden``: topics of the last backup that this one
+    lacks because the user may no longer see them.
     """
 
     moment: Moment
@@ -41,6 +47,8 @@ class Created:
     missed: dict[TopicPartition, int] = field(default_factory=dict)
     held_back: list[TopicPartition] = field(default_factory=list)
     not_noted: str = ""
+    unproven: list[TopicPartition] = field(default_factory=list)
+    hidden: list[str] = field(default_factory=list)
 
 
 async def create(
@@ -97,14 +105,8 @@ async def create(
 
     made = _Copying(topics, extents, began_ms)
     known = copies(last, newer)
-    for topic in topics:
-        copy = known.get(topic.description.name)
-        if copy is not None:
-            why = why_again(copy, topic.present(extents), began_ms)
-            if why:
-                made.again[topic.description.name] = why
-            else:
-                made.go_on(topic.description.name, copy.began, copy.ends)
+    await made.continue_from(client, store, known, is_first=last is None or not last.topics)
+    hidden = await hidden_topics(client, known.keys() - made.ids.keys())
     writer = DataWriter(store, number, file_bytes)
     await _copy(client, made, writer, Pace(limit), on_progress, timeout)
     moment = Moment(
@@ -122,9 +124,11 @@ async def create(
         share_groups=groups.share,
         shared_state=values,
         group_settings=group_settings,
+        marks=tuple((*tp, mark) for tp, mark in made.marks.items() if tp.topic not in made.gone),
     )
     await asyncio.to_thread(store.create, moment.path, [encode(moment)])
     done = Created(moment, made.progress.bytes_done, made.again, made.missed, held_back)
+    done.unproven, done.hidden = made.unproven, sorted(hidden)
     if with_topics:
         try:
             await note_backup(client, began_ms, timeout)
@@ -166,20 +170,51 @@ class _Copying:
         self, topics: list[TopicNow], extents: Mapping[TopicPartition, Extent], began_ms: int
     ) -> None:
         self._topics = topics
-        self.extents = extents
+        self.extents, self._now_ms = extents, began_ms
         self._began = {topic.description.name: began_ms for topic in topics}
         self.ids = {t.description.name: str(t.description.topic_id) for t in topics}
         self._from = {tp: extent.start for tp, extent in extents.items()}
         self.again: dict[str, str] = {}
         self.missed: dict[TopicPartition, int] = {}
+        self.marks: dict[TopicPartition, Mark] = {}
+        self.unproven: list[TopicPartition] = []
         self.gone: set[str] = set()  # deleted meanwhile
         self.progress = Progress()
 
-    def go_on(self, topic: str, began: int, ends: Mapping[int, int]) -> None:
-        """Continue the copy that began then."""
-        self._began[topic] = began
-        for partition, end in ends.items():
-            self._from[TopicPartition(topic, partition)] = end
+    async def continue_from(
+        self, client: AsyncClient, store: Store, known: Mapping[str, Copy], *, is_first: bool
+    ) -> None:
+        """Continue the ``known`` copies whose last batches the cluster still has."""
+        continued = {}
+        for topic in self._topics:
+            if (copy := known.get(name := topic.description.name)) is None:
+                continue
+            if why := why_again(copy, topic.present(self.extents), self._now_ms):
+                self.again[name] = why
+            else:
+                continued[name] = copy
+        proofs = await prove_copies(client, store, continued, self.extents)
+        for tp, proof in proofs.items():
+            if proof is Proof.DIFFERENT:
+                self.again[tp.topic] = "it was cut back, and has other records than were backed up"
+        for tp, extent in self.extents.items():
+            copy = known.get(tp.topic)
+            is_same_topic = copy is not None and copy.topic_id == self.ids[tp.topic]
+            if copy is not None and is_same_topic and tp.partition in copy.ends:
+                backed_up = copy.ends[tp.partition]
+            else:  # it was created after the last backup, if there was one
+                backed_up = extent.start if is_first else 0
+            if extent.start > backed_up:
+                self.missed[tp] = extent.start - backed_up
+            if copy is None or tp.topic in self.again:
+                continue
+            self._began[tp.topic] = copy.began
+            self._from[tp] = copy.ends.get(tp.partition, extent.start)
+            if (mark := copy.marks.get(tp.partition)) is not None:
+                self.marks[tp] = mark
+                # The last batch of a quiet partition stays unknown; it matters once more is added.
+                if proofs.get(tp) is Proof.UNKNOWN and self._from[tp] < extent.end:
+                    self.unproven.append(tp)
 
     def wanted(self) -> dict[TopicPartition, tuple[int, int]]:
         found = {
@@ -220,7 +255,16 @@ async def _copy(
 ) -> None:
     clock, progress = client._cluster.clock, made.progress
 
+    doubts = Doubts(client)
+    doubts.arisen(made.marks)  # they have just been proved
+
     async def take(tp: TopicPartition, start: int, seen: Seen) -> None:
+        if doubts.arisen([tp]) and tp in made.marks:
+            proofs = await require_proofs(client, {tp: made.marks[tp]})
+            if proofs[tp] is Proof.DIFFERENT:
+                raise BackupError(f"{tp} was cut back during the backup: run it again")
+        if seen.buffers:
+            made.marks[tp] = Mark.of(deque(split(seen.buffers[-1]), maxlen=1)[0].header)
         size = sum(map(len, seen.buffers))
         await writer.add(made.topic(tp.topic), tp.partition, start, seen.next_offset, seen.buffers)
         progress.offsets_done += seen.next_offset - start
@@ -230,9 +274,6 @@ async def _copy(
             await asyncio.sleep(pause)
 
     wanted = made.wanted()
-    for tp, (start, _) in wanted.items():
-        if (lost := made.extents[tp].start - start) > 0:
-            made.missed[tp] = lost
     try:
         made.gone = await read_partitions(
             client._cluster, wanted, made.ids, seen_by_readers, take, timeout=timeout

@@ -10,6 +10,9 @@ and ``sha256`` of the content, as UTF-8 with sorted keys and without spaces. A p
 belongs to the topic with the same ``copy`` in a moment, which is the time when copying that topic
 from its beginning began. Batches of aborted transactions are left out, and markers are kept. A
 release refuses formats that it does not know.
+
+A moment also has ``marks`` of the last batch of each partition, with ``marks_sha256``. They are
+outside its content, so that releases without them can read it.
 """
 
 from __future__ import annotations
@@ -24,12 +27,11 @@ from typing import Any
 from pegel.errors import PegelError
 from pegel.runtime.plurals import counted, joined
 from pegel.types import TopicPartition
+from pegel_tools.copying.proof import Mark
 
 # Format 2 added the settings that topics inherit.
 FORMAT, _OLDEST_FORMAT = 2, 1
 DATA, MOMENTS = "data", "moments"
-# Kafka's policy that keeps the latest record of each key.
-COMPACT = "compact"
 
 
 class BackupError(PegelError):
@@ -151,6 +153,7 @@ class Moment:
 
     Everything acknowledged before ``began_ms`` is part of it, and nothing written after
     ``taken_ms``. ``last_file`` is the number of the newest data file that belongs to it.
+    ``marks``: by topic and partition, what the next backup checks before it continues.
     """
 
     cluster_id: str
@@ -165,6 +168,7 @@ class Moment:
     share_groups: Mapping[str, tuple[GroupOffset, ...]] = field(default_factory=dict)
     shared_state: tuple[ValueBackup, ...] = ()
     group_settings: Mapping[str, Mapping[str, str]] = field(default_factory=dict)
+    marks: tuple[tuple[str, int, Mark], ...] = ()
 
     @property
     def path(self) -> str:
@@ -204,7 +208,10 @@ def number_of(path: str) -> int | None:
 def encode(what: DataFile | Moment) -> bytes:
     """A JSON document with a checksum of its content."""
     content = asdict(what)
+    marks = content.pop("marks", ())
     document = {"format": FORMAT, "sha256": _checksum(content), "content": content}
+    if marks:
+        document |= {"marks_sha256": _checksum(marks), "marks": marks}
     return (json.dumps(document, ensure_ascii=False, indent=1) + "\n").encode()
 
 
@@ -233,8 +240,9 @@ def decode_moment(data: bytes, path: str) -> Moment:
         content["users"] = tuple(CredentialBackup(**one) for one in content["users"])
         values = content.get("shared_state", ())  # missing in earlier backups
         content["shared_state"] = tuple(ValueBackup(**one) for one in values)
+        content["marks"] = tuple((t, p, Mark(*mark)) for t, p, mark in content.get("marks", ()))
         return Moment(**content)
-    except (AttributeError, KeyError, TypeError) as error:
+    except (AttributeError, KeyError, TypeError, ValueError) as error:
         raise _unreadable(path, error) from None
 
 
@@ -253,6 +261,9 @@ def _content(data: bytes, path: str) -> dict[str, Any]:
                 "release of Pegel that wrote it, or a later one"
             )
         is_whole = document["sha256"] == _checksum(content)
+        if is_whole and "marks" in document:
+            is_whole = document["marks_sha256"] == _checksum(document["marks"])
+            content["marks"] = document["marks"]
     except (ValueError, KeyError, TypeError) as error:
         raise _unreadable(path, error) from None
     if not is_whole or not isinstance(content, dict):

@@ -24,9 +24,8 @@ from pegel.protocol.messages.describe_credentials import (
 from pegel.security.acl.rules import Operation, Pattern, Permission, Resource, Rule
 from pegel.security.scram import Mechanism
 from pegel.types import TopicPartition
-from pegel_tools.addons.backups.copies import DELETE_RETENTION_MS, Present
+from pegel_tools.addons.backups.copies import Present
 from pegel_tools.addons.backups.format import (
-    COMPACT,
     CredentialBackup,
     Extent,
     GroupOffset,
@@ -34,7 +33,7 @@ from pegel_tools.addons.backups.format import (
     RuleBackup,
 )
 from pegel_tools.copying.asking import each, settings_of
-from pegel_tools.copying.settings import TopicSettings
+from pegel_tools.copying.settings import TopicSettings, tombstones_kept_ms
 
 _READ_COMMITTED = 1
 
@@ -44,7 +43,6 @@ class TopicNow(NamedTuple):
 
     description: TopicDescription
     settings: TopicSettings
-    delete_retention_ms: int | None
 
     def present(self, extents: Mapping[TopicPartition, Extent]) -> Present:
         name = self.description.name
@@ -52,7 +50,8 @@ class TopicNow(NamedTuple):
             p.partition: extents[TopicPartition(name, p.partition)]
             for p in self.description.partitions
         }
-        return Present(str(self.description.topic_id), partitions, self.delete_retention_ms)
+        kept_ms = tombstones_kept_ms(self.settings.in_effect)
+        return Present(str(self.description.topic_id), partitions, kept_ms)
 
 
 async def topics_of(
@@ -62,15 +61,7 @@ async def topics_of(
     listed = await client.admin.list_topics(timeout=timeout)
     described = [topic for topic in listed if names is None or topic.name in names]
     settings = await settings_of(client, (topic.name for topic in described), timeout)
-    return [_with_settings(t, settings[t.name]) for t in described if t.name in settings]
-
-
-def _with_settings(topic: TopicDescription, settings: TopicSettings) -> TopicNow:
-    values = settings.in_effect
-    retention = None
-    if COMPACT in values.get("cleanup.policy", ""):
-        retention = int(values.get("delete.retention.ms") or DELETE_RETENTION_MS)
-    return TopicNow(topic, settings, retention)
+    return [TopicNow(t, settings[t.name]) for t in described if t.name in settings]
 
 
 class OffsetsOfGroups(NamedTuple):

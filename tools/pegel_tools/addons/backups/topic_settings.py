@@ -11,18 +11,13 @@ from collections.abc import Mapping
 from pegel_tools.addons.backups.format import TopicBackup
 from pegel_tools.copying.settings import (
     ANY_TIMESTAMP,
-    CLEANUP_POLICY,
     FENCING_LOCK,
+    KEEPING,
     MIN_IN_SYNC,
     RESTORE_LOCK,
-    RETENTION_BYTES,
-    RETENTION_MS,
     TIMESTAMP_TYPE,
     TopicSettings,
 )
-
-# They decide which records are kept, and every broker knows them.
-_ESSENTIAL = (CLEANUP_POLICY, RETENTION_MS, RETENTION_BYTES)
 
 # ``None`` removes a topic's own value, so that the brokers' default applies.
 Changes = Mapping[str, str | None]
@@ -37,7 +32,7 @@ def restored_settings(
         now: those of the topic in the cluster, or those that a new one would have.
         asked: what the operator wants instead of the backup's values.
     """
-    known = now.in_effect.keys() or _ESSENTIAL  # old brokers do not reveal their defaults
+    known = now.in_effect.keys() or KEEPING  # old brokers do not reveal their defaults
     inherited = {key: value for key, value in topic.inherited.items() if key in known}
     inherited.pop(FENCING_LOCK, None)  # always empty: only topics have one
     wanted = {**inherited, **topic.settings}
@@ -47,11 +42,7 @@ def restored_settings(
     # What an interrupted restore has set for its own sake is not part of that.
     temporary = {*ANY_TIMESTAMP, FENCING_LOCK}
     own = {key: value for key, value in now.own.items() if key not in temporary}
-    own |= {
-        key: value
-        for key, value in wanted.items()
-        if key in topic.settings or now.inherited.get(key) != value
-    }
+    own |= {key: wanted[key] for key in topic.settings} | now.not_inherited(wanted)
     return changed(own, asked)
 
 

@@ -61,8 +61,8 @@ def mirror() -> None:
 def run_routes(listen: tuple[str, int] | None, **options: Any) -> None:
     """Copy until Ctrl-C, and continue where the last mirror of the route has stopped.
 
-    Consumers of the copies need read_committed. If another mirror takes over a route, this one ends
-    with exit code 3.
+    Consumers of the copies need read_committed. If another mirror takes over a route, this one
+    leaves it, and ends with exit code 3 if no other route is left.
     """
     import platform
     import secrets
@@ -133,9 +133,9 @@ async def _inspection(plan: Plan, route: Route, timeout: float) -> AsyncIterator
 def status(as_json: bool, **options: Any) -> None:
     """Show each topic's lag, and the time left until retention deletes what is not copied.
 
-    Exit code 1 if a mirror is not running, a partition is stopped, time is short, records were
-    lost in the last 24 hours, a named topic or group is missing, or a group would miss records in
-    TO.
+    Compares the end of each partition on both sides. Exit code 1 if they differ, a mirror is not
+    running, a partition is stopped or has no copy, time is short, records were lost in the last 24
+    hours, a named topic or group is missing, or a group would miss or repeat records in TO.
     """
     from pegel.errors import PegelError
     from pegel_tools.addons.mirror.reports import print_status, status_document
@@ -147,16 +147,16 @@ def status(as_json: bool, **options: Any) -> None:
         for route in plan.routes:
             try:
                 async with _inspection(plan, route, options["timeout"]) as seen:
-                    found, now_ms = await seen.status(), seen.clock.wall_ms()
+                    verdict = await seen.status()
             except PegelError as error:  # the other routes may work
                 ends = {"from": route.source, "to": route.destination}
-                documents.append({**ends, "findings": [str(error)], "topics": []})
+                documents.append({**ends, "findings": [str(error)], "notes": [], "topics": []})
                 if not as_json:
                     echo(f"{route}: {error}")
                 continue
-            documents.append(status_document(route, found, now_ms))
+            documents.append(status_document(route, verdict))
             if not as_json:
-                print_status(route, found, now_ms)
+                print_status(route, verdict)
         if as_json:
             print_json(documents)
         if any(document["findings"] for document in documents):
@@ -170,8 +170,8 @@ def status(as_json: bool, **options: Any) -> None:
 def check(**options: Any) -> None:
     """Wait until all that FROM has now is copied, then read both sides and compare them.
 
-    Exit code 0 if keys, values, headers, timestamps and order are equal. In compacted topics, it
-    compares the last record of each key.
+    Exit code 0 if keys, values, headers, timestamps and order are equal, and no records were lost
+    in the last 24 hours. In compacted topics, it compares the last record of each key.
     """
     from pegel_tools.addons.mirror.reports import print_check
 
@@ -187,11 +187,10 @@ def check(**options: Any) -> None:
         is_equal = True
         for route in plan.routes:
             async with _inspection(plan, route, options["timeout"]) as seen:
-                found = await seen.check(3 * options["timeout"], on_read)
+                verdict, found = await seen.check(3 * options["timeout"], on_read)
             if sys.stderr.isatty():
                 show_progress("")
-            print_check(route, found)
-            is_equal &= not any(result.difference for result in found.values())
+            is_equal &= print_check(route, verdict, found)
         if not is_equal:
             sys.exit(1)
 
@@ -223,12 +222,18 @@ def check(**options: Any) -> None:
     metavar="SECONDS",
     help="Producers count as stopped after so long without a record.",
 )
-@click.option("--force", is_flag=True, help="Also if a group would repeat or miss records.")
+@click.option(
+    "--force",
+    is_flag=True,
+    help="Also if records were lost, a pattern matches nothing, or a group would repeat or miss "
+    "records.",
+)
 def switch(wait: float, quiet_for: float, force: bool, **options: Any) -> None:
     """Move groups from FROM to TO, so that each continues with its next record.
 
     It says what to stop, and waits for it. Without --group, it waits for the producers to stop and
-    for the mirror to copy the rest, and moves all groups.
+    for the mirror to copy the rest, compares the ends of all partitions, moves all groups, and
+    lists what is left to do.
     """
     from dataclasses import replace
 

@@ -88,19 +88,22 @@ async def _digest(log: Log, skip: int) -> tuple[int, bytes]:
     async for record in log.records():
         count += 1
         if count > skip:
-            digest.update(_content(record))
+            digest.update(content_of(record))
     return count, digest.digest()
 
 
 async def _last_values(log: Log) -> dict[bytes | None, bytes | None]:
     """By key, a hash of its last record; ``None`` if that deletes the key."""
     return {
-        record.key: None if record.value is None else hashlib.sha256(_content(record)).digest()[:16]
+        record.key: None
+        if record.value is None
+        else hashlib.sha256(content_of(record)).digest()[:16]
         async for record in log.records()
     }
 
 
-def _content(record: Record) -> bytes:
+def content_of(record: Record) -> bytes:
+    """All that a copy of the record has in common with it."""
     sizes = [None if part is None else len(part) for part in (record.key, record.value)]
     head = repr((record.timestamp, sizes, list(record.headers))).encode()
     return b"".join((head, record.key or b"", record.value or b""))

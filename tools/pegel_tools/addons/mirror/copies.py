@@ -2,21 +2,23 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field, replace
 
 from pegel.admin.types import TopicDescription
 from pegel.batches import BatchFetcher
 from pegel.client import AsyncClient
-from pegel.errors import BrokerError, TopicExistsError, TopicNotFoundError
+from pegel.errors import BrokerError, PegelError, TopicExistsError, TopicNotFoundError
 from pegel.types import TopicPartition
 from pegel_tools.addons.mirror import settings
-from pegel_tools.addons.mirror.ledger import Ledger, has_records
+from pegel_tools.addons.mirror.ledger import Ledger
 from pegel_tools.addons.mirror.positions import WHEREVER_IT_BEGINS, Position, orphaned, resume
 from pegel_tools.addons.mirror.routes import MirrorError, Route
-from pegel_tools.addons.mirror.source import Source, SourceTopic
+from pegel_tools.addons.mirror.source import Source, SourceTopic, copy_of
+from pegel_tools.addons.mirror.verdict import CopyEnd, CopyTopic, copy_problem
 from pegel_tools.copying.asking import each, settings_of
-from pegel_tools.copying.settings import CLEANUP_POLICY, TopicSettings
+from pegel_tools.copying.proof import Proof, bounds_of, has_records, prove
+from pegel_tools.copying.settings import CLEANUP_POLICY, tombstones_kept_ms
 
 _DEFAULT_BATCH_BYTES = 1_000_000
 
@@ -52,6 +54,44 @@ async def deleted_copies(
     return {tp for tp, p in positions.items() if p.copy_id and p.copy_id != ids.get(tp.topic)}
 
 
+async def describe_copies(
+    destination: AsyncClient, existing: Mapping[str, TopicDescription], names: Collection[str]
+) -> dict[str, CopyTopic]:
+    """Those with these names among the destination's ``existing`` topics."""
+    found = await settings_of(destination, [name for name in names if name in existing])
+    return {
+        name: CopyTopic(str(existing[name].topic_id), len(existing[name].partitions), now)
+        for name, now in found.items()
+    }
+
+
+async def ends_of_copies(
+    destination: AsyncClient, positions: Mapping[TopicPartition, Position], *, is_fenced: bool
+) -> dict[TopicPartition, CopyEnd]:
+    """Compare how partitions of the destination end with their positions.
+
+    Args:
+        is_fenced: no mirror is writing, so an open transaction is somebody else's.
+    """
+    fetcher, bounds = BatchFetcher(destination), await bounds_of(destination, positions)
+    marks = {tp: p.copy_mark for tp, p in positions.items() if p.copy_mark is not None}
+    proofs = await prove(destination, marks, bounds)
+
+    async def end_of(tp: TopicPartition) -> CopyEnd:
+        ours, (_, stable, end) = positions[tp].end.copy, bounds[tp]
+        proof = proofs.get(tp, Proof.UNKNOWN if ours else Proof.SAME)
+        after = marks[tp].end if tp in marks and proof is Proof.SAME else ours
+        try:
+            has_more = (is_fenced and stable < end) or await has_records(fetcher, tp, after, stable)
+        except PegelError as error:
+            if error.retriable:
+                raise
+            return CopyEnd(bounds[tp], error, has_more=False)
+        return CopyEnd(bounds[tp], proof, has_more)
+
+    return dict(zip(positions, await each(positions, end_of), strict=True))
+
+
 class Copies:
     """The topics of one route in its destination.
 
@@ -67,104 +107,126 @@ class Copies:
     async def prepare(
         self, source: Source, existing: Mapping[str, TopicDescription], now_ms: int
     ) -> Prepared:
-        """Create and alter the copies; ``existing`` are the destination's topics."""
-        route, prepared = self._route, Prepared()
-        names = [copy for name in source.topics if (copy := route.copy_name(name)) in existing]
-        found = await settings_of(self._client, [route.positions_topic, *names])
-        if route.positions_topic not in found:
-            raise TopicNotFoundError(f"{route.positions_topic} is not known to all brokers yet")
-        known = found[route.positions_topic].in_effect
-        if known[CLEANUP_POLICY] != "compact":
-            raise MirrorError(
-                f"retention could delete the positions in {route.positions_topic}: set its "
-                f"{CLEANUP_POLICY} to compact"
-            )
+        """Check the copies, then create and alter them. ``existing``: the destination's topics."""
+        route = self._route
+        names = [route.copy_name(name) for name in source.topics]
+        copies = await describe_copies(self._client, existing, names)
+        known = await self._known_settings()
+        positions = {
+            tp: position
+            for name, topic in source.topics.items()
+            if (copy := copies.get(route.copy_name(name))) is not None
+            for tp, position in self._resumed(name, topic, copy.topic_id, copy.partitions, now_ms)
+        }
+        ends = await ends_of_copies(self._client, positions, is_fenced=True)
+        problems = {tp: copy_problem(route, tp, positions[tp], end) for tp, end in ends.items()}
+        prepared = Prepared()
 
         async def prepare_topic(name: str) -> None:
-            copy, topic = route.copy_name(name), source.topics[name]
+            copy_name, topic = route.copy_name(name), source.topics[name]
+            copy = copies.get(copy_name)
+            checked = [TopicPartition(copy_name, n) for n in range(copy.partitions if copy else 0)]
+            problem = next(filter(None, (problems[tp] for tp in checked)), "")
+            if problem and not any(positions[tp].end.copy for tp in checked):
+                self._refuse(prepared, name, topic, problem)  # it is somebody else's
+                return
             try:
-                if copy in found:
-                    copy_id = str(existing[copy].topic_id)
-                    changes, followed = await self._alter(existing[copy], found[copy], topic)
-                    in_effect = found[copy].in_effect | {k: v for k, v in changes.items() if v}
-                else:
-                    followed = dict(topic.settings)
+                if copy is None:
+                    prepared.settings[copy_name] = topic.settings
                     in_effect = settings.for_new_copy(topic.settings, known)
-                    copy_id = await self._create(copy, topic.partitions, in_effect)
+                    copy_id = await self._create(copy_name, topic.partitions, in_effect)
+                else:
+                    copy_id, in_effect = copy.topic_id, copy.settings.in_effect
+                    if not problem:
+                        changes, followed = await self._alter(copy_name, copy, topic)
+                        prepared.settings[copy_name] = followed
+                        in_effect |= {key: value for key, value in changes.items() if value}
             except BrokerError as error:
                 if error.retriable or isinstance(error, TopicExistsError):
                     raise
-                self._refuse(prepared, copy, topic, f"the destination refuses: {error}")
-            else:
-                prepared.settings[copy] = followed
-                new = Position(source_id=topic.topic_id, copy_id=copy_id, generation=now_ms)
-                max_bytes = int(in_effect.get(settings.MAX_BATCH_BYTES, _DEFAULT_BATCH_BYTES))
-                self._resume(prepared, name, topic, new, max_bytes)
+                prepared.settings.pop(copy_name, None)
+                self._refuse(prepared, name, topic, f"the destination refuses: {error}")
+                return
+            max_bytes = int(in_effect.get(settings.MAX_BATCH_BYTES, _DEFAULT_BATCH_BYTES))
+            kept_ms = tombstones_kept_ms(topic.settings)
+            for tp, position in self._resumed(name, topic, copy_id, topic.partitions, now_ms):
+                # A copy with a problem has not been given the partitions that it lacks.
+                if stopped := problems.get(tp, problem):
+                    prepared.positions[tp] = replace(position, problem=stopped)
+                    continue
+                prepared.positions[tp] = position
+                next_offset = ends[tp].bounds.end if tp in ends else 0
+                original = TopicPartition(name, tp.partition)
+                prepared.targets[tp] = Target(original, next_offset, max_bytes, kept_ms)
 
         await each(source.topics, prepare_topic)
-        await self._check_ends(prepared)
-        for tp, position in self._ledger.positions.items():
-            original = route.original_name(tp.topic)
-            if original is not None and original not in source.names:
-                prepared.positions[tp] = orphaned(position, now_ms)
+        # Asking for its end waits until a new partition has a leader.
+        new = [tp for tp in prepared.targets if tp not in ends]
+        await self._fetcher.ends([*new, TopicPartition(route.offsets_topic, 0)])
+        for tp, position in source.missing(route, self._ledger.positions):
+            if tp.topic not in source.hidden:
+                prepared.positions[copy_of(route, tp)] = orphaned(position, now_ms)
         return prepared
 
+    async def _known_settings(self) -> Mapping[str, str]:
+        """The settings of the positions topic, which show what the destination's brokers know."""
+        name = self._route.positions_topic
+        if (found := (await settings_of(self._client, [name])).get(name)) is None:
+            raise TopicNotFoundError(f"{name} is not known to all brokers yet")
+        if found.in_effect[CLEANUP_POLICY] != "compact":
+            raise MirrorError(
+                f"retention could delete the positions in {name}: set its {CLEANUP_POLICY} to "
+                "compact"
+            )
+        return found.in_effect
+
     async def _create(self, copy: str, partitions: int, config: Mapping[str, str]) -> str:
-        await self._client.admin.create_topic(copy, partitions=partitions, config=config)
+        try:
+            await self._client.admin.create_topic(copy, partitions=partitions, config=config)
+        except TopicExistsError:
+            await self._client.admin.describe_topic(copy)  # raises if the user may not see it
+            raise
         # Older brokers have ids that their response does not include.
         return str((await self._client.admin.describe_topic(copy)).topic_id)
 
-    async def _alter(
-        self, copy: TopicDescription, now: TopicSettings, topic: SourceTopic
-    ) -> settings.Update:
-        followed = self._ledger.settings.get(copy.name) or self._opposite.settings.get(copy.name)
-        update = settings.update(followed, topic.settings, now)
+    async def _alter(self, name: str, copy: CopyTopic, topic: SourceTopic) -> settings.Update:
+        first = self._ledger.positions.get(TopicPartition(name, 0))
+        # A client may have created the copy again, with nothing but defaults.
+        is_known = first is not None and first.copy_id == copy.topic_id
+        followed = self._ledger.settings.get(name) if is_known else None
+        update = settings.update(
+            followed or self._opposite.settings.get(name), topic.settings, copy.settings
+        )
         if update.changes:
-            await self._client.admin.alter_config("topic", copy.name, update.changes)
-        if len(copy.partitions) < topic.partitions:
-            await self._client.admin.grow_topic(copy.name, topic.partitions)
+            await self._client.admin.alter_config("topic", name, update.changes)
+        if copy.partitions < topic.partitions:
+            await self._client.admin.grow_topic(name, topic.partitions)
         return update
 
-    def _refuse(self, prepared: Prepared, copy: str, topic: SourceTopic, problem: str) -> None:
-        nothing = Position(source_id=topic.topic_id, copy_id="", generation=0)
+    def _refuse(self, prepared: Prepared, name: str, topic: SourceTopic, problem: str) -> None:
+        nothing = self._unstarted(name, topic, copy_id="", now_ms=0)
         for number in range(topic.partitions):
-            tp = TopicPartition(copy, number)
+            tp = TopicPartition(self._route.copy_name(name), number)
             stored = self._ledger.positions.get(tp, nothing)
             prepared.positions[tp] = replace(stored, problem=problem)
 
-    def _resume(
-        self, prepared: Prepared, name: str, topic: SourceTopic, new: Position, max_bytes: int
-    ) -> None:
-        copy, stored = self._route.copy_name(name), self._ledger.positions
-        first = stored.get(TopicPartition(copy, 0))
-        # A partition that is added to a topic that is being copied owes all its records.
-        is_known = first is not None and first.copy_id == new.copy_id
-        new = replace(new, offset=0 if is_known else WHEREVER_IT_BEGINS)
-        kept_ms = settings.tombstones_kept_ms(topic.settings)
-        for number in range(topic.partitions):
-            tp = TopicPartition(copy, number)
-            prepared.positions[tp] = resume(stored.get(tp), new, self._opposite.positions.get(tp))
-            prepared.targets[tp] = Target(TopicPartition(name, number), 0, max_bytes, kept_ms)
+    def _resumed(
+        self, name: str, topic: SourceTopic, copy_id: str, count: int, now_ms: int
+    ) -> list[tuple[TopicPartition, Position]]:
+        """Where the first ``count`` partitions of a copy continue."""
+        new = self._unstarted(name, topic, copy_id, now_ms)
+        stored, opposite = self._ledger.positions, self._opposite.positions
+        partitions = (TopicPartition(self._route.copy_name(name), n) for n in range(count))
+        return [(tp, resume(stored.get(tp), new, opposite.get(tp))) for tp in partitions]
 
-    async def _check_ends(self, prepared: Prepared) -> None:
-        """Stop the partitions whose logs do not end with what the mirror wrote last."""
-        # Asking for its end waits until a new partition has a leader, which the map needs too.
-        offset_map = TopicPartition(self._route.offsets_topic, 0)
-        ends = await self._fetcher.ends([*prepared.targets, offset_map], committed=False)
-        stable = await self._fetcher.ends(prepared.targets)
-
-        async def check(tp: TopicPartition) -> None:
-            position = prepared.positions[tp]
-            ours = position.end.copy
-            if ends[tp] < ours:
-                problem = f"the copy has lost its records from offset {ends[tp]} on"
-            elif stable[tp] < ends[tp] or await has_records(self._fetcher, tp, ours, ends[tp]):
-                problem = f"the copy has records after offset {ours} that this route did not write"
-            else:
-                prepared.targets[tp].next_offset = ends[tp]
-                return
-            advice = f"; to copy the topic again, delete {tp.topic} in {self._route.destination}"
-            prepared.positions[tp] = replace(position, problem=problem + advice)
-            del prepared.targets[tp]
-
-        await each(list(prepared.targets), check)
+    def _unstarted(self, name: str, topic: SourceTopic, copy_id: str, now_ms: int) -> Position:
+        """A topic or partition that is created while the route asks for it owes all its records."""
+        route, owner = self._route, self._ledger.owner
+        first = self._ledger.positions.get(TopicPartition(route.copy_name(name), 0))
+        is_owed = (first is not None and bool(first.copy_id)) or (
+            owner is not None and owner.copies(route, name)
+        )
+        offset = 0 if is_owed else WHEREVER_IT_BEGINS
+        return Position(
+            source_id=topic.topic_id, copy_id=copy_id, generation=now_ms, offset=offset, records=0
+        )

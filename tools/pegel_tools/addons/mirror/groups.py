@@ -14,12 +14,13 @@ from pegel.batches import BatchFetcher
 from pegel.client import AsyncClient
 from pegel.types import CommittedOffset, TopicPartition
 from pegel_tools.addons.mirror.copies import deleted_copies
-from pegel_tools.addons.mirror.ledger import Ledger, OffsetMap, has_records
+from pegel_tools.addons.mirror.ledger import Ledger, OffsetMap
 from pegel_tools.addons.mirror.offset_map import Side
 from pegel_tools.addons.mirror.positions import Position
-from pegel_tools.addons.mirror.routes import Route, matches
+from pegel_tools.addons.mirror.routes import Route, matches, origins_among
 from pegel_tools.addons.mirror.source import copy_of
 from pegel_tools.copying.asking import each
+from pegel_tools.copying.proof import has_records
 
 Offsets = Mapping[TopicPartition, CommittedOffset]
 
@@ -30,11 +31,12 @@ class Accuracy(Enum):
     EXACT = "exact"
     NOT_COPIED_YET = "it has read records that are not copied yet"
     NOT_IN_MAP = "its offset is older than the offset map"
+    THIRD_SITE = "that is a copy from a third site, whose offsets are not translated"
     DELETED = "the destination has deleted its next record, which the source still has"
 
 
 class Translated(NamedTuple):
-    """An offset in a partition of the destination."""
+    """An offset in a partition of the destination; -1 if there is none to commit."""
 
     tp: TopicPartition
     offset: int
@@ -73,7 +75,9 @@ class GroupTranslator:
         self._forth, self._back = Ledger(route), Ledger(route.reversed())
         self._fetcher = BatchFetcher(source)
         # Most groups of a large cluster have not moved since the last call.
-        self._exact: dict[tuple[TopicPartition, int, int], Translated] = {}
+        self._exact: dict[tuple[TopicPartition, int, int, int], Translated] = {}
+        # By group and partition of the destination, the offsets that are known to be the mirror's.
+        self._followed: dict[str, dict[TopicPartition, int]] = {}
 
     async def read_groups(self, patterns: tuple[str, ...]) -> dict[str, Offsets]:
         """The offsets of the source's groups that match. Share groups have none to translate."""
@@ -102,14 +106,23 @@ class GroupTranslator:
         }
         deleted = await deleted_copies(self._destination, self._forth.positions)
         known, self._exact = self._exact, {}
+        chosen, readings = (
+            set(route.chosen_topics(listed)),
+            self._forth.readings + self._back.readings,
+        )
+        third_sites = tuple(f"{site}." for site in origins_among(listed) - {route.destination})
+        theirs = {topic.name for topic in await self._destination.admin.list_topics()}
 
         async def one(wanted: tuple[TopicPartition, int]) -> Translated | None:
             tp, offset = wanted
             if not (links := self._links(tp, listed.get(tp.topic))):
-                return None
+                if tp.topic in chosen:
+                    return Translated(copy_of(route, tp), -1, Accuracy.NOT_COPIED_YET)
+                is_shared = tp.topic in theirs and tp.topic.startswith(third_sites)
+                return Translated(tp, -1, Accuracy.THIRD_SITE) if is_shared else None
             if links[0].side is Side.SOURCE and links[0].copy in deleted:
-                return Translated(links[0].there, 0, Accuracy.NOT_COPIED_YET)
-            key = (tp, offset, links[0].position.generation)
+                return Translated(links[0].there, -1, Accuracy.NOT_COPIED_YET)
+            key = (tp, offset, links[0].position.generation, readings)
             found = known.get(key) or await self._translate(tp, offset, links, maps)
             if found.accuracy is Accuracy.EXACT:
                 self._exact[key] = found
@@ -124,27 +137,51 @@ class GroupTranslator:
         }
 
     async def plan_takeover(self) -> Takeover:
-        """For the route's groups. Offsets never go back: a group may have moved there already."""
+        """For the route's groups.
+
+        An offset goes back only if the mirror has put it there: the group may have moved already.
+        """
         route = self._route
         groups = await self.read_groups(route.groups)
         translated = await self.translate(groups)
         plan = Takeover({}, unmatched_groups(route, translated))
+        followed, self._followed = self._followed, {}
         for group, found in translated.items():
             now = await self._destination.admin.group_offsets(group) if found else {}
-            later, missed = {}, []
+            ours = self._followed[group] = followed.get(group, {})
+            changed, problems = {}, []
             for tp, there in sorted(found.items()):
                 committed = now[there.tp].offset if there.tp in now else -1
+                is_exact = there.accuracy is Accuracy.EXACT
                 if there.accuracy is Accuracy.DELETED and committed <= there.offset:
-                    missed.append(tp)
-                elif committed < there.offset:
-                    later[tp] = there
-            if later:
-                plan.offsets[group] = to_commit(groups[group], later)
-            if missed:
-                plan.problems.append(
-                    f"{would_miss(route, group, missed[0])}; raise the retention of the copy"
-                )
+                    problems.append(f"{would_miss(route, group, tp)}; raise the copy's retention")
+                    continue
+                if there.accuracy in {Accuracy.THIRD_SITE, Accuracy.NOT_IN_MAP}:
+                    problems.append(would_repeat(group, tp, there.accuracy.value))
+                if committed <= there.offset or (is_exact and committed == ours.get(there.tp)):
+                    ours[there.tp] = there.offset
+                    if committed != there.offset:
+                        changed[tp] = there
+                elif is_exact and await self._would_skip(group, there, committed):
+                    problems.append(
+                        f"{group} would skip records of {tp}, because it is further in "
+                        f"{route.destination}; if it has moved there, take it out of the route, "
+                        "and else set it back there"
+                    )
+            if changed:
+                plan.offsets[group] = to_commit(groups[group], changed)
+            plan.problems.extend(problems[:1])
         return plan
+
+    async def _would_skip(self, group: str, there: Translated, committed: int) -> bool:
+        """Whether a group that does not run in the destination is further there."""
+        if any(
+            g.members for g in (await self._destination.admin.describe_groups([group])).values()
+        ):
+            return False
+        fetcher = BatchFetcher(self._destination)
+        end = min(committed, (await fetcher.ends([there.tp]))[there.tp])
+        return await has_records(fetcher, there.tp, there.offset, end)
 
     async def _mark_deleted(
         self, found: Mapping[tuple[TopicPartition, int], Translated]
@@ -213,6 +250,10 @@ def would_miss(route: Route, group: str, tp: TopicPartition) -> str:
     return f"{group} would miss records of {tp}, because {route.destination} has deleted them"
 
 
+def would_repeat(group: str, tp: TopicPartition, reason: str) -> str:
+    return f"{group} would read records of {tp} again, because {reason}"
+
+
 def to_commit(
     offsets: Offsets, translated: Mapping[TopicPartition, Translated]
 ) -> dict[TopicPartition, CommittedOffset]:
@@ -220,4 +261,5 @@ def to_commit(
     return {
         there.tp: CommittedOffset(there.offset, -1, offsets[tp].metadata)
         for tp, there in translated.items()
+        if there.offset >= 0
     }

@@ -7,8 +7,12 @@ from collections.abc import Iterable, Mapping
 from typing import NamedTuple
 
 from pegel.protocol.record_batch import BatchHeader
-from pegel_tools.addons.mirror.settings import tombstones_kept_ms
-from pegel_tools.copying.settings import CLEANUP_POLICY, RETENTION_BYTES, RETENTION_MS
+from pegel_tools.copying.settings import (
+    RETENTION_BYTES,
+    RETENTION_MS,
+    retention_limit,
+    tombstones_kept_ms,
+)
 
 _DAY = 86_400.0
 _LAG_SHARE = 0.25
@@ -18,7 +22,7 @@ class Lag(NamedTuple):
     """Of one partition, or of several.
 
     Attributes:
-        records: offsets to copy; markers and aborted or compacted records count too.
+        records: offsets to copy; markers, and aborted, compacted or uncommitted records count too.
         seconds: the age of the oldest of them.
         seconds_left: until the source may delete it, if the mirror does not move.
     """
@@ -40,15 +44,12 @@ class Lag(NamedTuple):
 def lag_of(records: int, oldest: BatchHeader, settings: Mapping[str, str], now_ms: int) -> Lag:
     """``oldest`` is the first batch that is not copied; the others are taken to be like it."""
     age = max(0.0, (now_ms - oldest.newest_ms) / 1000) if oldest.newest_ms > 0 else 0.0
-    limits = [math.inf]
+    limits = [retention_limit(settings, RETENTION_MS) / 1000]
     if (kept_ms := tombstones_kept_ms(settings)) is not None:
         limits.append(kept_ms / 1000)
-    if "delete" in settings.get(CLEANUP_POLICY, "delete"):
-        if (retention_ms := int(settings.get(RETENTION_MS, -1))) >= 0:
-            limits.append(retention_ms / 1000)
-        if (retention_bytes := int(settings.get(RETENTION_BYTES, -1))) >= 0 and age:
-            unsent_bytes = records * oldest.size / (oldest.last_offset_delta + 1)
-            limits.append(age * retention_bytes / unsent_bytes)
+    if age:
+        unsent_bytes = records * oldest.size / (oldest.last_offset_delta + 1)
+        limits.append(age * retention_limit(settings, RETENTION_BYTES) / unsent_bytes)
     return Lag(records, age, max(0.0, min(limits) - age))
 
 

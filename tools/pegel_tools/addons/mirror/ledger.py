@@ -7,9 +7,11 @@ JSON.
 
 from __future__ import annotations
 
+import asyncio
 import json
 from collections.abc import Mapping, Sequence
-from contextlib import aclosing, suppress
+from contextlib import suppress
+from dataclasses import replace
 from typing import NamedTuple
 
 from pegel.batches import BatchFetcher
@@ -20,11 +22,13 @@ from pegel.types import TopicPartition
 from pegel_tools.addons.mirror.offset_map import Entry, Side
 from pegel_tools.addons.mirror.positions import Position
 from pegel_tools.addons.mirror.routes import Route
+from pegel_tools.copying.proof import PROBE_BYTES
 from pegel_tools.copying.settings import ANY_TIMESTAMP, CLEANUP_POLICY, TIMESTAMP_TYPE
 
 _OWNER = b"owner"
 _BATCH_BYTES = 256 << 10
-_PROBE_BYTES = 32 << 10
+# The offset map is read in blocks of so many offsets, and so many blocks are kept for one search.
+_BLOCK, _BLOCKS_KEPT = 1024, 256
 _POSITIONS_SETTINGS = {
     CLEANUP_POLICY: "compact",
     # What is not compacted yet has to be read at every start, and so have the markers.
@@ -43,11 +47,24 @@ Record = tuple[bytes, bytes]
 
 
 class Owner(NamedTuple):
-    """The process that copies, the id of the cluster that it reads, and when it last said so."""
+    """The process that copies, the id of the cluster that it reads, and when it last said so.
+
+    Attributes:
+        topics, same_names: of its route; 0.2.0 wrote neither.
+        slowest_ms: how long its slowest recent transaction took, in which it says nothing.
+    """
 
     process: str
     source_cluster: str
     seen_ms: int
+    topics: Sequence[str] = ()
+    same_names: bool = False
+    slowest_ms: int = 0
+
+    def copies(self, route: Route, topic: str) -> bool:
+        """Whether its own route asks for this topic, and names the copy as ``route`` does."""
+        own = replace(route, topics=tuple(self.topics))
+        return self.same_names == route.same_names and own.asks_for(topic)
 
 
 def owner_record(owner: Owner) -> Record:
@@ -94,14 +111,20 @@ class Ledger:
 
     Attributes:
         positions, settings: by the partition or name of the copy.
+        readings: grows whenever the topic is read from its beginning again.
     """
 
     def __init__(self, route: Route) -> None:
         self.tp = TopicPartition(route.positions_topic, 0)
+        self.readings = 0
         self._start_over("")
 
     def _start_over(self, topic_id: str) -> None:
         self._topic_id, self._next_offset = topic_id, 0
+        self.readings += 1
+        # The last record and its offset. If the topic no longer has it, it may have been cut back.
+        self._last: tuple[int, Record] | None = None
+        self._is_own_commit = False
         self.owner: Owner | None = None
         self.positions: dict[TopicPartition, Position] = {}
         self.settings: dict[str, dict[str, str]] = {}
@@ -117,18 +140,38 @@ class Ledger:
             return
         fetcher = BatchFetcher(client)
         end = (await fetcher.ends([self.tp], committed=not settled))[self.tp]
-        if topic_id != self._topic_id or (settled and end < self._next_offset):
+        if topic_id != self._topic_id:
             self._start_over(topic_id)
-        if end <= self._next_offset:
+        if end < self._next_offset and self._is_own_commit and not settled:
             return  # the marker of our own last commit may be on its way, and we know it already
+        if not await self._read(fetcher, end):
+            self._start_over(topic_id)
+            await self._read(fetcher, end)
+
+    async def _read(self, fetcher: BatchFetcher, end: int) -> bool:
+        """Apply the records up to ``end``, unless they do not continue those that are known."""
+        known = last = self._last
+        start = 0 if known is None else known[0]
         latest: dict[bytes, bytes] = {}
-        async for batch in fetcher.read(self.tp, self._next_offset, end):
-            records = decode_batch(batch.data, check=False).records()
-            latest |= {r.key: r.value for r in records if r.key and r.value}
-        self.apply(list(latest.items()), end)
+        is_continued = known is None
+        async for batch in fetcher.read(self.tp, start, end):
+            for record in decode_batch(batch.data, check=False).records():
+                if record.key and record.value and record.offset >= start:
+                    last = (record.offset, (record.key, record.value))
+                    is_continued |= last == known
+                    latest[record.key] = record.value
+        if is_continued:
+            self._apply(list(latest.items()))
+            self._last, self._next_offset, self._is_own_commit = last, end, False
+        return is_continued
 
     def apply(self, records: Sequence[Record], next_offset: int) -> None:
-        """These are all records that are committed from the last call up to ``next_offset``."""
+        """This process has committed these records, which end at ``next_offset``."""
+        self._apply(records)
+        self._last, self._next_offset = (next_offset - 1, records[-1]), next_offset
+        self._is_own_commit = True
+
+    def _apply(self, records: Sequence[Record]) -> None:
         for key, value in records:
             match key.decode().split("/"):
                 case ["position", topic, partition]:
@@ -137,53 +180,65 @@ class Ledger:
                     self.settings[topic] = json.loads(value)
                 case ["owner"]:
                     fields = json.loads(value)
-                    self.owner = Owner(*(fields[name] for name in Owner._fields))
-        self._next_offset = next_offset
+                    self.owner = Owner(**{k: v for k, v in fields.items() if k in Owner._fields})
+
+
+_Block = dict[bytes, list[bytes]]
 
 
 class OffsetMap:
-    """Searches a route's offset map. It has all entries of the positions that were read before."""
+    """Searches a route's offset map, for positions that were read before its first search."""
 
     def __init__(self, client: AsyncClient, route: Route) -> None:
         self._fetcher, self._tp = BatchFetcher(client), TopicPartition(route.offsets_topic, 0)
+        # Searches take turns, so that each finds the blocks that the others have read.
+        self._turn = asyncio.Lock()
+        self._blocks: dict[int, _Block] = {}
+        self._start = self._end = -1
 
     async def translate(
         self, copy: TopicPartition, position: Position, offset: int, side: Side
     ) -> int | None:
         """The offset on the other side; ``None`` if the map does not have it (any more)."""
         fetcher, tp, key = self._fetcher, self._tp, _entry_key(copy, position)
-        start, stable = (await fetcher.starts([tp]))[tp], (await fetcher.ends([tp]))[tp]
-        if (found := await self._search(key, offset, side, start, stable)) is not None:
+        async with self._turn:
+            if self._start < 0:
+                self._end = (await fetcher.ends([tp]))[tp]
+                self._start = (await fetcher.starts([tp]))[tp]
+            found = await self._search(key, offset, side)
+            # The marker of the last transaction may reach the map later than the positions.
+            if found is None and (end := (await fetcher.ends([tp]))[tp]) > self._end:
+                self._blocks.pop(self._end // _BLOCK, None)
+                self._end = end
+                found = await self._search(key, offset, side)
             return found
-        # The marker of the last transaction may reach the map later than the positions.
-        end = (await fetcher.ends([tp], committed=False))[tp]
-        return await self._search(key, offset, side, stable, end)
 
-    async def _search(self, key: bytes, offset: int, side: Side, low: int, high: int) -> int | None:
+    async def _search(self, key: bytes, offset: int, side: Side) -> int | None:
+        low, high = self._start // _BLOCK, -(-self._end // _BLOCK)
         while low < high:
-            middle = (low + high) // 2
-            at, entry = await self._first(key, middle, high) or (high, None)
-            if entry is None or offset < entry.start[side]:
+            middle = number = (low + high) // 2
+            while number < high and key not in await self._block(number):
+                number += 1
+            values = (await self._block(number))[key] if number < high else []
+            if not values or offset < Entry.decode(values[0]).start[side]:
                 high = middle
-            elif offset >= entry.end[side]:
-                low = at + 1
+            elif offset >= Entry.decode(values[-1]).end[side]:
+                low = number + 1
             else:
-                return entry.translate(offset, side)
+                answers = (Entry.decode(value).translate(offset, side) for value in values)
+                return next((answer for answer in answers if answer is not None), None)
         return None
 
-    async def _first(self, key: bytes, start: int, end: int) -> tuple[int, Entry] | None:
-        """The first entry with this key between two offsets of the map, and its own offset."""
-        async with aclosing(
-            self._fetcher.read(self._tp, start, end, max_bytes=_PROBE_BYTES)
-        ) as log:
-            async for batch in log:
+    async def _block(self, number: int) -> _Block:
+        """The entries of a block, by key. The blocks that were used last are kept."""
+        if (block := self._blocks.pop(number, None)) is None:
+            block = {}
+            start, end = max(self._start, number * _BLOCK), min(self._end, (number + 1) * _BLOCK)
+            async for batch in self._fetcher.read(self._tp, start, end, max_bytes=PROBE_BYTES):
                 for record in decode_batch(batch.data, check=False).records():
-                    if record.key == key and record.value and start <= record.offset < end:
-                        return record.offset, Entry.decode(record.value)
-        return None
-
-
-async def has_records(fetcher: BatchFetcher, tp: TopicPartition, start: int, end: int) -> bool:
-    """Whether readers of committed records get any between two offsets."""
-    async with aclosing(fetcher.read(tp, start, end, max_bytes=_PROBE_BYTES)) as log:
-        return await anext(log, None) is not None
+                    if record.key and record.value and start <= record.offset < end:
+                        block.setdefault(record.key, []).append(record.value)
+        self._blocks[number] = block
+        if len(self._blocks) > _BLOCKS_KEPT:
+            del self._blocks[next(iter(self._blocks))]
+        return block

@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 
 from pegel.metrics import Catalogue, Reading
-from pegel_tools.addons.mirror.inspection import topic_statuses
 from pegel_tools.addons.mirror.mirror import Mirror
 
 MIRROR = Catalogue("pegel_mirror_")
@@ -18,7 +17,9 @@ size = MIRROR.counter("bytes_total", "Size of their batches, as they were sent."
 
 MIRROR.begin("topics of a route")
 _TOPIC = (*_ROUTE, "topic")
-lag_records = MIRROR.gauge("lag_records", "Offsets of the source that are not copied.", *_TOPIC)
+lag_records = MIRROR.gauge(
+    "lag_records", "Offsets of the source that are not copied; absent if unknown.", *_TOPIC
+)
 lag_seconds = MIRROR.gauge("lag_seconds", "Age of the oldest record that is not copied.", *_TOPIC)
 seconds_left = MIRROR.gauge(
     "retention_left_seconds",
@@ -41,11 +42,12 @@ def readings(mirrors: Sequence[Mirror]) -> Iterator[Reading]:
     topics = [
         ((*labels, status.topic), status)
         for labels, m in routes
-        if m.source is not None and m.lags is not None
-        for status in topic_statuses(m.route, m.source, m.ledger.positions, m.lags)
+        if (verdict := m.verdict()) is not None
+        for status in verdict.topics
     ]
-    yield lag_records, [(labels, s.lag.records) for labels, s in topics]
-    yield lag_seconds, [(labels, s.lag.seconds) for labels, s in topics]
-    yield seconds_left, [(labels, s.lag.seconds_left) for labels, s in topics if s.lag.is_limited]
+    lags = [(labels, status.lag) for labels, status in topics if status.lag is not None]
+    yield lag_records, [(labels, lag.records) for labels, lag in lags]
+    yield lag_seconds, [(labels, lag.seconds) for labels, lag in lags]
+    yield seconds_left, [(labels, lag.seconds_left) for labels, lag in lags if lag.is_limited]
     yield stopped, [(labels, len(s.problems)) for labels, s in topics]
     yield incident, [(labels, max(s.incidents)[0] / 1000) for labels, s in topics if s.incidents]

@@ -7,7 +7,7 @@ import logging
 from collections.abc import Callable
 from contextlib import AsyncExitStack, suppress
 
-from pegel.batches import BatchFetcher, BatchProducer
+from pegel.batches import BatchProducer
 from pegel.client import AsyncClient
 from pegel.errors import (
     AuthenticationError,
@@ -16,25 +16,32 @@ from pegel.errors import (
     PegelError,
     UnsupportedVersionError,
 )
+from pegel.protocol.errors import ErrorCode
+from pegel.protocol.record_batch import BatchHeader
 from pegel.runtime import Clock
 from pegel.runtime.log_events import LogLimit
 from pegel.types import TopicPartition
-from pegel_tools.addons.mirror.copies import Copies, deleted_copies
+from pegel_tools.addons.mirror.copies import Copies
 from pegel_tools.addons.mirror.groups import GroupTranslator
-from pegel_tools.addons.mirror.lag import Lag
 from pegel_tools.addons.mirror.ledger import Ledger, Owner, create_ledger
-from pegel_tools.addons.mirror.positions import Position
 from pegel_tools.addons.mirror.routes import MirrorError, Route
 from pegel_tools.addons.mirror.session import Session, Totals
-from pegel_tools.addons.mirror.source import LagMeter, Source, describe_source
+from pegel_tools.addons.mirror.source import Source, describe_source
+from pegel_tools.addons.mirror.verdict import Seen, Verdict, assess, waiting_offsets
+from pegel_tools.copying.proof import Bounds, bounds_of, headers_at
 
 _log = logging.getLogger("pegel.mirror")
 
 # TCP waits ever longer before it tries again, so a new attempt to connect begins this often.
 _CONNECT_EVERY = 1.0
 _PAUSE_MIN, _PAUSE_MAX = 0.05, 1.0
-# A partition with a problem is tried again after so many looks at the source.
+# After so many looks at the source, the copies are checked and stopped partitions are tried again.
 _RETRY_INTERVALS = 6
+# On a slow link, such checks pause for so many times as long as they took, to leave it to records.
+_PAUSE_FACTOR = 10
+# Seconds. A mirror that dies holds up readers of the copies for so long, so the timeout is raised
+# only for a slow link; at most to what brokers allow by default (transaction.max.timeout.ms).
+_TRANSACTION_TIMEOUT, _TRANSACTION_TIMEOUT_MAX = 60.0, 900.0
 # At the start, these are mistakes. Later they may be somebody's change, and pass.
 _MISTAKES = (AuthenticationError, AuthorizationError, UnsupportedVersionError)
 
@@ -55,7 +62,6 @@ class Mirror:
 
     Attributes:
         source: as it was last seen.
-        lags: by partition of the source; ``None`` until the destination has said what it has.
         is_connected: whether both clusters answer.
     """
 
@@ -67,8 +73,12 @@ class Mirror:
         self.ledger, self._opposite = Ledger(route), Ledger(route.reversed())
         self.totals = Totals()
         self.source: Source | None = None
-        self.lags: dict[TopicPartition, Lag] | None = None
-        self._is_copying = self._sees_source = self._has_owned = self._is_stopping = False
+        self._bounds: dict[TopicPartition, Bounds] = {}
+        # Records beyond these ends count as new, and are not read for their age.
+        self._earlier_ends: dict[TopicPartition, int] = {}
+        self._oldest: dict[TopicPartition, BatchHeader] = {}
+        self._is_copying = self._sees_source = self._is_stopping = False
+        self._owned_since_ms: int | None = None
         self._group_problems: list[str] = []
         self._limit = LogLimit(clock.monotonic, 60.0)
 
@@ -76,18 +86,21 @@ class Mirror:
     def is_connected(self) -> bool:
         return self._is_copying and self._sees_source
 
-    @property
-    def positions(self) -> dict[TopicPartition, Position]:
-        """What is committed, by partition of the copy; without topics that are not chosen now."""
-        chosen = {self.route.copy_name(name) for name in self.source.topics} if self.source else ()
-        stored = self.ledger.positions
-        return {tp: p for tp, p in stored.items() if tp.topic in chosen or p.is_orphan}
+    def verdict(self) -> Verdict | None:
+        """What is true of the route; ``None`` until the destination has said what it has."""
+        if self.source is None or self._owned_since_ms is None:
+            return None
+        return assess(self.route, self._seen(self.source))
 
-    @property
-    def omissions(self) -> list[str]:
-        """The topics and groups that the route asks for and does not get, in words."""
-        topics = self.route.unmatched_topics(self.source.names) if self.source else []
-        return topics + self._group_problems
+    def _seen(self, source: Source) -> Seen:
+        ledger, now_ms = self.ledger, self._clock.wall_ms()
+        seen = Seen(now_ms, source, ledger.owner, ledger.positions, groups=self._group_problems)
+        bounds = {tp: self._bounds[tp] for tp in source.readable if tp in self._bounds}
+        waiting = waiting_offsets(self.route, seen, bounds, self._earlier_ends)
+        seen.oldest = {tp: self._oldest[tp] for tp in waiting if tp in self._oldest}
+        # A lag is unknown until the age of its oldest batch has been read.
+        seen.bounds = {tp: b for tp, b in bounds.items() if tp not in waiting or tp in seen.oldest}
+        return seen
 
     def stop(self) -> None:
         """Let ``run`` return when the open transaction is committed."""
@@ -108,6 +121,7 @@ class Mirror:
             for task in done:
                 task.result()
         finally:
+            self._is_copying, self._bounds = False, {}
             for task in tasks:
                 task.cancel()
             await asyncio.gather(*tasks, return_exceptions=True)
@@ -115,8 +129,10 @@ class Mirror:
     def _on_error(self, doing: str, error: PegelError) -> None:
         if isinstance(error, MirrorError):
             raise error
-        if isinstance(error, _MISTAKES) and not self._has_owned:
+        if isinstance(error, _MISTAKES) and self._owned_since_ms is None:
             raise MirrorError(f"{self.route}: cannot {doing}: {error}") from error
+        if error.code is ErrorCode.INVALID_TRANSACTION_TIMEOUT:
+            self.totals.slowest /= 2
         if self._limit.due((doing, error.code)) is not None:
             _log.warning("%s: cannot %s, and keeps trying: %s", self.route, doing, error)
 
@@ -142,54 +158,59 @@ class Mirror:
             destination, destination_id = await self._reach(route.destination, clients)
             if source_id == destination_id:
                 raise MirrorError(f"{route.source} and {route.destination} are the same cluster")
-            source = self.source = await describe_source(origin, route)
+            began = clock.monotonic()
+            await self.ledger.refresh(destination)
+            self._check_owner(source_id)  # before a successor is disturbed
+            source = self.source = await describe_source(origin, route, self.ledger.positions)
             if route.same_names and route.reversed().positions_topic in source.names:
                 await self._opposite.refresh(origin)
             existing = {topic.name: topic for topic in await destination.admin.list_topics()}
             await create_ledger(destination, route, list(existing))
             producer = await self._take_over(destination, source_id)
             copies = Copies(destination, route, self.ledger, self._opposite)
-            prepared = await copies.prepare(source, existing, clock.wall_ms())
             session = Session(
                 route,
-                fetcher=BatchFetcher(origin),
+                source=origin,
+                destination=destination,
                 producer=producer,
                 ledger=self.ledger,
-                prepared=prepared,
-                owner=Owner(self._process, source_id, seen_ms=0),
+                prepared=await copies.prepare(source, existing, clock.wall_ms()),
+                owner=Owner(self._process, source_id, 0, route.topics, route.same_names),
                 totals=self.totals,
                 clock=clock,
             )
+            now_ms = clock.wall_ms()
             await session.begin()
             if not self._is_copying:
                 _log.info("%s: connected", route)
-            self._is_copying = self._has_owned = True
-            retry_at = clock.monotonic() + _RETRY_INTERVALS * self._interval
-            targets = {tp: prepared.positions[tp] for tp in prepared.targets}
-            deleted = asyncio.create_task(self._until_deleted(destination, targets))
-            try:
-                await session.run(lambda: deleted.done() or self._is_outdated(source, retry_at))
-            finally:
-                deleted.cancel()
-                await asyncio.gather(deleted, return_exceptions=True)
+            self._is_copying, self._owned_since_ms = True, self._owned_since_ms or now_ms
+            await self._copy_until_outdated(session, source, clock.monotonic() - began)
 
-    async def _until_deleted(
-        self, destination: AsyncClient, positions: dict[TopicPartition, Position]
-    ) -> None:
-        """Return when a copy is gone. No write would notice that while its source is idle."""
-        while True:
-            await asyncio.sleep(_RETRY_INTERVALS * self._interval)
-            with suppress(PegelError):  # the session notices outages itself
-                if await deleted_copies(destination, positions):
-                    return
+    async def _copy_until_outdated(self, session: Session, source: Source, start: float) -> None:
+        """``source``: as the session knows it. ``start``: seconds that starting it has taken."""
+        clock = self._clock
+        period = max(_RETRY_INTERVALS * self._interval, _PAUSE_FACTOR * start)
+        check_at, timeout = clock.monotonic() + period, self._transaction_timeout()
 
-    def _is_outdated(self, source: Source, retry_at: float) -> bool:
-        """Whether to end the session that began with this ``source``."""
-        assert self.source is not None
-        if self._is_stopping or not self._sees_source or self.source.topics != source.topics:
-            return True
-        positions = self.positions.values()
-        return self._clock.monotonic() > retry_at and any(p.problem for p in positions)
+        async def is_outdated() -> bool:
+            nonlocal check_at
+            now = self.source
+            assert now is not None
+            if self._is_stopping or not self._sees_source:
+                return True
+            if (now.topics, now.hidden) != (source.topics, source.hidden):
+                return True
+            if self._transaction_timeout() > 1.5 * timeout:
+                return True
+            if clock.monotonic() < check_at:
+                return False
+            check_at = clock.monotonic() + period
+            return session.has_problems or await session.have_copies_changed()
+
+        await session.run(is_outdated)
+
+    def _transaction_timeout(self) -> float:
+        return min(max(_TRANSACTION_TIMEOUT, 3 * self.totals.slowest), _TRANSACTION_TIMEOUT_MAX)
 
     async def _reach(self, site: str, clients: AsyncExitStack) -> tuple[AsyncClient, str]:
         """A client that the cluster has answered, and the cluster's id."""
@@ -228,9 +249,8 @@ class Mirror:
 
         Being fenced does not say by whom: coordinators do it too, after an outage. The owner does.
         """
-        await self.ledger.refresh(destination)
-        self._check_owner(source_id)  # before a successor is disturbed
-        producer = BatchProducer(destination, self.route.transactional_id)
+        name, timeout = self.route.transactional_id, self._transaction_timeout()
+        producer = BatchProducer(destination, name, transaction_timeout=timeout)
         await producer.start()
         await self.ledger.refresh(destination, settled=True)
         self._check_owner(source_id)
@@ -243,7 +263,9 @@ class Mirror:
                 f"in {route.destination}, the name {route.source} stands for the cluster "
                 f"{owner.source_cluster}, but this source is {source_id}: give it another name"
             )
-        if owner is not None and self._has_owned and owner.process != self._process:
+        # An owner from before our time is back if the destination was restored from a snapshot.
+        since_ms = self._owned_since_ms
+        if owner and since_ms and owner.process != self._process and owner.seen_ms >= since_ms:
             raise ReplacedError(f"{route}: another mirror has taken over ({owner.process})")
 
     # -- the source
@@ -254,18 +276,25 @@ class Mirror:
             try:
                 async with AsyncExitStack() as clients:
                     client, _ = await self._reach(self.route.source, clients)
-                    meter = LagMeter(client, self.route)
-                    while True:
-                        source = self.source = await describe_source(client, self.route)
-                        await meter.begin(source)
-                        await asyncio.sleep(self._interval)
-                        if self._has_owned:
-                            now_ms = self._clock.wall_ms()
-                            self.lags = await meter.measure(source, self.ledger.positions, now_ms)
+                    await self._keep_looking(client)
             except PegelError as error:
-                self._sees_source = False
+                self._sees_source, self._bounds = False, {}
                 self._on_error("look at the source", error)
                 await asyncio.sleep(_PAUSE_MAX)
+
+    async def _keep_looking(self, client: AsyncClient) -> None:
+        route, clock, read_at = self.route, self._clock, 0.0
+        while True:
+            source = self.source = await describe_source(client, route, self.ledger.positions)
+            bounds = await bounds_of(client, source.readable)
+            earlier_ends = {tp: self._bounds.get(tp, now).end for tp, now in bounds.items()}
+            waiting = waiting_offsets(route, self._seen(source), bounds, earlier_ends)
+            oldest = {tp: self._oldest[tp] for tp in waiting if tp in self._oldest}
+            if self._owned_since_ms is not None and (began := clock.monotonic()) >= read_at:
+                oldest = await headers_at(client, waiting)
+                read_at = began + _PAUSE_FACTOR * (clock.monotonic() - began)
+            self._bounds, self._earlier_ends, self._oldest = bounds, earlier_ends, oldest
+            await asyncio.sleep(self._interval)
 
     # -- groups
 

@@ -3,7 +3,8 @@
 Offsets differ between the sides: each has its own markers, aborted records and compaction. But a
 run of records has consecutive offsets on both, and stays true whatever is compacted later. The map
 is a log of such runs in the destination. It is sorted by both offsets, so it can be searched there
-and needs no memory.
+and needs no memory. All partitions share it, so quiet ones repeat their end at intervals: a search
+then finds an entry of its partition near any place where it looks.
 """
 
 from __future__ import annotations
@@ -71,6 +72,11 @@ class Entry(NamedTuple):
     def decode(cls, value: bytes) -> Entry:
         start, runs = json.loads(value)
         return cls(Pair(*start), [Run(*run) for run in runs])
+
+
+def standstill(end: Pair) -> Entry:
+    """The entry that says only where a partition ends."""
+    return Entry(end, [Run(*end, 0)])
 
 
 def entries(start: Pair, runs: Iterable[Run]) -> Iterator[Entry]:

@@ -12,11 +12,14 @@ from dataclasses import dataclass, replace
 
 from pegel.batches import Cursor, Fetched
 from pegel_tools.addons.mirror.offset_map import Pair
+from pegel_tools.copying.proof import Mark
 
 # Records that are deleted before the first copy begins are no loss.
 WHEREVER_IT_BEGINS = -1
 # For so long, an incident is reported as a failure.
 INCIDENT_MS = 86_400_000
+# The only incident in which no record is lost.
+COPIED_AGAIN = "the copy was deleted, and is made again"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -30,6 +33,9 @@ class Position:
         offset, epoch: where to read on in the source.
         end: just after the last record that was copied; markers may follow on both sides.
         newest_ms: the timestamp of that record.
+        source_mark, copy_mark: the last batch that was read, and the marker that committed the
+            last one written. Positions of 0.2.0 and those from the opposite route lack them.
+        records: how many were copied; ``None`` if 0.2.0 has copied some.
         is_orphan: the source topic is known to be deleted.
     """
 
@@ -40,6 +46,9 @@ class Position:
     epoch: int = -1
     end: Pair = Pair(0, 0)  # noqa: RUF009 (immutable)
     newest_ms: int = 0
+    source_mark: Mark | None = None
+    copy_mark: Mark | None = None
+    records: int | None = None
     is_orphan: bool = False
     problem: str = ""
     incident: str = ""
@@ -67,7 +76,8 @@ class Position:
     def decode(cls, value: bytes) -> Position:
         """Ignores fields that later releases add."""
         fields = {name: v for name, v in json.loads(value).items() if name in cls.__slots__}
-        return cls(**{**fields, "end": Pair(*fields["end"])})
+        marks = {key: Mark(*fields[key]) for key in ("source_mark", "copy_mark") if fields.get(key)}
+        return cls(**{**fields, **marks, "end": Pair(*fields["end"])})
 
 
 def resume(stored: Position | None, new: Position, opposite: Position | None) -> Position:
@@ -78,10 +88,12 @@ def resume(stored: Position | None, new: Position, opposite: Position | None) ->
         opposite: of the route that copies in the other direction under the same name.
     """
     now_ms = new.generation
-    if stored is None or not stored.copy_id:
+    if stored is None:
         position = new
+    elif not stored.copy_id:  # the destination had refused the topic
+        position = replace(new, offset=stored.offset)
     elif stored.copy_id != new.copy_id:
-        position = _incident(new, "the copy was deleted, and is made again", now_ms)
+        position = _incident(replace(new, offset=WHEREVER_IT_BEGINS), COPIED_AGAIN, now_ms)
     elif stored.source_id != new.source_id:
         position = _incident(
             replace(_rewound(stored, 0, now_ms), source_id=new.source_id),
@@ -94,7 +106,9 @@ def resume(stored: Position | None, new: Position, opposite: Position | None) ->
     if opposite is not None and position.is_continued_by(opposite):
         # Up to there, the source has only what came from the destination: it must not return.
         end = Pair(source=opposite.end.copy, copy=opposite.end.source)
-        return replace(position, offset=end.source, epoch=-1, end=end)
+        position = replace(position, source_mark=None, copy_mark=None, records=0)
+        newest_ms = 0 if opposite.incident else opposite.newest_ms
+        return replace(position, offset=end.source, epoch=-1, end=end, newest_ms=newest_ms)
     return position
 
 
@@ -107,20 +121,38 @@ def orphaned(position: Position, now_ms: int) -> Position:
     return _incident(position, text + "had any, were not copied", now_ms)
 
 
+def cut_back(position: Position, common: Mark | None, start: int, now_ms: int) -> Position:
+    """The source has lost records that were copied.
+
+    Args:
+        common: its last batch that is known to be in the copy.
+        start: where the source begins.
+    """
+    offset = start if common is None else common.end
+    text = (
+        f"the source was cut back; the copy keeps what it had, and from its offset "
+        f"{position.end.copy} on has what the source has now from offset {offset} on"
+    )
+    if common is None:
+        text += ", which may repeat records"
+    position = replace(_rewound(position, offset, now_ms), source_mark=common)
+    return _incident(position, text, now_ms)
+
+
+def deleted_text(start: int, end: int) -> str:
+    return f"offsets {start} to {end - 1} were deleted in the source before they were copied"
+
+
 def advance(
     position: Position, fetched: Fetched, now_ms: int, tombstones_kept_ms: int | None
 ) -> Position:
     """The position after reading ``fetched``; its ``end`` moves when the records are written."""
     at, to = fetched.at.offset, fetched.next.offset
-    if fetched.is_truncated:
-        position = _incident(
-            _rewound(position, to, now_ms),
-            f"the source has lost its records from offset {to} on; the copy keeps those that it "
-            f"had, and has the new ones from offset {position.end.copy} on",
-            now_ms,
-        )
-    elif fetched.is_deleted and position.offset != WHEREVER_IT_BEGINS:
-        text = f"offsets {at} to {to - 1} were deleted in the source before they were copied"
+    assert not fetched.is_truncated
+    if fetched.is_deleted and position.offset != WHEREVER_IT_BEGINS:
+        position = _incident(position, deleted_text(at, to), now_ms)
+    elif fetched.is_deleted and position.incident == COPIED_AGAIN:
+        text = f"{COPIED_AGAIN} without the offsets before {to}, which the source has deleted"
         position = _incident(position, text, now_ms)
     elif fetched.is_compacted and _may_miss_tombstones(position, now_ms, tombstones_kept_ms):
         position = _incident(
@@ -130,6 +162,8 @@ def advance(
             now_ms,
         )
     newest_ms = fetched.batches[-1].header.newest_ms if fetched.batches else position.newest_ms
+    if fetched.last is not None:
+        position = replace(position, source_mark=Mark.of(fetched.last))
     return replace(position, offset=to, epoch=fetched.next.epoch, newest_ms=newest_ms, problem="")
 
 
@@ -151,6 +185,7 @@ def _rewound(position: Position, offset: int, now_ms: int) -> Position:
         offset=offset,
         epoch=-1,
         end=Pair(offset, position.end.copy),
+        source_mark=None,
         is_orphan=False,
     )
 

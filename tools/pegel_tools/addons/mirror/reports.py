@@ -1,137 +1,117 @@
-"""What the mirror's commands print."""
+"""Presents a route's verdict: what the mirror's commands print, and what it logs."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
-from datetime import UTC, datetime
+from collections.abc import Mapping
 
 from pegel.runtime.plurals import counted
 from pegel.types import TopicPartition
 from pegel_tools.addons.mirror.comparing import Comparison
-from pegel_tools.addons.mirror.inspection import RouteStatus
 from pegel_tools.addons.mirror.lag import Lag, total
-from pegel_tools.addons.mirror.mirror import Mirror
-from pegel_tools.addons.mirror.positions import INCIDENT_MS
 from pegel_tools.addons.mirror.routes import Route
+from pegel_tools.addons.mirror.session import Totals
+from pegel_tools.addons.mirror.verdict import Kind, Verdict, time_text
 from pegel_tools.cli.output import echo, print_table
 from pegel_tools.cli.rates import rate_text
 from pegel_tools.cli.times import show_seconds
 
-# A mirror writes every few seconds; the rest allows for clocks that differ.
-_SILENT_MS = 30_000
 
-
-def findings(route: Route, status: RouteStatus, now_ms: int) -> Iterator[str]:
-    """What needs attention; nothing if the route is healthy."""
-    if status.owner is None:
-        yield f"it has never run: {route.destination} has no positions for the name {route.source}"
-    elif (silent_ms := now_ms - status.owner.seen_ms) > _SILENT_MS:
-        yield f"the mirror has not written for {show_seconds(silent_ms / 1000)}"
-    yield from status.omissions
-    for topic in status.topics:
-        yield from topic.problems
-        if topic.lag.is_urgent:
-            yield retention_warning(topic.topic, topic.lag)
-        for time_ms, text in topic.incidents:
-            if now_ms - time_ms < INCIDENT_MS:
-                yield f"{_time(time_ms)}: {text}"
-
-
-def retention_warning(topic: str, lag: Lag) -> str:
-    return (
-        f"{topic}: in {show_seconds(lag.seconds_left)}, the source may delete records that are not "
-        "copied; raise its retention"
-    )
-
-
-def print_status(route: Route, status: RouteStatus, now_ms: int) -> None:
-    found = list(findings(route, status, now_ms))
-    process = f", run by {status.owner.process}" if status.owner else ""
-    echo(f"{route}: {'needs attention' if found else 'healthy'}{process}")
-    rows = [
-        (
-            topic.topic,
-            topic.copy,
-            topic.partitions,
-            f"{topic.lag.records:,}",
-            show_seconds(topic.lag.seconds),
-            show_seconds(topic.lag.seconds_left) if topic.lag.is_limited else "-",
-        )
-        for topic in status.topics
-    ]
+def print_status(route: Route, verdict: Verdict) -> None:
+    process = f", run by {verdict.owner.process}" if verdict.owner else ""
+    echo(f"{route}: {'needs attention' if verdict.alarms else 'healthy'}{process}")
+    rows = [(t.topic, t.copy, t.partitions, *_lag_cells(t.lag)) for t in verdict.topics]
     columns = ("topic", "copy", "partitions", "lag", "age", "time left")
     print_table(columns, rows, right=(2, 3, 4, 5))
-    for line in found:
+    for line in verdict.alarms:
         echo(line)
-    for time_ms, text in sorted(one for topic in status.topics for one in topic.incidents):
-        if now_ms - time_ms >= INCIDENT_MS:
-            echo(f"earlier, {_time(time_ms)}: {text}")
+    for line in verdict.notes:
+        echo(f"note: {line}")
 
 
-def status_document(route: Route, status: RouteStatus, now_ms: int) -> dict[str, object]:
+def _lag_cells(lag: Lag | None) -> tuple[str, str, str]:
+    if lag is None:
+        return "?", "?", "?"
+    left = show_seconds(lag.seconds_left) if lag.is_limited else "-"
+    return f"{lag.records:,}", show_seconds(lag.seconds), left
+
+
+def status_document(route: Route, verdict: Verdict) -> dict[str, object]:
     return {
         "from": route.source,
         "to": route.destination,
-        "process": status.owner and status.owner.process,
-        "findings": list(findings(route, status, now_ms)),
+        "process": verdict.owner and verdict.owner.process,
+        "findings": verdict.alarms,
+        "notes": verdict.notes,
         "topics": [
             {
                 "topic": topic.topic,
                 "copy": topic.copy,
                 "partitions": topic.partitions,
-                "lag_records": topic.lag.records,
-                "lag_seconds": topic.lag.seconds,
-                "retention_left_seconds": topic.lag.seconds_left if topic.lag.is_limited else None,
+                "lag_records": topic.lag and topic.lag.records,
+                "lag_seconds": topic.lag and topic.lag.seconds,
+                "retention_left_seconds": topic.lag.seconds_left
+                if topic.lag and topic.lag.is_limited
+                else None,
                 "problems": topic.problems,
-                "incidents": [{"time": _time(at), "text": text} for at, text in topic.incidents],
+                "incidents": [
+                    {"time": time_text(at), "text": text} for at, text in topic.incidents
+                ],
             }
-            for topic in status.topics
+            for topic in verdict.topics
         ],
     }
 
 
-def print_check(route: Route, found: Mapping[TopicPartition, Comparison]) -> None:
-    different = {tp: result.difference for tp, result in found.items() if result.difference}
-    for tp, difference in different.items():
-        echo(f"{tp}: {difference}")
+def print_check(route: Route, verdict: Verdict, found: Mapping[TopicPartition, Comparison]) -> bool:
+    """Returns whether both sides are equal."""
+    different = [f"{tp}: {result.difference}" for tp, result in found.items() if result.difference]
+    different += verdict.differences
+    for line in different:
+        echo(line)
+    for line in verdict.said(Kind.WARNING) + verdict.notes:
+        echo(f"note: {line}")
     records = sum(result.records for result in found.values())
-    if different:
-        echo(f"{route}: {len(different)} of {counted(len(found), 'partition')} not equal")
-    else:
-        echo(f"{route}: equal, {records:,} records in {counted(len(found), 'partition')}")
+    read = f"{records:,} records in {counted(len(found), 'partition')}"
+    echo(f"{route}: not equal; compared {read}" if different else f"{route}: equal, {read}")
+    return not different
 
 
 class Progress:
     """Lines about a route while it catches up, and one when it has."""
 
-    def __init__(self, mirror: Mirror, now: float) -> None:
-        self._mirror = mirror
+    def __init__(self, route: Route, totals: Totals, now: float) -> None:
+        self._route, self._totals = route, totals
         self._last = (now, 0, 0)
-        self._was_behind = True
+        self._said = ""
 
-    def line(self, now: float) -> str | None:
-        mirror = self._mirror
-        if mirror.lags is None or mirror.source is None:
-            return None
+    def line(self, verdict: Verdict, now: float) -> str | None:
+        route, totals = self._route, self._totals
         then, records, size = self._last
-        self._last = (now, mirror.totals.records, mirror.totals.size)
-        lag = total(mirror.lags.values())
-        was_behind, self._was_behind = self._was_behind, lag.seconds > 0
-        if not mirror.source.topics:
-            return f"{mirror.route}: no topic matches yet" if was_behind else None
-        if not self._was_behind:
-            topics = counted(len(mirror.source.topics), "topic")
-            return f"{mirror.route}: up to date, {topics}" if was_behind else None
-        done = mirror.totals.records
+        lags = [topic.lag for topic in verdict.topics if topic.lag is not None]
+        lag = total(lags)
+        # On a slow link, a transaction spans several lines: the rate is since the one before it.
+        if totals.records > records or (not lag.seconds and _at_rest(verdict)):
+            self._last = (now, totals.records, totals.size)
+        if not lag.seconds:
+            said, self._said = self._said, _at_rest(verdict) or self._said
+            return f"{route}: {self._said}" if self._said != said else None
+        self._said, done = "", totals.records
         text = (
-            f"{mirror.route}: {done:,} records copied, {lag.records:,} to go "
-            f"({done * 100 // (done + lag.records)} %), "
-            f"{rate_text((mirror.totals.size - size) / (now - then))}"
+            f"{route}: {done:,} records copied, {lag.records:,} to go "
+            f"({done * 100 // (done + lag.records)} %)"
         )
         if done > records:
-            text += f", about {show_seconds(lag.records * (now - then) / (done - records))} left"
+            left = show_seconds(lag.records * (now - then) / (done - records))
+            text += f", {rate_text((totals.size - size) / (now - then))}, about {left} left"
         return text
 
 
-def _time(time_ms: int) -> str:
-    return datetime.fromtimestamp(time_ms / 1000, UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
+def _at_rest(verdict: Verdict) -> str:
+    """The state of a route in which no record is known to wait."""
+    if stopped := sum(len(topic.problems) for topic in verdict.topics):
+        return f"{counted(stopped, 'partition')} stopped"
+    if not verdict.topics:
+        return "no topic matches yet"
+    copied = [topic for topic in verdict.topics if not topic.is_deleted]
+    is_known = all(topic.lag is not None for topic in copied)
+    return f"up to date, {counted(len(copied), 'topic')}" if is_known else ""

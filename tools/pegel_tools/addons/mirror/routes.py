@@ -73,32 +73,49 @@ class Route:
 
         Topics that begin with ``_`` belong to a cluster's own services; no wildcard matches that.
         """
-        # A mirror creates its positions before any copy, so no copy is ever taken for an original.
-        origins = {found[1] for name in names if (found := _POSITIONS_TOPIC.fullmatch(name))}
-        copies = () if self.same_names else tuple(f"{o}." for o in {*origins, self.destination})
+        known = frozenset(names)
+        origins = origins_among(known)
+        # With the same names, copies move along too, but not back to where they came from.
+        copies = origins & {self.destination} if self.same_names else origins | {self.destination}
+        prefixes = ("__", *(f"{site}." for site in copies))
+
+        def has_come_round(name: str) -> bool:
+            """Whether it is our own copy, which a route with the same names has brought back."""
+            return bool(origins) and not self.same_names and self.original_name(name) in known
+
         return sorted(
             name
             for name in names
-            if not name.startswith(("__", *copies))
-            and matches(name, (p for p in self.topics if name[0] != "_" or p.startswith("_")))
+            if self.asks_for(name) and not name.startswith(prefixes) and not has_come_round(name)
         )
 
-    def unmatched_topics(self, names: Collection[str]) -> list[str]:
+    def asks_for(self, topic: str) -> bool:
+        return matches(topic, (p for p in self.topics if topic[0] != "_" or p.startswith("_")))
+
+    def unmatched_topics(self, names: Collection[str], *, wildcards: bool = False) -> list[str]:
         """A sentence for each name that is none of these topics, such as a mistyped one.
 
-        A pattern with wildcards may be meant for topics that do not exist yet. Both directions may
-        share their names, so one that has brought a copy here is in use.
+        With ``wildcards``, for each pattern instead; a pattern may be meant for later topics. Both
+        directions may share their names, so one that has brought a copy here is in use.
         """
         if not self.chosen_topics(names):
-            return [f"no topic of {self.source} matches"]
+            return [] if wildcards else [f"no topic of {self.source} matches"]
         back = self.reversed()
         arrived = [] if self.same_names else [o for n in names if (o := back.original_name(n))]
         return [
             f"no topic of {self.source} matches {pattern}"
             for pattern in self.topics
-            if _WILDCARDS.isdisjoint(pattern)
+            if _WILDCARDS.isdisjoint(pattern) != wildcards
             and not replace(self, topics=(pattern,)).chosen_topics([*names, *arrived])
         ]
+
+
+def origins_among(topics: Iterable[str]) -> set[str]:
+    """The sites from which a cluster with these topics gets copies.
+
+    A mirror creates its positions before any copy, so no copy is ever taken for an original.
+    """
+    return {found[1] for name in topics if (found := _POSITIONS_TOPIC.fullmatch(name))}
 
 
 def matches(name: str, patterns: Iterable[str]) -> bool:

@@ -3,18 +3,19 @@
 from __future__ import annotations
 
 import asyncio
-import logging
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
 
 from pegel.batches import Appended, BatchFetcher, BatchProducer, Fetched
+from pegel.client import AsyncClient
 from pegel.errors import PegelError
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.record_batch import CorruptBatchError
 from pegel.protocol.record_batch.compression import Buffer
 from pegel.runtime import Clock
 from pegel.types import TopicPartition
-from pegel_tools.addons.mirror.copies import Prepared
+from pegel_tools.addons.mirror.copies import Prepared, deleted_copies
+from pegel_tools.addons.mirror.history import History
 from pegel_tools.addons.mirror.ledger import (
     Ledger,
     Owner,
@@ -25,30 +26,42 @@ from pegel_tools.addons.mirror.ledger import (
     position_record,
     settings_record,
 )
-from pegel_tools.addons.mirror.offset_map import Run, entries
+from pegel_tools.addons.mirror.offset_map import Run, entries, standstill
 from pegel_tools.addons.mirror.packing import Packed, give_up, pack, readable
-from pegel_tools.addons.mirror.positions import Position, advance
+from pegel_tools.addons.mirror.positions import advance
 from pegel_tools.addons.mirror.routes import Route
 from pegel_tools.copying.pace import Pace
-
-_log = logging.getLogger("pegel.mirror")
+from pegel_tools.copying.proof import Doubts, Mark, Proof
 
 # While it keeps up, records wait so long for others: each transaction costs a marker per partition.
 _LINGER = 0.25
 # The owner is written at least so often, which also finds a dead link or a successor.
 OWNER_INTERVAL_MS = 5_000
-# A transaction grows while it takes less than a second, so a slow link does not run into timeouts.
-_SMALLEST_BYTES, _LARGEST_BYTES, _TRANSACTION_SECONDS = 64 << 10, 8 << 20, 1.0
+# A transaction grows while it takes less than a second, or than some round trips on a distant link.
+# Larger batches are split, so that one topic does not hold up the others for long.
+_SMALLEST_BYTES, _LARGEST_BYTES = 64 << 10, 8 << 20
+_TRANSACTION_SECONDS, _ROUND_TRIPS, _LONGEST_AIM = 1.0, 12, 15.0
+# Quiet partitions repeat their end in the offset map after so many entries, or so many for each
+# partition if that is more.
+_REPEAT_AFTER, _REPEAT_AFTER_EACH = 1024, 4
+# The slowest transaction counts half after this many seconds.
+_HALF_LIFE = 3600.0
 
 _Results = dict[TopicPartition, Fetched | PegelError]
 
 
 @dataclass(slots=True)
 class Totals:
-    """What a process has copied on one route; ``size`` is in bytes, as they are sent."""
+    """What a process has copied on one route.
+
+    Attributes:
+        size: in bytes, as they are sent.
+        slowest: seconds that its slowest recent transaction took, even one that failed.
+    """
 
     records: int = 0
     size: int = 0
+    slowest: float = 0.0
 
 
 class Session:
@@ -58,7 +71,8 @@ class Session:
         self,
         route: Route,
         *,
-        fetcher: BatchFetcher,
+        source: AsyncClient,
+        destination: AsyncClient,
         producer: BatchProducer,
         ledger: Ledger,
         prepared: Prepared,
@@ -66,7 +80,9 @@ class Session:
         totals: Totals,
         clock: Clock,
     ) -> None:
-        self._route, self._fetcher, self._producer = route, fetcher, producer
+        self._route, self._destination, self._producer = route, destination, producer
+        self._fetcher, self._doubts = BatchFetcher(source), Doubts(source)
+        self._history = History(source, destination, route)
         self._ledger, self._owner, self._totals, self._clock = ledger, owner, totals, clock
         self._settings = prepared.settings
         # Both by partition of the copy. Positions run ahead of the ledger until they are committed.
@@ -74,6 +90,30 @@ class Session:
         self._pace = Pace(route.rate)
         self._largest = int(min(_LARGEST_BYTES, route.rate or _LARGEST_BYTES))
         self._max_bytes = min(_SMALLEST_BYTES, self._largest)
+        self._round_trip = 0.0
+        self._checked_ends = {tp: target.next_offset for tp, target in self._targets.items()}
+        # For the offset map: the partitions with recent entries, and whether the others are due.
+        self._mapped: set[TopicPartition] = set()
+        self._are_ends_due = False
+
+    @property
+    def has_problems(self) -> bool:
+        return any(position.problem for position in self._positions.values())
+
+    async def have_copies_changed(self) -> bool:
+        """Whether a copy was deleted, cut back or written to. Only writes notice that otherwise."""
+        if await deleted_copies(
+            self._destination, {tp: self._positions[tp] for tp in self._targets}
+        ):
+            return True
+        ends = await BatchFetcher(self._destination).ends(self._targets, committed=False)
+        before = self._checked_ends
+        self._checked_ends = {tp: target.next_offset for tp, target in self._targets.items()}
+        return any(
+            # The marker of a recent transaction may still be on its way.
+            ends[tp] != expected and (ends[tp] != expected - 1 or before[tp] == expected)
+            for tp, expected in self._checked_ends.items()
+        )
 
     async def begin(self) -> None:
         """Commit the owner, and what the preparation found."""
@@ -85,31 +125,38 @@ class Session:
             ]
         )
 
-    async def run(self, should_end: Callable[[], bool]) -> None:
+    async def run(self, should_end: Callable[[], Awaitable[bool]]) -> None:
         """Copy until ``should_end``, which is asked between transactions."""
         fetching = asyncio.create_task(self._fetch(has_backlog=True))
         try:
-            while not should_end():
+            while not await should_end():
                 began = self._clock.monotonic()
-                results = await fetching
+                while not (await asyncio.wait([fetching], timeout=OWNER_INTERVAL_MS / 1000))[0]:
+                    await self._commit([])  # on a slow link; this says that the mirror is alive
+                results = fetching.result()
+                await self._prove(results)
                 packed = self._take(results)
                 has_backlog = any(
                     isinstance(found, Fetched) and found.has_more and found.next != found.at
                     for found in results.values()
                 )
                 fetching = asyncio.create_task(self._fetch(has_backlog=has_backlog))
-                size = await self._write(packed)
+                size = await self._timed_write(packed)
                 now = self._clock.monotonic()
-                if now - began > 2 * _TRANSACTION_SECONDS:
-                    self._max_bytes = min(max(self._max_bytes // 2, _SMALLEST_BYTES), self._largest)
-                elif has_backlog and now - began < _TRANSACTION_SECONDS:
-                    self._max_bytes = min(self._max_bytes * 2, self._largest)
+                self._adapt_size(now - began, is_full=has_backlog or size >= self._max_bytes)
                 # Errors return at once, and must not make this a busy loop.
                 idle = 0.0 if size or has_backlog else began + _LINGER - now
                 await asyncio.sleep(max(idle, self._pace.pause(began, size) - (now - began)))
         finally:
             fetching.cancel()
             await asyncio.gather(fetching, return_exceptions=True)
+
+    def _adapt_size(self, seconds: float, *, is_full: bool) -> None:
+        aim = min(max(_TRANSACTION_SECONDS, _ROUND_TRIPS * self._round_trip), _LONGEST_AIM)
+        if seconds > 2 * aim:
+            self._max_bytes = min(max(self._max_bytes // 2, _SMALLEST_BYTES), self._largest)
+        elif is_full and seconds < aim:
+            self._max_bytes = min(self._max_bytes * 2, self._largest)
 
     async def _fetch(self, *, has_backlog: bool) -> _Results:
         """By partition of the copy."""
@@ -120,6 +167,26 @@ class Session:
             wait=0.0 if has_backlog else _LINGER,
         )
         return {copies[original]: found for original, found in results.items()}
+
+    async def _prove(self, results: _Results) -> None:
+        """Take out the results that do not continue what was copied, and rewind their positions."""
+        fetched = {
+            target.original: (tp, found)
+            for tp, found in results.items()
+            if (target := self._targets.get(tp)) is not None
+            and isinstance(found, Fetched)
+            and str(found.topic_id) == self._positions[tp].source_id
+        }
+        doubted = {at: self._positions[fetched[at][0]] for at in self._doubts.arisen(fetched)}
+        proofs = await self._history.prove(doubted) if doubted else {}
+        for original, (tp, found) in fetched.items():
+            if isinstance(proof := proofs.get(original), PegelError):
+                results[tp] = proof
+            elif proof is Proof.DIFFERENT or found.is_truncated:
+                del results[tp]
+                now_ms = self._clock.wall_ms()
+                rewound = await self._history.rewind(original, self._positions[tp], now_ms)
+                self._positions[tp] = rewound
 
     def _take(self, results: _Results) -> dict[TopicPartition, list[Packed]]:
         """Move the positions past what was fetched, and return the batches to write."""
@@ -135,15 +202,16 @@ class Session:
             if str(found.topic_id) != position.source_id:
                 continue  # another topic of the same name, for the next session
             resume_at = None
+            max_bytes = min(target.max_batch_bytes, max(self._max_bytes, _SMALLEST_BYTES))
             try:
-                batches = list(pack(found.batches, found.at.offset, target.max_batch_bytes))
+                batches = list(pack(found.batches, found.at.offset, max_bytes))
             except CorruptBatchError as error:
                 before, problem = readable(found.batches)
                 if not before or not problem:
                     self._stop(tp, problem or f"offset {found.at.offset} cannot be copied: {error}")
                     continue
                 # Copy these first: giving the unreadable batch up deletes them in the source.
-                batches = list(pack(before, found.at.offset, target.max_batch_bytes))
+                batches = list(pack(before, found.at.offset, max_bytes))
                 resume_at = before[-1].header.next_offset
             if found.next != found.at or not found.has_more:  # or else others filled the response
                 now_ms = self._clock.wall_ms()
@@ -152,12 +220,23 @@ class Session:
                 self._positions[tp] = replace(self._positions[tp], offset=resume_at, epoch=-1)
             if batches:
                 packed[tp] = batches
-                self._targets[tp] = self._targets.pop(tp)  # the others come first next time
+        # The others come first next time. A request lists partitions by topic, so topics move too.
+        served = {tp.topic for tp in packed}
+        order = sorted(self._targets, key=lambda tp: (tp.topic in served, tp in packed))
+        self._targets = {tp: self._targets[tp] for tp in order}
         return packed
 
     def _stop(self, tp: TopicPartition, problem: str) -> None:
         self._positions[tp] = replace(self._positions[tp], problem=problem)
         del self._targets[tp]
+
+    async def _timed_write(self, packed: Mapping[TopicPartition, Sequence[Packed]]) -> int:
+        began, totals = self._clock.monotonic(), self._totals
+        try:
+            return await self._write(packed)
+        finally:
+            seconds = self._clock.monotonic() - began
+            totals.slowest = max(seconds, totals.slowest * 0.5 ** (seconds / _HALF_LIFE))
 
     async def _write(self, packed: Mapping[TopicPartition, Sequence[Packed]]) -> int:
         """One transaction, if there is anything to say; returns the size of its records."""
@@ -167,6 +246,13 @@ class Session:
         for tp, appended in (await self._producer.send(sent)).items():
             mapped += self._place(tp, packed[tp], appended)
             written += packed[tp][: len(appended.offsets)]
+        if mapped and self._are_ends_due:
+            mapped += [
+                entry_record(tp, position, standstill(position.end))
+                for tp, position in self._ledger.positions.items()
+                if tp not in self._mapped and position.end.copy and not position.is_orphan
+            ]
+            self._mapped, self._are_ends_due = set(), False
         await self._commit([], mapped)
         size = sum(len(batch.data) for batch in written)
         self._totals.records += sum(len(batch.offsets) for batch in written)
@@ -185,10 +271,15 @@ class Session:
                 raise PegelError(f"{tp} ended at offset {base_offset}, not at {target.next_offset}")
             runs += batch.runs(base_offset)
             target.next_offset += len(batch.offsets)
-        target.next_offset += 1  # the marker
+        marker = Mark.of_commit(target.next_offset, self._producer.producer_id)
+        target.next_offset = marker.end
         mapped = [entry_record(tp, position, entry) for entry in entries(position.end, runs)]
         if runs:
-            self._positions[tp] = replace(position, end=runs[-1].end)
+            count = sum(run.length for run in runs)
+            records = None if position.records is None else position.records + count
+            end = runs[-1].end
+            self._positions[tp] = replace(position, end=end, copy_mark=marker, records=records)
+            self._mapped.add(tp)
         if appended.refusal is not None:
             refused = batches[len(appended.offsets)].offsets
             offset = refused[0]
@@ -209,26 +300,24 @@ class Session:
         # A batch that is refused again changes no position, but has begun a transaction.
         is_empty = not records and self._producer.in_transaction
         if is_empty or abs(now_ms - self._owner.seen_ms) >= OWNER_INTERVAL_MS:
-            self._owner = self._owner._replace(seen_ms=now_ms)
+            slowest_ms = int(self._totals.slowest * 1000)
+            self._owner = self._owner._replace(seen_ms=now_ms, slowest_ms=slowest_ms)
             records.append(owner_record(self._owner))
         if not records:
             return
         batches: dict[TopicPartition, Sequence[Buffer]] = {ledger.tp: as_batches(records, now_ms)}
+        offset_map = TopicPartition(self._route.offsets_topic, 0)
         if mapped:
-            batches[TopicPartition(self._route.offsets_topic, 0)] = as_batches(mapped, now_ms)
+            batches[offset_map] = as_batches(mapped, now_ms)
         results = await self._producer.send(batches)
         for appended in results.values():
             if appended.refusal is not None:
                 raise appended.refusal
+        if mapped:
+            every = max(_REPEAT_AFTER, _REPEAT_AFTER_EACH * len(ledger.positions))
+            # One more offset is taken by the marker.
+            self._are_ends_due |= results[offset_map].offsets[0] % every + len(mapped) + 1 >= every
+        began = self._clock.monotonic()
         await self._producer.commit()
-        for tp, position in changed.items():
-            self._report(tp, ledger.positions.get(tp), position)
+        self._round_trip = self._clock.monotonic() - began
         ledger.apply(records, results[ledger.tp].offsets[0] + len(records))
-
-    def _report(self, tp: TopicPartition, before: Position | None, now: Position) -> None:
-        if now.incident and (before is None or before.incident_ms != now.incident_ms):
-            _log.error("%s: %s: %s", self._route, tp, now.incident)
-        if now.problem and (before is None or before.problem != now.problem):
-            _log.error("%s: %s is stopped: %s", self._route, tp, now.problem)
-        elif not now.problem and before is not None and before.problem:
-            _log.info("%s: %s continues", self._route, tp)

@@ -11,24 +11,16 @@ from typing import NamedTuple
 
 from pegel_tools.copying.settings import (
     ANY_TIMESTAMP,
-    CLEANUP_POLICY,
+    DELETE_RETENTION_MS,
     FENCING_LOCK,
+    KEEPING,
     MIN_IN_SYNC,
-    RETENTION_BYTES,
-    RETENTION_MS,
     TopicSettings,
 )
 
-MAX_BATCH_BYTES, DELETE_RETENTION_MS = "max.message.bytes", "delete.retention.ms"
+MAX_BATCH_BYTES = "max.message.bytes"
 # They decide which records a topic takes and keeps, so the source's defaults count too.
-_ESSENTIAL = {
-    CLEANUP_POLICY,
-    RETENTION_MS,
-    RETENTION_BYTES,
-    MAX_BATCH_BYTES,
-    DELETE_RETENTION_MS,
-    "min.compaction.lag.ms",
-}
+_ESSENTIAL = {*KEEPING, MAX_BATCH_BYTES, DELETE_RETENTION_MS, "min.compaction.lag.ms"}
 # They depend on the brokers of a cluster, or would change or refuse what the mirror writes.
 _NOT_COPIED = {
     MIN_IN_SYNC,
@@ -68,6 +60,9 @@ def update(
     before, now = wanted if followed is None else followed, copy.in_effect
     after = dict(before)
     changes: dict[str, str | None] = {k: v for k, v in ANY_TIMESTAMP.items() if now.get(k, v) != v}
+    if followed is None:
+        needed = copy.not_inherited(wanted)
+        changes |= {k: v for k, v in needed.items() if k in now and k not in copy.own}
     for key in sorted({*before, *wanted} & now.keys()):
         # The old value stays in ``after``, or the original could meet the copy's and take it along.
         is_overridden = now[key] != before[key] if key in before else key in copy.own
@@ -75,9 +70,3 @@ def update(
             changes[key] = wanted.get(key)
             after.pop(key, None)
     return Update(changes, after | {key: wanted[key] for key in changes if key in wanted})
-
-
-def tombstones_kept_ms(settings: Mapping[str, str]) -> int | None:
-    """How long a compacted topic keeps the records that delete a key; ``None`` for others."""
-    is_compacted = "compact" in settings.get(CLEANUP_POLICY, "")
-    return int(settings.get(DELETE_RETENTION_MS, 86_400_000)) if is_compacted else None

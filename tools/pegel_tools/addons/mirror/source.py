@@ -1,18 +1,17 @@
-"""Asks the source which topics a route copies, and how much of them is not copied yet."""
+"""Asks the source which topics a route copies."""
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from typing import NamedTuple
 
-from pegel.batches import BatchFetcher, Cursor, Fetched
 from pegel.client import AsyncClient
+from pegel.protocol.schema import NULL_UUID
 from pegel.types import TopicPartition
-from pegel_tools.addons.mirror.lag import Lag, lag_of
 from pegel_tools.addons.mirror.positions import Position
 from pegel_tools.addons.mirror.routes import Route
 from pegel_tools.addons.mirror.settings import to_copy
-from pegel_tools.copying.asking import each, settings_of
+from pegel_tools.copying.asking import hidden_topics, settings_of
 
 
 class SourceTopic(NamedTuple):
@@ -28,13 +27,16 @@ class Source(NamedTuple):
 
     Attributes:
         topics: those that the route copies.
-        names: of all topics.
+        names, ids: of all topics.
         leaderless: the partitions of ``topics`` that cannot be read now.
+        hidden: topics that were copied, and that the user may no longer see.
     """
 
     topics: Mapping[str, SourceTopic]
     names: frozenset[str]
     leaderless: frozenset[TopicPartition]
+    ids: frozenset[str] = frozenset()
+    hidden: frozenset[str] = frozenset()
 
     @property
     def partitions(self) -> list[TopicPartition]:
@@ -48,12 +50,27 @@ class Source(NamedTuple):
     def readable(self) -> list[TopicPartition]:
         return [tp for tp in self.partitions if tp not in self.leaderless]
 
+    def missing(
+        self, route: Route, positions: Mapping[TopicPartition, Position]
+    ) -> Iterator[tuple[TopicPartition, Position]]:
+        """The originals that the route asks for, and that have positions but are not listed.
+
+        A position whose original has another name is from a route that named its copies otherwise.
+        """
+        for copy, position in positions.items():
+            name = route.original_name(copy.topic)
+            is_listed = name in self.names or position.source_id in self.ids
+            if name is not None and not is_listed and route.asks_for(name):
+                yield TopicPartition(name, copy.partition), position
+
 
 def copy_of(route: Route, tp: TopicPartition) -> TopicPartition:
     return TopicPartition(route.copy_name(tp.topic), tp.partition)
 
 
-async def describe_source(client: AsyncClient, route: Route) -> Source:
+async def describe_source(
+    client: AsyncClient, route: Route, positions: Mapping[TopicPartition, Position]
+) -> Source:
     listed = {topic.name: topic for topic in await client.admin.list_topics()}
     settings = await settings_of(client, route.chosen_topics(listed))
     topics = {
@@ -67,43 +84,7 @@ async def describe_source(client: AsyncClient, route: Route) -> Source:
         for partition in listed[name].partitions
         if partition.leader < 0
     )
-    return Source(topics, frozenset(listed), leaderless)
-
-
-class LagMeter:
-    """Measures the lag of each partition that has a leader. It needs only the source."""
-
-    def __init__(self, client: AsyncClient, route: Route) -> None:
-        self._fetcher, self._route = BatchFetcher(client), route
-        self._earlier_ends: dict[TopicPartition, int] = {}
-
-    async def begin(self, source: Source) -> None:
-        """Note the ends. Records that come later count as new, and are not read for their age."""
-        self._earlier_ends = await self._fetcher.ends(source.readable)
-
-    async def measure(
-        self, source: Source, positions: Mapping[TopicPartition, Position], now_ms: int
-    ) -> dict[TopicPartition, Lag]:
-        """By partition of the source; ``positions`` are by that of the copy."""
-        partitions = source.readable
-        starts, ends = await self._fetcher.starts(partitions), await self._fetcher.ends(partitions)
-
-        async def one(tp: TopicPartition) -> Lag:
-            topic, offset = source.topics[tp.topic], starts[tp]
-            position = positions.get(copy_of(self._route, tp))
-            if position is not None and position.source_id == topic.topic_id:
-                offset = max(offset, position.offset)
-            records = max(0, ends[tp] - offset)
-            if not records or offset >= self._earlier_ends[tp]:
-                return Lag(records)
-            cursor = Cursor(offset)
-            while cursor.offset < ends[tp]:
-                found = (await self._fetcher.fetch({tp: cursor}, max_bytes=1 << 14))[tp]
-                if not isinstance(found, Fetched) or found.next == cursor:
-                    break
-                if found.batches:
-                    return lag_of(records, found.batches[0].header, topic.settings, now_ms)
-                cursor = found.next
-            return Lag(records)
-
-        return dict(zip(partitions, await each(partitions, one), strict=True))
+    ids = frozenset(str(topic.topic_id) for topic in listed.values()) - {str(NULL_UUID)}
+    source = Source(topics, frozenset(listed), leaderless, ids)
+    missing = {tp.topic for tp, p in source.missing(route, positions) if not p.is_orphan}
+    return source._replace(hidden=await hidden_topics(client, missing))

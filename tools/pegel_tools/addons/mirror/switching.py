@@ -1,13 +1,14 @@
 """Guides groups, or a whole cluster, from a route's source to its destination.
 
 It waits for each condition in turn and says what it needs. Offsets are committed only when all
-conditions hold.
+conditions hold. It ends with what it cannot see, and the operator has to make sure of.
 """
 
 from __future__ import annotations
 
 import asyncio
 from collections.abc import Awaitable, Callable, Mapping, Sequence
+from dataclasses import replace
 
 from pegel.batches import BatchFetcher
 from pegel.runtime.plurals import counted, joined
@@ -20,11 +21,14 @@ from pegel_tools.addons.mirror.groups import (
     to_commit,
     unmatched_groups,
     would_miss,
+    would_repeat,
 )
 from pegel_tools.addons.mirror.inspection import Inspection
-from pegel_tools.addons.mirror.ledger import has_records
 from pegel_tools.addons.mirror.routes import MirrorError
 from pegel_tools.addons.mirror.source import copy_of
+from pegel_tools.addons.mirror.verdict import Kind, Seen, Verdict, assess
+from pegel_tools.cli.times import show_seconds
+from pegel_tools.copying.proof import has_records
 from pegel_tools.copying.settings import TIMESTAMP_TYPE
 
 _POLL = 0.2
@@ -36,7 +40,7 @@ class Switch:
     Args:
         wait: seconds to wait for each condition.
         quiet: seconds without new records after which producers count as stopped.
-        force: commit offsets that make a group read records again, or miss deleted ones.
+        force: go on although records are lost, a pattern is unused, or a group is not exact.
         say: prints a line for the operator.
     """
 
@@ -57,30 +61,82 @@ class Switch:
 
     async def run(self) -> None:
         """Raises MirrorError if a condition does not come true; no offset is changed then."""
-        route, seen = self._route, self._seen
-        if route.groups:
-            await self._move_groups()
-            self._say(f"start the consumers in {route.destination}, with read_committed")
-            return
-        await self._until(self._writers)
-        source, ends = await seen.ends()
-        ledger = await seen.wait_until_copied(source, ends, self._wait)
-        self._say(f"all records of {counted(len(source.topics), 'topic')} are copied")
-        for tp in source.partitions:
-            if incident := ledger.positions[copy_of(route, tp)].incident:
-                self._say(f"but earlier, in {tp}: {incident}")
+        await (self._move_some() if self._route.groups else self._move_all())
+
+    async def _move_some(self) -> None:
+        await self._until(self._readers)
+        read = {tp.topic for found in self._translated.values() for tp in found}
+        source, _ = await self._seen.ends()
+        if topics := tuple(sorted(read & source.topics.keys())):
+            narrow = replace(self._seen, route=replace(self._route, topics=topics, groups=()))
+            self._require(await narrow.status())
         await self._move_groups()
-        if (await seen.ends())[1] != ends:
+        self._say(f"start the consumers in {self._route.destination}, with read_committed")
+
+    async def _move_all(self) -> None:
+        route, inspection = self._route, self._seen
+        await self._until(self._writers)
+        source, ends = await inspection.ends()
+        seen = await inspection.wait_until_copied(source, ends, self._wait)
+        is_complete = self._require(assess(route, seen))
+        self._say_compared(seen, is_complete=is_complete)
+        await self._until(self._readers)
+        if (await inspection.ends())[1] != ends:
             raise MirrorError(
-                f"a producer has written to {route.source} again: stop it, and repeat"
+                f"nothing was switched: a producer has written to {route.source} again; stop it, "
+                "and repeat"
             )
-        stamps = await seen.source.admin.topic_settings(TIMESTAMP_TYPE, list(source.topics))
-        for topic in sorted(name for name, kind in stamps.items() if kind != "CreateTime"):
-            self._say(
-                f"after the mirror has stopped, set {TIMESTAMP_TYPE}={stamps[topic]} for "
-                f"{route.copy_name(topic)} in {route.destination}"
-            )
-        self._say(f"stop the mirror, then start consumers and producers in {route.destination}")
+        await self._move_groups()
+        await self._say_what_is_left(seen)
+
+    def _require(self, verdict: Verdict) -> bool:
+        """Return whether the copies are complete; raises if not, unless ``force`` accepts it."""
+        if broken := verdict.said(Kind.BROKEN):
+            raise MirrorError(f"nothing was switched: {_first(broken)}")
+        if (losses := verdict.said(Kind.LOSS, Kind.UNUSED)) and not self._force:
+            raise MirrorError(f"nothing was switched: {_first(losses)}; --force accepts that")
+        for finding in verdict.findings:
+            self._say(f"note: {finding.text}")
+        return not verdict.said(Kind.LOSS)
+
+    def _say_compared(self, seen: Seen, *, is_complete: bool) -> None:
+        partitions = seen.source.partitions
+        counts = [seen.positions[copy_of(self._route, tp)].records for tp in partitions]
+        records = "records" if None in counts else counted(sum(filter(None, counts)), "record")
+        topics = counted(len(seen.source.topics), "topic")
+        self._say(
+            f"{'copied' if is_complete else 'copied, with these losses'}: {records} of {topics}"
+        )
+        self._say(
+            f"compared the ends of {counted(len(partitions), 'partition')}; "
+            "`pegel mirror check` reads every record"
+        )
+
+    async def _say_what_is_left(self, seen: Seen) -> None:
+        route, admin = self._route, self._seen.source.admin
+        here, there = route.source, route.destination
+        watched = show_seconds(self._quiet)
+        steps = [
+            f"make sure that all producers in {here} are stopped: this watched only {watched}",
+            f"make sure that the user may see all groups and topics in {here}",
+        ]
+        others = seen.source.names - seen.source.topics.keys()
+        if behind := sorted(name for name in others if not name.startswith("__")):
+            steps.append(f"not copied by this route: {_some(behind)}")
+        groups = await admin.list_groups()
+        if share := sorted(one.group for one in groups if one.type.lower() == "share"):
+            steps.append(f"share groups are not moved: {_some(share)}")
+        steps.append("stop the mirror")
+        stamps = await admin.topic_settings(TIMESTAMP_TYPE, list(seen.source.topics))
+        steps += [
+            f"set {TIMESTAMP_TYPE}={kind} for {route.copy_name(topic)} in {there}"
+            for topic, kind in sorted(stamps.items())
+            if kind != "CreateTime"
+        ]
+        steps.append(f"start consumers, with read_committed, and producers in {there}")
+        self._say("left to do:")
+        for number, step in enumerate(steps, 1):
+            self._say(f"{number}. {step}")
 
     async def _until(self, obstacle: Callable[[], Awaitable[str]]) -> None:
         deadline, said = self._seen.clock.monotonic() + self._wait, ""
@@ -121,18 +177,21 @@ class Switch:
         return ""
 
     async def _move_groups(self) -> None:
-        await self._until(self._readers)
         for group, translated in self._translated.items():
             if not self._force:
                 await self._require_exact(group, translated)
         for group, translated in self._translated.items():
             offsets = self._groups[group]
-            await self._seen.destination.admin.alter_group_offsets(
-                group, to_commit(offsets, translated)
-            )
-            self._say(f"moved {group}: {counted(len(translated), 'partition')}")
+            if moved := to_commit(offsets, translated):
+                await self._seen.destination.admin.alter_group_offsets(group, moved)
+            self._say(f"moved {group}: {counted(len(moved), 'partition')}")
+            if unset := sorted({tp.topic for tp, to in translated.items() if to.offset < 0}):
+                self._say(f"{group} got no offsets for {_some(unset)}")
             if left := sorted({tp.topic for tp in offsets.keys() - translated.keys()}):
-                self._say(f"{group} also reads {_some(left)}, which no mirror copies")
+                self._say(f"{group} also reads {_some(left)}, which this route does not copy")
+        if not self._route.groups:
+            found = counted(len(self._groups), "group")
+            self._say(f"found {found} in {self._route.source}, and moved {len(self._translated)}")
 
     async def _require_exact(
         self, group: str, translated: Mapping[TopicPartition, Translated]
@@ -149,10 +208,13 @@ class Switch:
                 reason = f"it is further in {self._route.destination} already"
             else:
                 continue
-            raise MirrorError(
-                f"nothing was switched: {group} would read records of {tp} again, because "
-                f"{reason}; --force accepts that"
-            )
+            repeat = would_repeat(group, tp, reason)
+            raise MirrorError(f"nothing was switched: {repeat}; --force accepts that")
+
+
+def _first(texts: Sequence[str]) -> str:
+    more = f" (and {len(texts) - 1} more, see `pegel mirror status`)" if len(texts) > 1 else ""
+    return texts[0] + more
 
 
 def _some(names: Sequence[str]) -> str:

@@ -1,0 +1,53 @@
+"""Logs that are cut back, in simulated time: chosen cases, and a few seeds of the campaign."""
+
+from __future__ import annotations
+
+import asyncio
+from random import Random
+
+import pytest
+
+from dev.campaigns.mirror import verdicts
+from dev.campaigns.mirror.events import Topic, read_topic
+from dev.campaigns.mirror.simulated import World
+from dev.support.seeds import quick_first
+from pegel_tools.addons.mirror.inspection import Inspection
+from pegel_tools.addons.mirror.routes import Route
+
+
+@pytest.mark.parametrize("seed", quick_first(range(1, 3), 1))
+def test_the_commands_and_backups_tell_the_truth(seed: int) -> None:
+    assert verdicts.run_seed(seed, rounds=2)["backups that continued"]
+
+
+@pytest.mark.parametrize(
+    "event", quick_first([Topic.copy_elects_uncleanly, Topic.source_withdraws_a_right], 1)
+)
+def test_the_commands_and_backups_tell_the_truth_after(event, monkeypatch) -> None:
+    monkeypatch.setattr(verdicts, "EVENTS", [event])
+    assert verdicts.run_seed(1, rounds=1)["verdicts on different sides"]
+
+
+def test_a_restored_source_that_has_grown_past_its_old_end_is_copied_without_a_gap() -> None:
+    world = World(1, Route("a", "b"))
+
+    async def no_backup() -> None: ...
+
+    async def story() -> None:
+        await asyncio.gather(world.a.until_led(), world.b.until_led())
+        topic = Topic(world, "t", Random(1), no_backup)
+        await topic.create()
+        before = len((await read_topic(world.a, "t"))[0])
+        await topic.source_is_restored()
+        had = [record.value for record in (await read_topic(world.b, "a.t"))[0]]
+        for _ in range(6):
+            await topic.write()
+        async with world.a.client() as a, world.b.client() as b:
+            verdict = await Inspection(world.route, a, b, world.clock).status()
+        assert "the source was cut back" in verdict.differences[0]
+        await topic.let_copy()
+        new = [record.value for record in (await read_topic(world.a, "t"))[0][before:]]
+        assert len(new) > len(had) - before > 0
+        assert [record.value for record in (await read_topic(world.b, "a.t"))[0]] == had + new
+
+    world.run(story())

@@ -1,0 +1,117 @@
+"""Finds out whether the source still has what was copied, and else where the two logs part."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from contextlib import aclosing
+from typing import NamedTuple
+
+from pegel.batches import BatchFetcher
+from pegel.client import AsyncClient
+from pegel.errors import PegelError
+from pegel.protocol.record_batch import CorruptBatchError, decode_batch
+from pegel.types import TopicPartition
+from pegel_tools.addons.mirror.comparing import content_of
+from pegel_tools.addons.mirror.ledger import OffsetMap
+from pegel_tools.addons.mirror.offset_map import Side
+from pegel_tools.addons.mirror.positions import Position, cut_back
+from pegel_tools.addons.mirror.routes import Route
+from pegel_tools.addons.mirror.source import copy_of
+from pegel_tools.copying.asking import each
+from pegel_tools.copying.proof import PROBE_BYTES, Bounds, Mark, Proof, bounds_of, prove
+
+
+class _Found(NamedTuple):
+    offset: int
+    content: bytes
+    batch: Mark
+
+
+class History:
+    """Of a route's source. All partitions are those of the source."""
+
+    def __init__(self, source: AsyncClient, destination: AsyncClient, route: Route) -> None:
+        self._source, self._destination, self._route = source, destination, route
+
+    async def prove(
+        self,
+        positions: Mapping[TopicPartition, Position],
+        bounds: Mapping[TopicPartition, Bounds] | None = None,
+    ) -> dict[TopicPartition, Proof | PegelError]:
+        """Whether each log is the one that was read; ``bounds`` and errors as for ``prove``."""
+        known = await bounds_of(self._source, positions) if bounds is None else bounds
+
+        async def without_mark(tp: TopicPartition) -> Proof | PegelError:
+            try:
+                return await self._compare_last_records(tp, positions[tp], known[tp])
+            except PegelError as error:
+                if error.retriable:
+                    raise
+                return error
+
+        marks = {tp: p.source_mark for tp, p in positions.items() if p.source_mark is not None}
+        others = [tp for tp in positions if tp not in marks]
+        proofs = dict(zip(others, await each(others, without_mark), strict=True))
+        return proofs | await prove(self._source, marks, known)
+
+    async def rewind(self, tp: TopicPartition, position: Position, now_ms: int) -> Position:
+        """Where to continue in a log that was cut back: after the last batch that both sides have.
+
+        A binary search compares single records. Those that the offset map or the copy no longer has
+        are the oldest, so it looks further on; only equal records move the result.
+        """
+        copy, offsets = copy_of(self._route, tp), OffsetMap(self._destination, self._route)
+        bounds = (await bounds_of(self._source, [tp]))[tp]
+        low, high, common = bounds.start, min(position.end.source, bounds.stable), None
+        while low < high:
+            middle = (low + high) // 2
+            if (ours := await _first_record(self._source, tp, middle, high)) is None:
+                high = middle
+                continue
+            there = await offsets.translate(copy, position, ours.offset, Side.SOURCE)
+            proof = Proof.UNKNOWN if there is None else await self._compare(ours, copy, there)
+            if proof is Proof.DIFFERENT:
+                high = middle
+            else:
+                low = ours.batch.end
+                common = ours.batch if proof is Proof.SAME else common
+        return cut_back(position, common, bounds.start, now_ms)
+
+    async def _compare_last_records(
+        self, tp: TopicPartition, position: Position, bounds: Bounds
+    ) -> Proof:
+        """The proof for a position without marks."""
+        end = position.end
+        if position.offset > bounds.end:
+            return Proof.DIFFERENT
+        if not end.source:
+            return Proof.SAME
+        # After an incident, the two ends may not belong to the same record.
+        if position.incident or not position.newest_ms or end.source > bounds.stable:
+            return Proof.UNKNOWN
+        if (ours := await _first_record(self._source, tp, end.source - 1, end.source)) is None:
+            return Proof.UNKNOWN
+        return await self._compare(ours, copy_of(self._route, tp), end.copy - 1)
+
+    async def _compare(self, ours: _Found, copy: TopicPartition, offset: int) -> Proof:
+        stable = (await BatchFetcher(self._destination).ends([copy]))[copy]
+        theirs = await _first_record(self._destination, copy, offset, min(offset + 1, stable))
+        if theirs is None:
+            return Proof.UNKNOWN
+        return Proof.SAME if theirs.content == ours.content else Proof.DIFFERENT
+
+
+async def _first_record(
+    client: AsyncClient, tp: TopicPartition, start: int, end: int
+) -> _Found | None:
+    """The first committed record between two offsets that can be decoded."""
+    async with aclosing(BatchFetcher(client).read(tp, start, end, max_bytes=PROBE_BYTES)) as log:
+        async for batch in log:
+            try:
+                records = decode_batch(batch.data, check=False).records()
+            except CorruptBatchError:
+                continue
+            for record in records:
+                if start <= record.offset < end:
+                    return _Found(record.offset, content_of(record), Mark.of(batch.header))
+    return None

@@ -1,0 +1,371 @@
+"""Decides what is true of a route, from what was seen of both clusters. Pure.
+
+``assess`` is the only judge: `status`, `check`, `switch`, the log and the metrics present its
+``Verdict``. A position counts only as far as the clusters confirm it.
+"""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass, field
+from datetime import UTC, datetime
+from enum import Enum
+from typing import NamedTuple
+
+from pegel.errors import PegelError
+from pegel.protocol.record_batch import BatchHeader
+from pegel.runtime.plurals import counted
+from pegel.types import TopicPartition
+from pegel_tools.addons.mirror.lag import Lag, lag_of, total
+from pegel_tools.addons.mirror.ledger import Owner
+from pegel_tools.addons.mirror.positions import (
+    COPIED_AGAIN,
+    INCIDENT_MS,
+    WHEREVER_IT_BEGINS,
+    Position,
+    deleted_text,
+)
+from pegel_tools.addons.mirror.routes import Route
+from pegel_tools.addons.mirror.source import Source, copy_of
+from pegel_tools.cli.times import show_seconds
+from pegel_tools.copying.proof import Bounds, Proof
+from pegel_tools.copying.settings import (
+    RETENTION_BYTES,
+    RETENTION_MS,
+    TopicSettings,
+    keeps_less,
+    retention_limit,
+)
+
+# A mirror writes every few seconds; the rest allows for clocks that differ.
+_SILENT_MS = 30_000
+_LOST = "the copy has lost"
+
+
+class Kind(Enum):
+    """What a finding means for the commands."""
+
+    NOTE = "is only said"
+    WAITING = "records wait behind an open transaction; `check` and `switch` wait for them"
+    UNUSED = "a pattern without topics; stops a switch unless it is forced"
+    WARNING = "needs attention, but the copies are right; fails `status`"
+    LOSS = "records are missing or will be; fails all commands, unless a switch is forced"
+    BROKEN = "a partition is not being copied; fails all commands"
+
+
+class Finding(NamedTuple):
+    """``topic`` is "" if it concerns the whole route."""
+
+    kind: Kind
+    text: str
+    topic: str = ""
+
+
+class CopyTopic(NamedTuple):
+    """A topic of the destination."""
+
+    topic_id: str
+    partitions: int
+    settings: TopicSettings
+
+
+class CopyEnd(NamedTuple):
+    """How a partition of the destination ends, compared with its position.
+
+    Attributes:
+        has_more: it has records after those of the position.
+    """
+
+    bounds: Bounds
+    proof: Proof | PegelError
+    has_more: bool
+
+
+@dataclass(slots=True)
+class Seen:
+    """What was seen of a route. Partitions are those of the source, except in ``positions``.
+
+    Attributes:
+        bounds: of the partitions that have a leader; none if the source does not answer.
+        oldest: the first batch that is not copied, if it has waited.
+        copies: by name of the copy. ``None`` inside a mirror, whose session compares both ends
+            itself and stores the results in the positions.
+        deleted_heads: for a copy that has deleted records which its source still has, the timestamp
+            of the source's first record; ``None`` if the offset map cannot tell.
+        groups: why groups could not continue in the destination.
+    """
+
+    now_ms: int
+    source: Source
+    owner: Owner | None
+    positions: Mapping[TopicPartition, Position]
+    bounds: Mapping[TopicPartition, Bounds] = field(default_factory=dict)
+    oldest: Mapping[TopicPartition, BatchHeader] = field(default_factory=dict)
+    proofs: Mapping[TopicPartition, Proof | PegelError] = field(default_factory=dict)
+    copies: Mapping[str, CopyTopic] | None = None
+    copy_ends: Mapping[TopicPartition, CopyEnd] = field(default_factory=dict)
+    deleted_heads: Mapping[TopicPartition, int | None] = field(default_factory=dict)
+    groups: Sequence[str] = ()
+
+    def position(self, route: Route, tp: TopicPartition) -> Position | None:
+        """The position of a chosen partition, if it belongs to the topics that exist now."""
+        copy = copy_of(route, tp)
+        position = self.positions.get(copy)
+        if position is None or position.source_id != self.source.topics[tp.topic].topic_id:
+            return None
+        if self.copies is None:
+            return position
+        topic = self.copies.get(copy.topic)
+        is_ours = topic is not None and topic.topic_id == position.copy_id
+        return position if topic is not None and is_ours and tp[1] < topic.partitions else None
+
+
+class TopicStatus(NamedTuple):
+    """One topic of a route.
+
+    Attributes:
+        lag: ``None`` if it is unknown.
+        problems: one for each partition that is not being copied.
+        incidents: with their times in ms since 1970.
+        is_deleted: the source does not list it any more.
+    """
+
+    topic: str
+    copy: str
+    partitions: int
+    lag: Lag | None
+    problems: list[str]
+    incidents: list[tuple[int, str]]
+    is_deleted: bool
+
+
+class Verdict(NamedTuple):
+    """What is true of a route; ``owner`` is ``None`` if it has never run."""
+
+    owner: Owner | None
+    topics: list[TopicStatus]
+    findings: list[Finding]
+
+    def said(self, *kinds: Kind) -> list[str]:
+        return [finding.text for finding in self.findings if finding.kind in kinds]
+
+    @property
+    def alarms(self) -> list[str]:
+        """Nothing if the route is healthy."""
+        return self.said(Kind.WARNING, Kind.LOSS, Kind.BROKEN)
+
+    @property
+    def differences(self) -> list[str]:
+        """Why the destination cannot stand in for the source, even if the mirror has caught up."""
+        return self.said(Kind.LOSS, Kind.BROKEN)
+
+    @property
+    def notes(self) -> list[str]:
+        return self.said(Kind.NOTE, Kind.WAITING, Kind.UNUSED)
+
+
+def assess(route: Route, seen: Seen) -> Verdict:
+    source = seen.source
+    findings = list(_of_route(route, seen))
+    counts = {name: topic.partitions for name, topic in source.topics.items()}
+    for tp, _ in source.missing(route, seen.positions):
+        # Deleting its copy too is how an operator says that a topic is no longer wanted.
+        if seen.copies is None or route.copy_name(tp.topic) in seen.copies:
+            counts[tp.topic] = max(counts.get(tp.topic, 0), tp.partition + 1)
+    topics = [_topic_status(route, seen, name, count) for name, count in sorted(counts.items())]
+    for topic in topics:
+        findings += (Finding(*found, topic.topic) for found in _of_topic(route, seen, topic))
+    return Verdict(seen.owner, topics, findings)
+
+
+def copy_problem(route: Route, copy: TopicPartition, position: Position, end: CopyEnd) -> str:
+    """Why the mirror must not append to this partition; "" if it may."""
+    ours, (topic, _), there = position.end.copy, copy, route.destination
+    if isinstance(end.proof, PegelError):
+        return f"the copy cannot be read: {end.proof}"
+    # Retention or compaction can remove the evidence of a loss, but does not undo the loss.
+    was_lost = position.problem.startswith(_LOST) and position.copy_mark is not None
+    if end.proof is Proof.UNKNOWN and was_lost:
+        return position.problem
+    price = f"which loses the records that {route.source} no longer has"
+    if end.bounds.end < ours or (end.proof is Proof.DIFFERENT and not end.has_more):
+        return (
+            f"{_LOST} records before its offset {ours}; to copy the topic again, delete {topic} "
+            f"in {there}, {price}"
+        )
+    if end.has_more and not ours:
+        return (
+            f"{topic} in {there} has records that this route did not write, and is left as it is; "
+            "leave the topic out, or choose other names. Deleting it there would lose those records"
+        )
+    if end.has_more:
+        return (
+            f"the copy has records after offset {ours} that this route did not write, or whose "
+            f"positions are lost; deleting {topic} in {there} has it copied again, but loses what "
+            f"others wrote, and what {route.source} no longer has"
+        )
+    return ""
+
+
+def _of_route(route: Route, seen: Seen) -> Iterator[Finding]:
+    owner, names = seen.owner, seen.source.names
+    if owner is None:
+        text = f"it has never run: {route.destination} has no positions for the name {route.source}"
+        yield Finding(Kind.WARNING, text)
+    elif seen.copies is not None and seen.now_ms - owner.seen_ms > max(
+        _SILENT_MS, 3 * owner.slowest_ms
+    ):
+        silence = show_seconds((seen.now_ms - owner.seen_ms) / 1000)
+        yield Finding(Kind.WARNING, f"the mirror has not written for {silence}")
+    yield from (Finding(Kind.BROKEN, text) for text in route.unmatched_topics(names))
+    yield from (Finding(Kind.UNUSED, t) for t in route.unmatched_topics(names, wildcards=True))
+    yield from (Finding(Kind.WARNING, text) for text in seen.groups)
+    unproven = {tp for tp, proof in seen.proofs.items() if proof is Proof.UNKNOWN}
+    for tp, end in seen.copy_ends.items():
+        # Without marks, the source's proof has compared the last records of both sides.
+        position = seen.positions[copy_of(route, tp)]
+        if end.proof is Proof.UNKNOWN and (position.source_mark or position.copy_mark):
+            unproven.add(tp)
+    if unproven:
+        text = (
+            f"not compared: the ends of {counted(len(unproven), 'partition')}, such as "
+            f"{min(unproven)}; the last batch is deleted or compacted, or was copied by 0.2.0"
+        )
+        yield Finding(Kind.NOTE, text)
+
+
+def _topic_status(route: Route, seen: Seen, name: str, count: int) -> TopicStatus:
+    partitions = [TopicPartition(name, number) for number in range(count)]
+    stored = {tp: p for tp in partitions if (p := seen.positions.get(copy_of(route, tp)))}
+    problems = [f"{tp}: {text}" for tp in partitions if (text := _problem(route, seen, tp))]
+    incidents = [(p.incident_ms, f"{tp}: {p.incident}") for tp, p in stored.items() if p.incident]
+    lag, is_deleted = None, name not in seen.source.topics
+    if all(tp in seen.bounds for tp in partitions):
+        lag = total(_lag(route, seen, tp) for tp in partitions)
+    return TopicStatus(name, route.copy_name(name), count, lag, problems, incidents, is_deleted)
+
+
+def _problem(route: Route, seen: Seen, tp: TopicPartition) -> str:
+    source, copy = seen.source, copy_of(route, tp)
+    stored = seen.positions.get(copy)
+    if tp.topic in source.hidden:
+        return f"the user may no longer see it in {route.source}, so it is not copied"
+    if tp.topic not in source.topics:
+        return ""
+    if tp in source.leaderless:
+        return "it has no leader"
+    position, proof = seen.position(route, tp), seen.proofs.get(tp)
+    end = seen.copy_ends.get(tp)
+    if position is not None and end and (problem := copy_problem(route, copy, position, end)):
+        return problem
+    if stored is not None and stored.problem:
+        return stored.problem
+    if isinstance(proof, PegelError):
+        return f"the source cannot be read: {proof}"
+    if proof is Proof.DIFFERENT:
+        return "the source was cut back, and the mirror has not caught up with that yet"
+    if position is not None or seen.copies is None:
+        return ""
+    if stored is None:
+        owner = seen.owner
+        if owner is not None and owner.topics and not owner.copies(route, tp.topic):
+            return "it has no copy: restart the mirror, which runs with other topics or names"
+        return "it has no copy yet"
+    if stored.source_id != source.topics[tp.topic].topic_id:
+        return "the source topic was created again, and has no copy yet"
+    return "the copy was deleted, or the user may no longer see it"
+
+
+def waiting_offsets(
+    route: Route,
+    seen: Seen,
+    bounds: Mapping[TopicPartition, Bounds],
+    earlier_ends: Mapping[TopicPartition, int],
+) -> dict[TopicPartition, int]:
+    """The next offset to copy, of the partitions that have not reached an earlier end."""
+    offsets = {tp: _next_to_copy(seen.position(route, tp), now) for tp, now in bounds.items()}
+    return {
+        tp: at for tp, at in offsets.items() if at < min(earlier_ends.get(tp, 0), bounds[tp].end)
+    }
+
+
+def _next_to_copy(position: Position | None, bounds: Bounds) -> int:
+    return max(bounds.start, 0 if position is None else position.offset)
+
+
+def _lag(route: Route, seen: Seen, tp: TopicPartition) -> Lag:
+    bounds = seen.bounds[tp]
+    records = max(0, bounds.end - _next_to_copy(seen.position(route, tp), bounds))
+    if not records or tp not in seen.oldest:
+        return Lag(records)
+    return lag_of(records, seen.oldest[tp], seen.source.topics[tp.topic].settings, seen.now_ms)
+
+
+def _of_topic(route: Route, seen: Seen, topic: TopicStatus) -> Iterator[tuple[Kind, str]]:
+    name, exists = topic.topic, not topic.is_deleted
+    yield from ((Kind.BROKEN, problem) for problem in topic.problems)
+    for time_ms, text in topic.incidents:
+        if seen.now_ms - time_ms >= INCIDENT_MS or text.endswith(COPIED_AGAIN):
+            yield Kind.NOTE, f"earlier, {time_text(time_ms)}: {text}"
+        else:
+            yield Kind.LOSS if exists else Kind.WARNING, f"{time_text(time_ms)}: {text}"
+    if not exists:
+        first = seen.positions.get(TopicPartition(topic.copy, 0))
+        if not topic.problems and first is not None and not first.is_orphan:
+            yield Kind.WARNING, f"{name}: the source topic was deleted"
+        return
+    if topic.lag is not None and topic.lag.is_urgent:
+        left = show_seconds(topic.lag.seconds_left)
+        text = f"in {left}, the source may delete records that are not copied; raise its retention"
+        yield Kind.WARNING, f"{name}: {text}"
+    copy = (seen.copies or {}).get(topic.copy)
+    if copy is not None and not topic.problems:
+        yield from _of_shape(route, seen, topic, copy)
+    for tp in (TopicPartition(name, number) for number in range(topic.partitions)):
+        if copy is not None and tp in seen.deleted_heads:
+            yield _of_deleted_head(seen, tp, copy)
+        if (bounds := seen.bounds.get(tp)) is None or seen.copies is None:
+            continue
+        position = seen.position(route, tp)
+        if position is not None and WHEREVER_IT_BEGINS < position.offset < bounds.start:
+            yield Kind.LOSS, f"{tp}: {deleted_text(position.offset, bounds.start)}"
+        if waiting := bounds.end - bounds.stable:
+            text = f"{counted(waiting, 'offset')} cannot be copied until an open transaction ends"
+            yield Kind.WAITING, f"{tp}: {text}"
+
+
+def _of_shape(
+    route: Route, seen: Seen, topic: TopicStatus, copy: CopyTopic
+) -> Iterator[tuple[Kind, str]]:
+    """Settings and partitions. What the copy has set itself is an operator's choice."""
+    name, original, now = topic.topic, seen.source.topics[topic.topic].settings, copy.settings
+    for key in keeps_less(now.in_effect, original):
+        text = f"{name}: the copy keeps less, with {key}={now.in_effect.get(key)}"
+        if key in now.own:
+            yield Kind.NOTE, f"{text} instead of {original.get(key)}"
+        else:
+            advice = f"set {original.get(key)} for {topic.copy}, or that value if you want it"
+            yield Kind.LOSS, f"{text}, the default of {route.destination}; {advice}"
+    if copy.partitions > topic.partitions:
+        counts = f"{copy.partitions} partitions instead of {topic.partitions}"
+        yield Kind.NOTE, f"{name}: the copy has {counts}, so producers there place keys otherwise"
+
+
+def _of_deleted_head(seen: Seen, tp: TopicPartition, copy: CopyTopic) -> tuple[Kind, str]:
+    """Each cluster deletes at its own time, so expired records may be missing in the copy."""
+    first_ms, original = seen.deleted_heads[tp], seen.source.topics[tp.topic].settings
+    if first_ms is None:
+        return Kind.NOTE, f"{tp}: not compared: its oldest records are older than the offset map"
+    in_effect = copy.settings.in_effect
+    is_expected = (
+        any(key in copy.settings.own for key in keeps_less(in_effect, original))
+        or retention_limit(in_effect, RETENTION_BYTES) < math.inf
+        or seen.now_ms - first_ms > retention_limit(original, RETENTION_MS)
+    )
+    text = f"{tp}: the copy has deleted old records that the source still has"
+    return Kind.NOTE if is_expected else Kind.LOSS, text
+
+
+def time_text(time_ms: int) -> str:
+    return datetime.fromtimestamp(time_ms / 1000, UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
