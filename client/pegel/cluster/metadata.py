@@ -47,6 +47,8 @@ from pegel.types import check_topic_name
 T = TypeVar("T")
 
 _ATTEMPT_TIMEOUT = 5.0
+# On a distant link, an attempt may take so many round trips, so that it survives a lost packet.
+_ATTEMPT_ROUND_TRIPS, _ATTEMPT_TIMEOUT_MAX = 8, 15.0
 # After this many rounds in which every broker closed the connection, a client that never got a
 # response gives up.
 _SHUT_OUT_AFTER = 5
@@ -94,6 +96,7 @@ class Metadata:
         self._in_vain_since = self._in_vain_until = float("-inf")
         self._listeners: list[Callable[[], None]] = []
         self._closed = False
+        self._attempt_timeout = _ATTEMPT_TIMEOUT
 
     def listen(self, listener: Callable[[], None]) -> None:
         """Call ``listener`` after each change of the view, and when authentication fails."""
@@ -416,9 +419,13 @@ class Metadata:
     async def _ask_one(
         self, endpoint: Endpoint, request: MetadataRequest
     ) -> tuple[MetadataResponse, int]:
-        connection, _ = await self._pool.reach(endpoint, timeout=_ATTEMPT_TIMEOUT)
+        timeout = self._attempt_timeout
+        connection, _ = await self._pool.reach(endpoint, timeout=timeout)
         version = connection.version_for(ApiKey.METADATA)
-        response = await ask(connection, request, MetadataResponse, timeout=_ATTEMPT_TIMEOUT)
+        began = self._clock.monotonic()
+        response = await ask(connection, request, MetadataResponse, timeout=timeout)
+        needed = _ATTEMPT_ROUND_TRIPS * (self._clock.monotonic() - began)
+        self._attempt_timeout = min(max(_ATTEMPT_TIMEOUT, needed), _ATTEMPT_TIMEOUT_MAX)
         if response.error_code:
             raise broker_error(response.error_code, f"metadata from {endpoint}")
         self._told_by = endpoint.host, endpoint.port

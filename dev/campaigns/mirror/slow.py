@@ -81,7 +81,7 @@ async def campaign(lan: Lan, options: argparse.Namespace, folder: Path) -> list[
         say(f"the link has carried {link.carried / 1e6:.1f} MB for {options.records} MB of records")
         if warned_after == options.records:
             faults.append("the small record has waited for the whole backlog")
-        if not await programs.run(*command("status")):
+        if not await programs.run(*command("status"), "--timeout", "30"):
             faults.append("`pegel mirror status` failed")
     print((folder / "mirror.log").read_text(), end="")
     return faults

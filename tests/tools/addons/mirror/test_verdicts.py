@@ -162,6 +162,15 @@ async def test_a_group_that_is_set_back_follows_or_is_reported(sites: Sites) -> 
 
 
 @with_sites
+async def test_a_group_moves_against_the_direction_of_a_route(sites: Sites) -> None:
+    await with_records(sites)
+    await sites.copy()
+    await sites.b.admin.alter_group_offsets("g", {COPY: 2})
+    assert "moved g: 1 partition" in await sites.switch(replace(ROUTE.reversed(), groups=("g",)))
+    assert (await sites.a.admin.group_offsets("g"))[TP].offset == 2
+
+
+@with_sites
 async def test_a_group_is_not_moved_without_its_offsets_in_a_third_sites_copy(sites: Sites) -> None:
     route = replace(ROUTE, groups=("g",))
     await with_records(sites)

@@ -173,6 +173,7 @@ def check(**options: Any) -> None:
     Exit code 0 if keys, values, headers, timestamps and order are equal, and no records were lost
     in the last 24 hours. In compacted topics, it compares the last record of each key.
     """
+    from pegel.errors import PegelError
     from pegel_tools.addons.mirror.reports import print_check
 
     plan, read = chosen_plan(options), 0
@@ -183,13 +184,22 @@ def check(**options: Any) -> None:
             show_progress(f"{size_text(read + size)} read")
         read += size
 
+    def clear_progress() -> None:
+        if sys.stderr.isatty():
+            show_progress("")
+
     async def work() -> None:
         is_equal = True
         for route in plan.routes:
-            async with _inspection(plan, route, options["timeout"]) as seen:
-                verdict, found = await seen.check(3 * options["timeout"], on_read)
-            if sys.stderr.isatty():
-                show_progress("")
+            try:
+                async with _inspection(plan, route, options["timeout"]) as seen:
+                    verdict, found = await seen.check(3 * options["timeout"], on_read)
+            except PegelError as error:  # the other routes may work
+                clear_progress()
+                echo(f"{route}: {error}", err=True)
+                is_equal = False
+                continue
+            clear_progress()
             is_equal &= print_check(route, verdict, found)
         if not is_equal:
             sys.exit(1)

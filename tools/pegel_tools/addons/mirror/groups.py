@@ -105,7 +105,7 @@ class GroupTranslator:
             Side.COPY: OffsetMap(self._source, route.reversed()),
         }
         deleted = await deleted_copies(self._destination, self._forth.positions)
-        known, self._exact = self._exact, {}
+        known, self._exact, owner = self._exact, {}, self._forth.owner
         chosen, readings = (
             set(route.chosen_topics(listed)),
             self._forth.readings + self._back.readings,
@@ -116,7 +116,7 @@ class GroupTranslator:
         async def one(wanted: tuple[TopicPartition, int]) -> Translated | None:
             tp, offset = wanted
             if not (links := self._links(tp, listed.get(tp.topic))):
-                if tp.topic in chosen:
+                if tp.topic in chosen and owner is not None and owner.copies(route, tp.topic):
                     return Translated(copy_of(route, tp), -1, Accuracy.NOT_COPIED_YET)
                 is_shared = tp.topic in theirs and tp.topic.startswith(third_sites)
                 return Translated(tp, -1, Accuracy.THIRD_SITE) if is_shared else None

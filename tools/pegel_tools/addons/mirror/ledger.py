@@ -206,8 +206,10 @@ class OffsetMap:
                 self._end = (await fetcher.ends([tp]))[tp]
                 self._start = (await fetcher.starts([tp]))[tp]
             found = await self._search(key, offset, side)
+            if found is not None:
+                return found
             # The marker of the last transaction may reach the map later than the positions.
-            if found is None and (end := (await fetcher.ends([tp]))[tp]) > self._end:
+            if (end := (await fetcher.ends([tp], committed=False))[tp]) > self._end:
                 self._blocks.pop(self._end // _BLOCK, None)
                 self._end = end
                 found = await self._search(key, offset, side)

@@ -128,7 +128,7 @@ def cut_back(position: Position, common: Mark | None, start: int, now_ms: int) -
         common: its last batch that is known to be in the copy.
         start: where the source begins.
     """
-    offset = start if common is None else common.end
+    offset = start if common is None else min(common.end, position.end.source)
     text = (
         f"the source was cut back; the copy keeps what it had, and from its offset "
         f"{position.end.copy} on has what the source has now from offset {offset} on"

@@ -66,10 +66,12 @@ class Switch:
     async def _move_some(self) -> None:
         await self._until(self._readers)
         read = {tp.topic for found in self._translated.values() for tp in found}
-        source, _ = await self._seen.ends()
-        if topics := tuple(sorted(read & source.topics.keys())):
-            narrow = replace(self._seen, route=replace(self._route, topics=topics, groups=()))
-            self._require(await narrow.status())
+        listed = [topic.name for topic in await self._seen.source.admin.list_topics()]
+        if topics := tuple(sorted(read.intersection(self._route.chosen_topics(listed)))):
+            narrow = replace(self._route, topics=topics, groups=())
+            verdict = await replace(self._seen, route=narrow).status()
+            if verdict.owner is not None:  # or else the groups move against the route's direction
+                self._require(verdict)
         await self._move_groups()
         self._say(f"start the consumers in {self._route.destination}, with read_committed")
 
@@ -91,7 +93,8 @@ class Switch:
 
     def _require(self, verdict: Verdict) -> bool:
         """Return whether the copies are complete; raises if not, unless ``force`` accepts it."""
-        if broken := verdict.said(Kind.BROKEN):
+        # Single groups may be forced to move while the rest stays, but not a whole cluster.
+        if (broken := verdict.said(Kind.BROKEN)) and not (self._force and self._route.groups):
             raise MirrorError(f"nothing was switched: {_first(broken)}")
         if (losses := verdict.said(Kind.LOSS, Kind.UNUSED)) and not self._force:
             raise MirrorError(f"nothing was switched: {_first(losses)}; --force accepts that")
