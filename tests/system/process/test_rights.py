@@ -223,3 +223,27 @@ def test_a_worker_that_may_only_read_begins_with_the_oldest_job(cluster: LocalCl
         return done.is_set()
 
     until(works, "the job is done")
+
+
+def test_errors_of_jobs_are_shown_only_to_those_who_may_read_them(cluster: LocalCluster) -> None:
+    def last_error(client: pegel.Client) -> str | None:
+        """None while a broker does not know the user, the rights or the rejection yet."""
+        with suppress(pegel.AuthenticationError, pegel.AuthorizationError):
+            for lag in client.admin.group_lag("payers"):
+                if lag.progress is not None and lag.progress.rejected:
+                    return "" if lag.progress.last_error is None else lag.progress.last_error.text
+        return None
+
+    with pegel.Client(cluster.bootstrap, credentials=cluster.credentials) as admin:
+        admin.admin.set_user("vera", "a secret")
+        command(cluster, "rights", "allow", "vera", "describe", "payments", "--group", "payers")
+        admin.create_topic("payments", partitions=1)
+        admin.send("payments", b"card 4711")
+        stop = threading.Event()
+        admin.work(
+            "payments", lambda job: (job.reject("card 4711"), stop.set()), group="payers", stop=stop
+        )
+        assert last_error(admin) == "card 4711"
+    with pegel.Client(cluster.bootstrap, credentials=pegel.Scram512("vera", "a secret")) as vera:
+        until(lambda: last_error(vera) is not None, "the user sees the group")
+        assert last_error(vera) == ""

@@ -65,7 +65,7 @@ function Failures({ partitions }) {
   const letters = partitions.find((p) => p.dead_letter_topic)?.dead_letter_topic;
   return html`
     ${failed && html`<p class="problem">${t("groups.lastError", { job: `${failed.topic}-${failed.partition}@${failed.last_error.offset}`, age: span(failed.last_error.age) })} <code>${failed.last_error.text}</code></p>`}
-    ${letters && html`<p>${t("groups.deadLetters")} <a href=${`#/topics/${encodeURIComponent(letters)}`}>${letters}</a></p>`}`;
+    ${letters && html`<p class="lead">${t("groups.deadLetters")} <a href=${`#/topics/${encodeURIComponent(letters)}`}>${letters}</a></p>`}`;
 }
 
 // The group does not read the topic any more: its offsets there would count as a lag for ever.
