@@ -119,6 +119,10 @@ def test_editions_import_the_features_of_a_language() -> None:
     assert read(b"\0\x08\x05") == ("Ping", {"n": 5})
 
 
+def test_a_carriage_return_alone_ends_a_comment() -> None:
+    assert "message M" in parse("PROTOBUF", "// licence\rmessage M {}\r", {}).text
+
+
 def test_an_optional_field_is_not_a_oneof() -> None:
     old, new = (
         parse("PROTOBUF", f'syntax = "proto3"; message M {{ optional int32 _id = {n}; }}', {})

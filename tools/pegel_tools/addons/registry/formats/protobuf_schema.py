@@ -47,6 +47,8 @@ class ProtobufSchema(ParsedSchema):
         if _BASE64.fullmatch(text.strip()):
             # The descriptor is not trusted: protoc checks far more than a pool does.
             text = _text(_deserialized(text), references)
+        if "\n" not in text:  # protoc would let the first comment extend to the end of the file
+            text = text.replace("\r", "\n")
         file = _compiled(text, references)
         self._serialized = file.SerializeToString()  # a tenth of the size of the objects
         super().__init__(_text(file, references), references)
