@@ -12,6 +12,7 @@ that expect one entry keep the last of an id, which is the one that Kafka would 
 from __future__ import annotations
 
 import operator
+import re
 import struct
 from array import array
 from bisect import bisect_left, bisect_right
@@ -21,7 +22,7 @@ from itertools import groupby
 
 import crc32c
 
-from pegel_broker.log.columns import column, ordered_prefix, positions_after, positions_where
+from pegel_broker.log.columns import column, positions_after, positions_where
 from pegel_broker.log.producers.producer import (
     LAST_SEQUENCE,
     NO_SEQUENCE,
@@ -36,6 +37,7 @@ _CRC_END = 6
 # offset of the open transaction.
 _ENTRY = struct.Struct(">qhiqiqiq")
 _ID_AT, _TIMESTAMP_AT, _TRANSACTION_AT = 0, 26, 38
+_NOT_NEGATIVE = re.compile(rb"[\x00-\x7f]")
 _NO_BATCH = ProducedBatch(NO_SEQUENCE, NO_SEQUENCE, -1, -1, -1)
 
 
@@ -74,11 +76,13 @@ class Snapshot:
         if crc32c.crc32c(memoryview(data)[_CRC_END:]) != crc:
             raise SnapshotError("wrong checksum")
         ids = column(data, _HEAD.size + _ID_AT, _ENTRY.size, entries, "q")
-        if ordered_prefix(ids, operator.gt) < entries:  # Kafka's are not sorted
-            order = sorted(range(entries), key=ids.__getitem__)
-            data = _with_head([data[_position(n) : _position(n + 1)] for n in order], entries)
-            ids = array("q", sorted(ids))
-        repeated = sum(1 for _ in positions_after(ids, operator.eq))
+        repeated = 0
+        for entry in positions_after(ids, operator.ge):
+            if ids[entry - 1] > ids[entry]:  # Kafka's entries are not sorted
+                order = sorted(range(entries), key=ids.__getitem__)
+                pieces = (data[_position(n) : _position(n + 1)] for n in order)
+                return cls.decode(_with_head([*pieces], entries))
+            repeated += 1
         return cls(data, ids, entries - repeated)
 
     def __len__(self) -> int:
@@ -104,9 +108,11 @@ class Snapshot:
 
     def open_transactions(self) -> dict[int, int]:
         """The producer id by the first offset of its transaction."""
-        first_offsets = self._column(_TRANSACTION_AT)
-        found = positions_where(first_offsets, partial(operator.le, 0))
-        return {first_offsets[entry]: self._ids[entry] for entry in found}
+        # The offset is -1 without a transaction, which its first byte is enough to tell.
+        first_bytes = self.data[_HEAD.size + _TRANSACTION_AT :: _ENTRY.size]
+        entries = (match.start() for match in _NOT_NEGATIVE.finditer(first_bytes))
+        found = (_ENTRY.unpack_from(self.data, _position(entry)) for entry in entries)
+        return {first_offset: producer_id for producer_id, *_, first_offset in found}
 
     def silent_since(self, time_ms: int) -> Iterator[int]:
         """The ids of producers that wrote nothing after ``time_ms``, and have no transaction."""
