@@ -22,9 +22,15 @@ class AppendCheck(Protocol[Found]):
         ...
 
     def read(self, batch: Buffer) -> Found:
-        """What ``decide`` needs to know about the batch. Uses no other state. Raises LogError."""
+        """Return what ``decide`` needs to know about the batch.
+
+        It uses no other state, and may raise LogError.
+        """
         ...
 
     def decide(self, found: Found, config: LogConfig) -> None:
-        """Raises LogError to refuse the batch. Not called for a retry of one that is in the log."""
+        """Refuse the batch by raising LogError.
+
+        This is not called for the retry of a stored batch.
+        """
         ...

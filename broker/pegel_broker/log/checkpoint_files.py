@@ -22,10 +22,11 @@ LEADER_EPOCH_FILE = "leader-epoch-checkpoint"
 LEADER_EPOCH_CHECKSUM_FILE = "leader-epoch-checksum"
 FEW_EPOCHS = 8
 PARTITION_METADATA_FILE = "partition.metadata"
-# Pegel only: marks a log that is or was compacted. At startup the cleanup policy is not known yet.
+# Only Pegel has this file. It marks a log that is or was compacted, because the cleanup policy is
+# not known yet at startup.
 COMPACTED_FILE = "compaction"
-# Pegel only: up to which offset an earlier release wrote, which did not verify batch headers from
-# clients.
+# Only Pegel has this file. It says up to which offset an earlier release has written, which did not
+# verify the batch headers of clients.
 UNCHECKED_FILE = "unchecked-headers-checkpoint"
 LOG_SUFFIX = ".log"
 OFFSET_INDEX_SUFFIX = ".index"
@@ -33,7 +34,7 @@ TIME_INDEX_SUFFIX = ".timeindex"
 TRANSACTION_INDEX_SUFFIX = ".txnindex"
 SNAPSHOT_SUFFIX = ".snapshot"
 DELETED_DIRECTORY_SUFFIX = "-delete"
-STRAY_DIRECTORY_SUFFIX = "-stray"  # of a topic that the metadata does not know: it is left alone
+STRAY_DIRECTORY_SUFFIX = "-stray"  # a topic that the metadata does not know
 
 _VERSION = "0"
 _MAX_DIRECTORY_NAME = 255
@@ -54,7 +55,7 @@ def encode_offsets(offsets: Iterable[tuple[str, int, int]]) -> bytes:
 
 
 def decode_offsets(data: bytes) -> dict[tuple[str, int], int]:
-    """Raises CheckpointError."""
+    """Parse a checkpoint of offsets. Raises CheckpointError."""
     offsets: dict[tuple[str, int], int] = {}
     for row in _rows(data, 3):
         offsets[row[0], _integer(row[1])] = _integer(row[2])
@@ -68,7 +69,7 @@ def encode_epochs(entries: Iterable[tuple[int, int]]) -> bytes:
 
 
 def decode_epochs(data: bytes) -> list[tuple[int, int]]:
-    """Raises CheckpointError."""
+    """Parse a ``leader-epoch-checkpoint``. Raises CheckpointError."""
     return [(_integer(row[0]), _integer(row[1])) for row in _rows(data, 2)]
 
 
@@ -102,7 +103,7 @@ def encode_partition_metadata(topic_id: uuid.UUID) -> bytes:
 
 
 def decode_partition_metadata(data: bytes) -> uuid.UUID:
-    """Raises CheckpointError."""
+    """Return the topic id in a ``partition.metadata`` file. Raises CheckpointError."""
     fields = dict(
         line.split(": ", 1) for line in data.decode("utf-8", "replace").splitlines() if ": " in line
     )
@@ -117,7 +118,7 @@ def encode_uuid(value: uuid.UUID) -> str:
 
 
 def decode_uuid(text: str) -> uuid.UUID:
-    """Raises CheckpointError."""
+    """Parse Kafka's text form of an id. Raises CheckpointError."""
     try:
         return uuid.UUID(bytes=base64.urlsafe_b64decode(text + "=="))
     except ValueError as error:
@@ -138,7 +139,7 @@ def _escaped(match: re.Match[str]) -> str:
 
 
 def decode_properties(data: bytes) -> dict[str, str]:
-    """Raises CheckpointError."""
+    """Parse Java properties. Raises CheckpointError."""
     properties = {}
     for line in data.decode("utf-8", "replace").splitlines():
         stripped = line.strip()
@@ -191,7 +192,9 @@ def parse_directory_name(name: str) -> tuple[str, int] | None:
 
 
 def renamed_directory_name(topic: str, partition: int, unique: str, ending: str) -> str:
-    """Like Kafka: ``topic-partition.unique-delete``, with the topic cut to a legal length."""
+    """Return ``topic-partition.unique-delete`` as Kafka does, with the topic cut to a
+    legal length.
+    """
     suffix = f"-{partition}.{unique}{ending}"
     return topic[: _MAX_DIRECTORY_NAME - len(suffix)] + suffix
 

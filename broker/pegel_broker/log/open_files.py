@@ -9,10 +9,11 @@ from dataclasses import dataclass
 
 _log = logging.getLogger("pegel.node")
 
-# Reserved for the node itself if there are plenty; otherwise it gets half.
+# The node reserves this many files for itself if the limit is high; otherwise it gets half of the
+# limit.
 OWN_FILES_MAX = 20_000
-# This fraction of those is for files that are open only briefly: indexes, checkpoints, connections
-# to other nodes.
+# A quarter of the node's own files is for those that are open only briefly: indexes, checkpoints,
+# connections to other nodes.
 PASSING_SHARE = 4
 ANY_NUMBER = 1 << 20
 ANY_SIZE = 1 << 62
@@ -40,7 +41,7 @@ class OpenFiles:
 
     @classmethod
     def within(cls, limit: int, size_max: int = ANY_SIZE) -> OpenFiles:
-        """Half of the files for clients, or more if the logs do not need the rest."""
+        """Give clients half of the files, or more if the logs do not need the rest."""
         own = min(limit // 2, OWN_FILES_MAX)
         passing = own // PASSING_SHARE
         kept_open = own - passing
@@ -60,8 +61,8 @@ def raise_limit() -> int:
     soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     wanted = hard
     if sys.platform == "darwin" and hard == resource.RLIM_INFINITY:
-        # Older versions refuse this as the soft limit, and newer ones apply kern.maxfilesperproc
-        # instead. setrlimit(2) advises OPEN_MAX.
+        # Older versions of macOS refuse an infinite soft limit, and newer ones apply
+        # kern.maxfilesperproc instead. setrlimit(2) advises OPEN_MAX.
         wanted = OPEN_MAX_OF_MACOS if soft == hard else max(soft, OPEN_MAX_OF_MACOS)
     if soft != wanted:
         try:

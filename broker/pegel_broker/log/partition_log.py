@@ -106,7 +106,7 @@ class PartitionLog:
         *,
         ready: bool = True,
     ) -> None:
-        """``ready``: whether its directory exists.
+        """``ready``: whether the log's directory exists.
 
         If not, ``set_ready`` must be called once it does.
         """
@@ -149,17 +149,17 @@ class PartitionLog:
 
     @property
     def stable_offset(self) -> int:
-        """Everything below it may be acknowledged."""
+        """The offset below which records may be acknowledged."""
         return self.state.stable_offset
 
     @property
     def recovery_point(self) -> int:
-        """Everything below it is synced."""
+        """The offset below which everything is synced."""
         return self.state.recovery_point
 
     @property
     def cleaned_offset(self) -> int:
-        """Everything below it is compacted; checkpointed to ``cleaner-offset-checkpoint``."""
+        """The offset below which everything is compacted; see ``cleaner-offset-checkpoint``."""
         return self.state.cleaned_offset
 
     @cleaned_offset.setter
@@ -169,7 +169,7 @@ class PartitionLog:
 
     @property
     def high_watermark(self) -> int:
-        """Set by replication; checkpointed to ``replication-offset-checkpoint``."""
+        """The offset below which records are committed; see ``replication-offset-checkpoint``."""
         return self.state.high_watermark
 
     @high_watermark.setter
@@ -182,8 +182,8 @@ class PartitionLog:
     def last_stable_offset(self, high_watermark: int) -> int:
         """The end for ``read_committed`` consumers, as Kafka's last stable offset.
 
-        Below it, and below ``high_watermark``, there is no record of a transaction whose end is not
-        committed.
+        It is at most ``high_watermark``. All transactions with records below it have a committed
+        marker.
         """
         first = self.state.producers.unstable.first_offset
         if first is None or first >= high_watermark:
@@ -192,7 +192,7 @@ class PartitionLog:
 
     @property
     def topic_id(self) -> uuid.UUID:
-        """0 if its file was torn or missing."""
+        """The topic's id; 0 if its file was torn or missing."""
         return self.state.topic_id
 
     @property
@@ -201,7 +201,7 @@ class PartitionLog:
 
     @property
     def ready(self) -> bool:
-        """Whether its directory exists."""
+        """Whether the log's directory exists."""
         return self.state.ready
 
     @property
@@ -233,7 +233,7 @@ class PartitionLog:
 
     @property
     def segments(self) -> list[Segment]:
-        """Oldest first; the last one is active."""
+        """The segments, oldest first; the last one is active."""
         return self._segments.all
 
     @property
@@ -331,8 +331,9 @@ class PartitionLog:
         batch = encode_marker(marker, now_ms)
         self._check_writable(len(batch), own=True)
         if transaction_version < EPOCH_FOR_EACH:
-            # The next transaction has the same epoch. With the verification of this one, its first
-            # batch would open it here without the coordinator knowing: nobody would ever end it.
+            # The next transaction has the same epoch. If this one's verification stayed, the next
+            # one's first batch would open it here without the coordinator knowing, and nobody would
+            # ever end it.
             self.state.producers.revoke_verification(marker.producer_id)
         return self._lead(read_header(batch), batch, leader_epoch, now_ms)
 
@@ -410,7 +411,7 @@ class PartitionLog:
         """
         self._check_writable(len(records), own=True)
         state = self.state
-        batches: list[tuple[BatchHeader, int, int]] = []  # with where each begins and ends
+        batches: list[tuple[BatchHeader, int, int]] = []  # each with its start and end
         size = 0
         first_offset = next_offset = state.log_end_offset
         gaps = state.gaps
@@ -470,7 +471,7 @@ class PartitionLog:
         size = len(batch)
         last_offset = base_offset + header.last_offset_delta
         timestamp = header.max_timestamp
-        # A leader of an earlier release may not have verified it.
+        # A leader of an earlier release may not have verified the header's largest timestamp.
         if timestamp < header.base_timestamp:
             timestamp = header.newest_ms
         segment = self._segments.all[-1]
@@ -510,7 +511,8 @@ class PartitionLog:
     def _must_roll(
         self, segment: Segment, size: int, last_offset: int, timestamp: int, now_ms: int
     ) -> bool:
-        """Kafka's rule: by size, by the age of the first batch, or because an index is full.
+        """Whether a new segment is due: by size, by the first batch's age, or for a full index, as
+        in Kafka.
 
         ``segment.jitter.ms`` gives each segment a different maximum age, so that topics which were
         created together do not roll all their segments at once.
@@ -564,8 +566,7 @@ class PartitionLog:
         They total at most ``max_bytes``, but with ``min_one`` there is at least one batch of any
         size. The result is returned directly if the data is in memory or in the page cache. If it
         has to be read from the device, a future is returned, which raises LogError in the same
-        cases. Where the batches are decides only how many are returned: a read from a file ends
-        with that file.
+        cases. A read from a file ends with that file, even if more batches would fit.
 
         Args:
             memory_bytes: for callers that only pass the batches on: if there may be more than this,
@@ -590,7 +591,8 @@ class PartitionLog:
         if offset >= limit:
             return ReadResult([], 0, offset, offset)
         first = self._tail.first_offset
-        # An offset in a gap before the unwritten batches is below all that memory has.
+        # Memory can answer if it has the offset, or if the offset lies in a gap before the
+        # unwritten batches.
         if 0 <= first <= offset or offset >= state.written_offset:
             found = self._tail.read(offset, max_bytes, limit, end, min_one)
             if memory_bytes is None or found.size <= memory_bytes or offset >= state.written_offset:
@@ -613,10 +615,11 @@ class PartitionLog:
         )
 
     def aborted_from(self, start: int) -> FindAborted:
-        """For a read at ``start`` that begins now: a function of the offset at which it ends.
+        """Return a function for a read at ``start`` that begins now; it takes the offset at which
+        the read ends.
 
-        It returns the producer id and first offset of each aborted transaction in between, even if
-        retention or compaction has removed their markers during the read.
+        The function returns the producer id and first offset of each aborted transaction in
+        between, even if retention or compaction has removed their markers during the read.
         """
         return partial(aborted_within, self.state.aborted, start)
 
@@ -723,7 +726,7 @@ class PartitionLog:
     ) -> asyncio.Future[None]:
         """Replace the neighbouring segments ``old`` with a compacted one.
 
-        The log has it at once; the future completes when the files are replaced.
+        The log uses the new segment at once; the future completes when the files are replaced.
         """
         return replace_segments(self.state, self._tail, self._directory, old, compacted, aborted)
 
@@ -753,7 +756,7 @@ class PartitionLog:
             self._writer.sync_within(config.flush_ms)
 
     def set_ready(self) -> None:
-        """The directory exists now: write what was appended in the meantime."""
+        """Write what was appended before the log's directory existed."""
         self._writer.set_ready()
 
 

@@ -15,7 +15,7 @@ class LoadProgress:
     bytes_read: int = 0
 
     def counting(self, read: Callable[[int, int], bytes]) -> Callable[[int, int], bytes]:
-        """``read`` of a file, which also counts the bytes."""
+        """Wrap the ``read`` function of a file, so that it also counts the bytes."""
 
         def counted(position: int, size: int) -> bytes:
             data = read(position, size)

@@ -128,7 +128,7 @@ class ReplicationStats:
     )
 
     def on_isr(self, before: PartitionState, now: PartitionState) -> None:
-        """The ISR of a partition led here has changed, by its leader or by fencing a broker.
+        """Count a change of the ISR of a partition led here, by its leader or by fencing a broker.
 
         A replica that a reassignment removes does not count as having left the ISR.
         """

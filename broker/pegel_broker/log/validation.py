@@ -1,9 +1,9 @@
 """Validates clients' batches, and corrects what the client got wrong.
 
 The client writes the header, and the broker relies on it for storing, finding and deleting records.
-So everything that it says about the records is checked against them or computed from them, as in
-Kafka's LogValidator. Every record of every batch is read for that (``record_batch/walk.py``), so
-that no client can store a batch which stops the consumers.
+So everything that the header says about the records is checked against them or computed from them,
+as in Kafka's LogValidator. Every record of every batch is read for that (``record_batch/walk.py``),
+so that no client can store a batch which stops the consumers.
 """
 
 from __future__ import annotations
@@ -38,18 +38,18 @@ from pegel_broker.log.results import Buffer
 NO_TIMESTAMP = -1
 # A batch that is smaller than this and not compressed is always checked on the event loop.
 SMALL_BYTES = 16 << 10
-# What the event loop checks in about a millisecond: bytes of records, as they are sent without and
-# with compression, the latter once they are decompressed, and the number of records.
+# The event loop checks this much in about a millisecond: the size of a batch without and with
+# compression, its size after decompression, and its number of records.
 _QUICK_PLAIN_BYTES = 2 << 20 if IS_COMPILED else 256 << 10
 _QUICK_COMPRESSED_BYTES, _QUICK_DECOMPRESSED_BYTES = 32 << 10, 256 << 10
 _QUICK_RECORDS = 32_768 if IS_COMPILED else 2_048
-# A response names no more invalid records of a batch; a compressed one can have millions.
+# A response names at most this many invalid records of a batch; a compressed one can have millions.
 REJECTED_RECORDS_MAX = 10_000
 # Attributes that a producer sets: the codec, and whether the batch is transactional. The broker
 # sets the others.
 CODEC_MASK, _CLIENT_ATTRIBUTES, _LOG_APPEND_TIME = 0x07, 0x17, 0x08
 ATTRIBUTES_AT = 22  # the lower byte of the attributes
-# Values of compression.type: one keeps the producer's codec, the others do not.
+# Values of compression.type: "producer" keeps the producer's codec, and the others name one.
 _KEEP = "producer"
 _CODECS = {
     "uncompressed": Codec.NONE,
@@ -65,7 +65,7 @@ _LZ4_FAST, _LZ4_SLOW_MIN, _LZ4_SLOW_MAX = 9, 3, 12
 class CheckedBatch(NamedTuple):
     """A valid batch and its header, unchanged or corrected.
 
-    ``found``: what an ``AppendCheck`` has read from it; None if none has.
+    ``found``: what an ``AppendCheck`` has read from it; None if no check has read it.
     """
 
     header: BatchHeader
@@ -80,7 +80,7 @@ class _TooLongError(Exception):
 def check_if_quick(
     records: memoryview, config: LogConfig, now_ms: int, check: AppendCheck[Any] | None = None
 ) -> CheckedBatch | memoryview | None:
-    """Run ``check_client_batch`` if the event loop has time for it; None if it has not.
+    """Run ``check_client_batch`` if that is quick enough for the event loop, or else return None.
 
     Returns ``records`` if they are invalid. The append then refuses them, but only after the
     errors that come first, such as that this broker does not lead.
@@ -144,7 +144,8 @@ def check_client_batch(
         return checked
     except CorruptBatchError as error:
         if error.code != ErrorCode.MESSAGE_TOO_LARGE:
-            # Not CORRUPT_MESSAGE, which clients retry: the checksum shows that they sent it so.
+            # The error is not CORRUPT_MESSAGE, which clients retry: the checksum shows that the
+            # client sent these very bytes.
             raise LogError(ErrorCode.INVALID_RECORD, error.message) from error
         if most_decompressed < DEFAULT_MAX_BYTES:
             raise _TooLongError from None
@@ -152,7 +153,9 @@ def check_client_batch(
 
 
 def check_size(size: int, config: LogConfig) -> None:
-    """Raises LogError: INVALID_RECORD, MESSAGE_TOO_LARGE, RECORD_LIST_TOO_LARGE."""
+    """Raise LogError if the size is wrong: INVALID_RECORD, MESSAGE_TOO_LARGE,
+    RECORD_LIST_TOO_LARGE.
+    """
     if size < HEADER_SIZE:
         raise LogError(ErrorCode.INVALID_RECORD, f"{size} bytes are not a record batch")
     if size > config.max_message_bytes:
@@ -172,8 +175,8 @@ def check_size(size: int, config: LogConfig) -> None:
 def check_restored_batches(records: Buffer, next_offset: int) -> list[tuple[int, BatchHeader]]:
     """Position and header of each batch from a backup; the first one starts at ``next_offset``.
 
-    They may lack records, as after compaction, but there are no offsets between them. Their
-    records are left to ``check_restored_records``, which takes too long for the event loop.
+    The batches may lack records, as after compaction, but there is no gap between two of them.
+    Their records are left to ``check_restored_records``, which takes too long for the event loop.
 
     Raises:
         LogError: OFFSET_OUT_OF_RANGE, CORRUPT_MESSAGE, INVALID_RECORD.
@@ -258,7 +261,7 @@ def _check_records(
 
 
 def _check_record_sizes(section: bytes, limit: int) -> None:
-    """Raises LogError: INVALID_RECORD."""
+    """Raise LogError (INVALID_RECORD) if a record is larger than ``limit``."""
     position = 0
     while position < len(section):
         size, position = read_varint(section, position)
@@ -280,7 +283,10 @@ def _written(
     *,
     same: bool,
 ) -> CheckedBatch:
-    """The batch with this header and codec. ``same``: its records are those in ``records``."""
+    """Return the batch with this header and codec.
+
+    ``same``: its records are unchanged from ``records``.
+    """
     if same and header.codec is codec:
         batch = bytearray(records)
     else:
@@ -311,7 +317,7 @@ def _numbered(section: bytes, header: BatchHeader) -> Iterator[tuple[int, Walked
 
 
 def _refuse_without_key(section: bytes, header: BatchHeader) -> None:
-    """Compaction keeps the last record of each key, so records without one could not be kept."""
+    """Reject records without a key, which compaction could not keep."""
     rejected = (
         (number, "Compacted topic cannot accept message without key.")
         for number, (_, _, key, _, _, _) in _numbered(section, header)

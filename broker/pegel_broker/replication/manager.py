@@ -99,7 +99,7 @@ class ReplicaManager:
         self.sending = SendMemory()
         self.leader_limit = RateLimit()  # leader.replication.throttled.rate
         self.clients = ClientActivity(clock)
-        # Shared by several components.
+        # These components are shared by several others.
         metadata = self._metadata = MetadataCache(node_id, broker_epoch, options.static_configs)
         partitions = self._partitions = LocalReplicas(metadata)
         lease = self._lease = Lease()
@@ -127,7 +127,7 @@ class ReplicaManager:
             pace=self._pace,
             heard_at=lambda: self.follower_fetches.heard_at(),  # noqa: PLW0108 (it is made below)
         )
-        # As a leader.
+        # These components serve the partitions that this broker leads.
         self._without_lease = WithoutLease(
             clock=clock, lease=lease, metadata=metadata, partitions=partitions, ask=ask_broker
         )
@@ -151,7 +151,7 @@ class ReplicaManager:
             clock, metadata, partitions, isr, self._record_deletion, self.leader_limit, self.sending
         )
         self.follower_fetches = FollowerFetches(self._source, purgatory, self.stats)
-        # As a follower, and for metadata updates.
+        # These components serve followers, and apply metadata updates.
         fetchers = self._fetchers = ReplicaFetchers(
             world=world,
             options=options,
@@ -189,7 +189,7 @@ class ReplicaManager:
         return self._partitions.get(topic, partition)
 
     def all_replicas(self) -> list[LocalReplica]:
-        """Sorted by topic and partition."""
+        """Return all replicas, sorted by topic and partition."""
         return self._partitions.sorted()
 
     def unsorted(self) -> list[LocalReplica]:
@@ -210,13 +210,13 @@ class ReplicaManager:
     # -- the lease
 
     def on_lease(self, valid_until: float) -> None:
-        """The controller acknowledged a heartbeat; ``valid_until`` is monotonic time in seconds."""
+        """Renew the lease after a heartbeat; ``valid_until`` is monotonic time in seconds."""
         self._lease.renew(valid_until)
         if self._lease.holds(self.clock.monotonic()):
             self._without_lease.stop_asking(has_lease=True)
 
     def on_controllers_silent(self) -> None:
-        """No controller answers, so the lease is about to expire."""
+        """Prepare for the lease to expire, because no controller answers."""
         self._without_lease.begin_asking()
 
     def resign(self) -> None:
@@ -256,7 +256,7 @@ class ReplicaManager:
     async def acknowledge_all(self, timeout: float) -> None:
         """Like ``acknowledge``, for every partition on this broker.
 
-        It must accept no more writes.
+        The broker must have stopped accepting writes.
         """
         await self._catch_up([(h, h.log.log_end_offset) for h in self.unsorted()], timeout)
 
@@ -291,9 +291,9 @@ class ReplicaManager:
         return has_lease or self._without_lease.is_confirmed(replica, now)
 
     def confirmation(self) -> asyncio.Future[bool] | None:
-        """Find out whether the leaders that may serve had no successor when this was called.
+        """Find out whether this broker's leaders had no successor at the time of this call.
 
-        None if that is known already.
+        Returns None if that is known already.
         """
         if self._lease.holds(self.clock.monotonic()):
             return None
@@ -319,7 +319,7 @@ class ReplicaManager:
         return self._pace.held_up_by
 
     def on_slow_brokers(self, slow: Iterable[SlowBroker]) -> None:
-        """The controller has named the brokers that are slow for any leader."""
+        """Take note of the brokers that are slow for any leader, as the controller reports them."""
         self._pace.on_reported(dict(slow))
 
     def _on_found_slow(self) -> None:
@@ -402,9 +402,9 @@ class ReplicaManager:
         return self._appender.append_for_all(replica, records)
 
     def on_follower_request(self, follower: int, max_bytes: int) -> bool:
-        """Each fetch of a follower tells whether its disk has room (``NO_ROOM_BYTES``).
+        """Note whether a follower's disk has room, which each fetch tells (``NO_ROOM_BYTES``).
 
-        Returns whether that is a broker of the cluster.
+        Returns whether the follower is a broker of the cluster.
         """
         is_known = self.follower_fetches.knows(follower)
         if is_known:
@@ -414,7 +414,9 @@ class ReplicaManager:
     def fetch(
         self, plan: FetchPlan, respond: Callable[[list[PartitionFetchResult]], T]
     ) -> T | asyncio.Future[T]:
-        """What ``respond`` makes of the results of the plan's items; a future if it must wait."""
+        """Read the plan's items and return ``respond(results)``; a future if the fetch
+        has to wait.
+        """
         if plan.replica_id >= 0 and self.follower_fetches.knows(plan.replica_id):
             self.follower_fetches.on_heard(plan.replica_id)
         return consumer_fetch.fetch(self._source, self.purgatory, plan, respond)

@@ -9,15 +9,17 @@ not hold up in-sync followers, which always get the newest batches from memory.
 
 from __future__ import annotations
 
-# Newest batches per response. None are sent from memory while half of the node's limit is in use.
+# The most bytes of the newest batches in one response. None are sent from memory while half of the
+# node's limit is in use.
 MAX_ANSWER_MEMORY_BYTES = 4 << 20
-# Read from a file at a time, per connection. With this size a fetch costs as much CPU as reading
-# and writing everything at once; with half of it, an eighth more. (sendfile would halve the cost,
-# but it blocks on the device if the data is not in the page cache, and with it everybody else.)
+# Each connection reads this many bytes from a file at a time. With this size a fetch costs as much
+# CPU as reading and writing everything at once; with half of it, an eighth more. (sendfile would
+# halve the cost, but it blocks on the device if the data is not in the page cache, and with it
+# everybody else.)
 PIECE_BYTES = 512 << 10
-# The same while the node's limit is reached.
+# The size of a piece while the node's limit is reached.
 LEAST_PIECE_BYTES = 16 << 10
-# All connections of a node together; beyond this each gets the smallest pieces.
+# The limit for all connections of a node together. Beyond it, each gets the smallest pieces.
 MAX_NODE_MEMORY_BYTES = 32 << 20
 
 
@@ -42,7 +44,7 @@ class SendMemory:
         return (spare or memoryview(bytearray(max(size, PIECE_BYTES))))[:size]
 
     def give_back(self, piece: memoryview) -> None:
-        """``piece`` is no longer in use."""
+        """Take back a piece that is no longer in use."""
         if len(piece.obj) == PIECE_BYTES:  # type: ignore[arg-type]
             self._spare = memoryview(piece.obj)
 

@@ -28,7 +28,7 @@ from pegel_controller.rpc.messages import (
 from pegel_controller.rpc.node_messages import UNREACHABLE_MAX
 
 NEVER = 2**62
-LONG_AGO = 0.0  # on a monotonic clock
+LONG_AGO = 0.0  # a time on the monotonic clock
 
 
 @dataclass(slots=True)
@@ -71,13 +71,14 @@ class BrokerControl:
         # The brokers whose last heartbeat named a slow broker. Usually there is none, and then a
         # heartbeat need not look at all sessions.
         self._reporting_slow: set[int] = set()
-        # The other controllers, and the feature levels that they support; None: not heard of.
+        # The other controllers, with the feature levels that they support, or None if they have not
+        # been heard from.
         self.controllers: dict[int, levels.Abilities | None] = {}
 
     def take_over(self, now: float, proposed: ProposedState, lull: float) -> None:
-        """Start a grace period for unfenced brokers: all leases they were granted end in it.
+        """Start a grace period for unfenced brokers, in which all their earlier leases end.
 
-        ``lull``: they may need that much longer to be heard.
+        ``lull``: the brokers may need this many seconds longer to be heard.
         """
         image = proposed.image
         self._gaps.clear()
@@ -94,7 +95,8 @@ class BrokerControl:
         }
 
     def on_failure(self, image: MetadataImage) -> None:
-        """A handler failed, and `image` is proposed again: fence later what was about to be fenced.
+        """Go back to ``image`` after a handler has failed; brokers that it was fencing are fenced
+        later.
 
         Every unfenced broker must have a session; without one, nobody would notice that it is gone.
         """
@@ -222,7 +224,9 @@ class BrokerControl:
     def _shut_down(
         self, now: float, proposed: ProposedState, broker_id: int
     ) -> tuple[list[Record], bool]:
-        """Controlled shutdown: leaders move first; done once every live broker has applied that."""
+        """Move a stopping broker's leaderships; the shutdown is done once every live broker has
+        applied that.
+        """
         broker = proposed.image.brokers[broker_id]
         if broker.fenced:
             return [], True
@@ -276,7 +280,7 @@ class BrokerControl:
         return records
 
     def forget(self, broker_id: int) -> None:
-        """It is no longer registered."""
+        """Forget a broker that is no longer registered."""
         self.sessions.pop(broker_id, None)
         self._gaps.pop(broker_id, None)
 
@@ -335,7 +339,7 @@ class BrokerControl:
 
 
 def check_epoch(proposed: ProposedState, broker_id: int, broker_epoch: int) -> int:
-    """0, BROKER_ID_NOT_REGISTERED or STALE_BROKER_EPOCH."""
+    """Return 0 if the broker's epoch is current, or else the error code."""
     broker = proposed.image.brokers.get(broker_id)
     if broker is None:
         return ErrorCode.BROKER_ID_NOT_REGISTERED
@@ -343,14 +347,15 @@ def check_epoch(proposed: ProposedState, broker_id: int, broker_epoch: int) -> i
 
 
 def _lost_data(old: BrokerState, request: RegisterBrokerRequest) -> bool:
-    """Acknowledged data may be gone: the host booted anew, and not after a clean end."""
+    """Whether acknowledged data may be gone: the host has rebooted without a clean shutdown."""
     return not request.clean_shutdown and (not request.boot_id or request.boot_id != old.boot_id)
 
 
 def _is_old_copy(old: BrokerState, request: RegisterBrokerRequest) -> bool:
     """Whether the log directory was restored from a copy that is older than the last registration.
 
-    It lacks acknowledged records, however cleanly the broker had been shut down before the copy.
+    Such a directory lacks acknowledged records, however cleanly the broker had been shut down
+    before the copy.
     """
     known = request.known_incarnations
     return bool(known) and old.incarnation not in known

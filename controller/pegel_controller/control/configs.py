@@ -43,7 +43,10 @@ _NOTHING_TO_SET = {
 
 
 def named_twice(resources: Sequence[ConfigResource]) -> frozenset[tuple[int, str]]:
-    """Resources that a request names more than once. They are rejected: the intent is unclear."""
+    """Return the resources that a request names twice.
+
+    They are rejected, as the intent is unclear.
+    """
     counts = Counter((r.resource_type, r.resource_name) for r in resources)
     return frozenset(resource for resource, count in counts.items() if count > 1)
 
@@ -123,7 +126,10 @@ def _plan(
 
 
 def _changed(old: Mapping[str, str], new: Mapping[str, str]) -> dict[str, str]:
-    """Only changed values are validated: existing ones may predate a rule."""
+    """Return the changed values.
+
+    Only these are validated, because existing ones may predate a rule.
+    """
     return {key: value for key, value in new.items() if old.get(key) != value}
 
 
@@ -170,7 +176,10 @@ def _check_group(
 
 
 def _check_dead_letters(proposed: ProposedState, topic: str) -> None:
-    """Kafka accepts the setting at any level, and then gives jobs up without a letter."""
+    """Refuse dead letters before all brokers support them.
+
+    Kafka accepts the setting at any feature level, and then gives jobs up without a dead letter.
+    """
     if topic and level_of(proposed.image, SHARE_GROUPS) < dead_letters.SHARE_VERSION:
         raise _refused(
             f"Dead letters need {SHARE_GROUPS} {dead_letters.SHARE_VERSION}. Once all brokers "

@@ -58,7 +58,9 @@ class NotActiveError(RuntimeError):
 
 
 def _atomic(handler: Handler[P]) -> Handler[P]:
-    """If the handler fails, restore the proposed state: what it applied will never be proposed."""
+    """Restore the proposed state if the handler fails, because its records will never
+    be proposed.
+    """
 
     @wraps(handler)
     def guarded(self: "Controller", /, *args: P.args, **kwargs: P.kwargs) -> ControllerResult:
@@ -114,17 +116,20 @@ class Controller:
 
     @property
     def proposed(self) -> ProposedState:
-        """Raises `NotActiveError` while this controller does not lead."""
+        """The state with all proposed records.
+
+        Raises ``NotActiveError`` unless this controller leads.
+        """
         if self._proposed is None:
             raise NotActiveError("this controller is not the active one")
         return self._proposed
 
     @_atomic
     def bootstrap(self, cluster_id: str, log_id: str) -> ControllerResult:
-        """First entry of a new cluster: enables ELR and sets the cluster-wide min.insync.replicas.
+        """Return a new cluster's first entry, which enables ELR and sets min.insync.replicas.
 
-        The value comes from this controller's own configuration, which has no effect on it
-        afterwards.
+        The value comes from this controller's own configuration, and later changes of that
+        configuration have no effect.
         """
         minimum = self.options.static_configs.get("min.insync.replicas", "1").strip()
         return self._done(
@@ -138,7 +143,7 @@ class Controller:
         )
 
     def on_leadership(self, now: float, image: MetadataImage, *, lull: float = 0.0) -> None:
-        """``lull``: for how many seconds live nodes have recently been silent."""
+        """Become active. ``lull``: for how many seconds live nodes have recently been silent."""
         self.committed = image
         self._proposed = ProposedState(image, self.options.static_configs)
         self.brokers.take_over(now, self._proposed, lull)
@@ -207,7 +212,7 @@ class Controller:
 
     @_atomic
     def resign(self, now: float, request: m.ResignRequest) -> ControllerResult:
-        """A live leader has stopped accepting writes, so another replica may be elected."""
+        """Elect successors for a live leader that has stopped accepting writes."""
         error = check_epoch(self.proposed, request.broker_id, request.broker_epoch)
         if error:
             return ControllerResult((), m.ResignResponse(error))
@@ -224,7 +229,9 @@ class Controller:
         return ControllerResult(tuple(records), m.ResignResponse())
 
     def on_broker_connection_lost(self, now: float, broker_id: int) -> bool:
-        """True: probe the broker's listener and report with `on_probe_result`."""
+        """Return whether the caller should probe the broker's listener, and call
+        ``on_probe_result``.
+        """
         session = self.brokers.sessions.get(broker_id)
         if self._proposed is None or session is None:
             return False
@@ -233,7 +240,9 @@ class Controller:
 
     @_atomic
     def on_probe_result(self, now: float, broker_id: int, refused: bool) -> ControllerResult:
-        """Connection lost *and* refused: the process is dead, so fence the broker now."""
+        """Fence the broker at once if its port refuses connections too: then its
+        process is dead.
+        """
         session = self.brokers.sessions.get(broker_id)
         broker = self.proposed.image.brokers.get(broker_id)
         if not refused or session is None or not session.connection_lost or broker is None:
@@ -248,7 +257,7 @@ class Controller:
         return self.brokers.behind(self.proposed, index)
 
     def on_metadata_applied(self, broker_id: int, index: int) -> None:
-        """A broker has applied the metadata up to `index`."""
+        """Note that a broker has applied the metadata up to ``index``."""
         session = self.brokers.sessions.get(broker_id)
         if session is not None:
             session.applied_index = max(session.applied_index, index)
@@ -281,7 +290,7 @@ class Controller:
 
     @_atomic
     def settle_features(self) -> ControllerResult:
-        """Another controller has reported what it supports."""
+        """Adjust the feature levels, after another controller has reported what it supports."""
         return ControllerResult(tuple(self._settle()))
 
     @_atomic
@@ -353,7 +362,8 @@ class Controller:
                 room -= count
                 result = m.CreateTopicResult(topic.name, topic_id, 0, None, count, factor)
                 if not request.validate_only:
-                    records += made  # applied at the end: each time copies the map of all topics
+                    # Applied together at the end, as each call copies the map of all topics.
+                    records += made
                     taken[folded(topic.name)] = topic.name
             results.append(result)
         results += [
@@ -486,7 +496,9 @@ class Controller:
 
     @_atomic
     def tick(self, now: float) -> ControllerResult:
-        """Session expiry, recoveries, reassignments, replacements, preferred leader elections."""
+        """Run what is due: session expiry, recoveries, reassignments, replacements, preferred
+        elections.
+        """
         records = self.brokers.expire(now, self.proposed)
         if self.extension is not None:
             records += self.extension.expire(now, self.proposed, self.committed.index)

@@ -1,11 +1,11 @@
 """Brokers in a crash loop get no leaders back until they stay up.
 
-Otherwise they would take their preferred partitions along each time. Clients would lose their
+Otherwise each crash would take their preferred partitions down again. Clients would lose their
 leader every few seconds, and groups their coordinator: each new one waits a whole session timeout
 for members that are dead.
 """
 
-# After this many seconds, an end is an ordinary one, whatever happened before.
+# After a broker has run for this many seconds, its next stop does not count as part of a loop.
 STABLE_AFTER = 60.0
 # The shortest wait. `pegel up`, systemd and Kubernetes restart a process within seconds.
 WAIT_MIN = 10.0
@@ -15,7 +15,7 @@ class CrashLoops:
     """Tracks how long brokers stay up. This is not in the log, so a new controller starts afresh.
 
     The first short run counts as an accident. After the next one, a broker has to stay up for twice
-    as long as it did then.
+    as long as that run lasted.
     """
 
     def __init__(self) -> None:

@@ -26,7 +26,7 @@ from pegel_controller.rpc.credential_messages import (
 )
 
 MAX_USER_BYTES = 255
-# Changes in a client's request: they are planned and applied as one Raft entry.
+# The most changes in a client's request. They are planned and applied as one Raft entry.
 MAX_CHANGES = 100
 TOO_MANY_CHANGES = f"More than {MAX_CHANGES} changes in a request: send several requests"
 
@@ -69,7 +69,7 @@ def plan_credentials(
 
 
 def _record(proposed: ProposedState, change: CredentialChange) -> Record:
-    """Raises `TopicError` with Kafka's error code."""
+    """Return the record for one change. Raises ``TopicError`` with Kafka's error code."""
     user = change.user
     if not user:
         raise TopicError(ErrorCode.UNACCEPTABLE_CREDENTIAL, "Username must not be empty")
@@ -104,7 +104,7 @@ def _unacceptable(change: CredentialChange) -> str:
         return f"Too many iterations, at most {MAX_ITERATIONS}"
     if len(change.salt) > MAX_SALT_BYTES:
         return f"Salt is too long, at most {MAX_SALT_BYTES} bytes"
-    # Brokers compute them, but those of a backup come from a client.
+    # Brokers compute the keys, but the keys in a backup come from a client.
     size = hashlib.new(Mechanism(change.mechanism).hash_name).digest_size
     if {len(change.stored_key), len(change.server_key)} != {size}:
         return f"The keys must have {size} bytes each"

@@ -2,11 +2,11 @@
 
 A broker may have replicas of thousands of partitions. Each batch is a Raft entry of its own, so
 that no node is busy with one for long. The entry that fences a broker also changes every partition
-that it led. The remaining partitions still have a fenced replica in the ISR. That is safe: it
-cannot be elected, it has everything the other in-sync replicas have, and nothing is acknowledged
-without it. If its broker returns before its batch comes up, it may stay. Leaders of partitions with
-active producers ask for its removal themselves, so the rest can wait. A new active controller finds
-the remaining work in the metadata.
+that it led. The remaining partitions still have a fenced replica in the ISR. That is safe: such a
+replica cannot be elected, it has everything the other in-sync replicas have, and nothing is
+acknowledged without it. If its broker returns before its batch comes up, it may stay. Leaders of
+partitions with active producers ask for its removal themselves, so the rest can wait. A new active
+controller finds the remaining work in the metadata.
 """
 
 from collections import deque
@@ -24,7 +24,7 @@ class DeferredChanges:
     """The partitions that still have to be updated. Call `next_deferred_batch` while any remain."""
 
     def __init__(self) -> None:
-        # By absent broker: the reason, and the partitions whose ISR may still include it.
+        # For each absent broker: the reason, and the partitions whose ISR may still include it.
         self._gone: dict[int, tuple[str, deque[PartitionKey]]] = {}
         self._leaderless: deque[PartitionKey] = deque()
 
@@ -96,7 +96,7 @@ class DeferredChanges:
         while self._gone:
             broker, (reason, left) = next(iter(self._gone.items()))
             if proposed.eligible(broker):
-                del self._gone[broker]  # it has returned
+                del self._gone[broker]  # the broker has returned
                 continue
             piece = list(islice(left, PIECE))
             changes = proposed.without(broker, reason, piece)

@@ -32,14 +32,14 @@ from pegel_controller.metadata.records import (
 )
 from pegel_controller.rpc import messages as m
 
-# Characters kept of a broker's explanation why a replica failed: path, position, problem.
+# The most characters that are kept of a broker's explanation of why a replica failed.
 FAILURE_LENGTH_MAX = 500
 
 
 def alter_partitions(
     proposed: ProposedState, request: m.AlterPartitionRequest, handovers: Handovers
 ) -> tuple[list[Record], list[m.AlterPartitionResult]]:
-    """One result per item, in order; applies accepted changes to the proposed state."""
+    """Return one result per item, in order, and apply accepted changes to the proposed state."""
     records: list[Record] = []
     results = []
     topics, brokers = proposed.image.topics_by_id, proposed.image.brokers
@@ -99,7 +99,7 @@ def _check(
     item: m.AlterPartitionItem,
     old: PartitionState,
 ) -> int:
-    """The checks in Kafka's order; KIP-841 and KIP-903 for the new ISR's members."""
+    """Run the checks in Kafka's order, with KIP-841 and KIP-903 for the new ISR's members."""
     if item.leader_epoch > old.leader_epoch or item.partition_epoch > old.partition_epoch:
         return ErrorCode.NOT_CONTROLLER
     if item.leader_epoch < old.leader_epoch:
@@ -130,7 +130,9 @@ def elect_leaders(
     handovers: Handovers,
     recoveries: Recoveries,
 ) -> tuple[list[Record], m.ElectLeadersResponse]:
-    """Preferred (0) or unclean (1) elections. As in Kafka, partitions None reports only changes.
+    """Hold preferred (0) or unclean (1) elections.
+
+    As in Kafka, a request for all partitions reports only the changed ones.
 
     A live leader is asked to hand over first; the response lists those partitions in `awaited`. An
     unclean election is made at once, from the log ends known by then.
@@ -286,7 +288,7 @@ def balances(proposed: ProposedState) -> bool:
 
 
 def relieve(proposed: ProposedState, limit: int, handovers: Handovers, impaired: Impaired) -> None:
-    """Ask leaders that are full or slow to hand over, if a better replica is in sync."""
+    """Ask leaders that are full or slow to hand over, if a healthier replica is in sync."""
     brokers = impaired.brokers
     if not brokers:
         return
@@ -335,7 +337,7 @@ def offline_replicas(
 ) -> list[Record]:
     """Process a broker's list of failed replicas; newly failed ones leave ISR and ELR.
 
-    The list holds until the broker registers again: a replica on it can neither lead nor join an
+    The list holds until the broker registers again: a listed replica can neither lead nor join an
     ISR, even if it was the last one in sync. Applied to `proposed`.
     """
     broker_id, topics = request.broker_id, proposed.image.topics_by_id

@@ -21,7 +21,7 @@ class ControlExtension(Protocol):
     """
 
     def take_over(self, now: float, image: MetadataImage) -> None:
-        """This controller has become the active one."""
+        """Take over, because this controller has become the active one."""
         ...
 
     def decide(
@@ -39,7 +39,7 @@ class ControlExtension(Protocol):
         ...
 
     def on_failure(self, image: MetadataImage) -> None:
-        """A decision has raised an exception, and the proposed state is ``image`` again."""
+        """Go back to ``image``, because a decision has raised an exception."""
         ...
 
 

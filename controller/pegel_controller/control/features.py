@@ -4,7 +4,8 @@ For a feature with records of its own, all controllers must support it too. The 
 once; after that, only an operator changes it. A broker that does not support the level in use
 cannot join, because it would respond as if the feature did not exist. At level 0 it can join, as
 with Apache Kafka. That is how to go back to an older release; the feature is then no longer
-offered. A level that nothing uses yet does not keep a broker out: it is lowered when one joins.
+offered. A level that nothing uses yet does not keep an older broker out: the level is lowered when
+that broker joins.
 """
 
 from __future__ import annotations
@@ -54,7 +55,9 @@ def why_not(proposed: ProposedState, abilities: Abilities) -> str:
 
 
 def _level_in_use(proposed: ProposedState, name: str) -> int:
-    """The cluster's level, or the one before it if no group has dead letters, which it adds."""
+    """Return the level that the cluster really needs: the level for dead letters counts only if a
+    group has them.
+    """
     image, setting = proposed.image, dead_letters.TOPIC_SETTING
     level = level_of(image, name)
     if (name, level) != (SHARE_GROUPS, dead_letters.SHARE_VERSION):
@@ -75,7 +78,8 @@ def settle(
             if least < level and _level_in_use(proposed, name) <= least:
                 records.append(FeatureRecord(name, least))
             continue
-        # A broker not heard from since this controller became active may run any release.
+        # A broker that this controller has not heard from since it became active may run any
+        # release.
         can = [known.get(broker, {}).get(name) for broker in proposed.image.brokers]
         if can and name in OF_CONTROLLERS:
             can += [(able or {}).get(name) for able in controllers.values()]

@@ -15,7 +15,7 @@ from pegel_controller.metadata.image import NO_LEADER, PartitionState
 from pegel_controller.metadata.records import Record
 from pegel_controller.rpc import messages as m
 
-# Per heartbeat response; the next one asks for more.
+# The most handovers that one heartbeat response asks for; the next one asks for more.
 HAND_OVERS_PER_HEARTBEAT_MAX = 1_000
 
 
@@ -31,7 +31,10 @@ class Impaired:
         return self.full | self.slow
 
     def rank(self, broker: int) -> int:
-        """Lower is better. A slow leader still accepts writes, while a full one does not."""
+        """Return how impaired the broker is; lower is better.
+
+        A slow leader still accepts writes, while a full one does not.
+        """
         return 2 if broker in self.full else int(broker in self.slow)
 
 
@@ -41,8 +44,8 @@ _NONE_IMPAIRED = Impaired()
 class Handovers:
     """Partitions whose leader was asked to resign, with the leader epoch at that time.
 
-    Soft state: a new active controller starts with none, and a leader that resigned in the meantime
-    keeps reporting it until its epoch is over.
+    This is not in the log, so a new active controller starts empty. A leader that has resigned
+    keeps reporting its resignation until its epoch is over.
     """
 
     def __init__(self) -> None:

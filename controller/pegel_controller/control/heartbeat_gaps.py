@@ -1,10 +1,10 @@
 """How long a live broker may be silent."""
 
-# Seconds. However irregular its heartbeats are, a broker that is silent for longer is fenced. It is
-# the session timeout that Apache Kafka has by default.
+# However irregular a broker's heartbeats are, it is fenced after this many seconds of silence. This
+# is Apache Kafka's default session timeout.
 SILENCE_MAX = 9.0
-# Seconds. While a broker waits to be unfenced, it sends heartbeats every few milliseconds. These
-# must not make it look regular.
+# Seconds between two samples. While a broker waits to be unfenced, it sends heartbeats every few
+# milliseconds, and those must not make it look regular.
 _SAMPLED_EVERY = 0.25
 
 

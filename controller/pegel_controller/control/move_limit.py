@@ -1,8 +1,8 @@
 """Removes the replication throttle of reassignments once they have finished.
 
-Whoever starts reassignments may set it, but may be gone when the last of them ends: a command is
-interrupted, a laptop closed. So the active controller removes it once nothing has been moving for a
-while.
+Whoever starts reassignments may set the throttle, but may be gone when the last one ends: a command
+is interrupted, a laptop closed. So the active controller removes it once nothing has been moving
+for a while.
 """
 
 from pegel_controller.control.proposed_state import ProposedState

@@ -72,7 +72,7 @@ class Mutations:
 
     def __init__(self, span: float) -> None:
         self._span = span
-        # Least recently used first.
+        # The least recently used bucket comes first.
         self._buckets: OrderedDict[tuple[str | None, str | None], TokenBucket] = OrderedDict()
 
     def __len__(self) -> int:

@@ -8,7 +8,8 @@ from pegel.runtime.clock import CLOCK_DRIFT
 from pegel_controller.metadata.records import Record
 from pegel_controller.metadata.wire import Wire
 
-# A new active controller fences nobody for this long: all leases of its predecessor end in it.
+# A new active controller fences nobody for this many seconds, in which all leases of its
+# predecessor end.
 TAKEOVER_GRACE = 1.4
 
 
@@ -23,7 +24,8 @@ class ControllerOptions:
     lease: float = 1.2
     session_timeout: float = 2.0
     takeover_grace: float = TAKEOVER_GRACE
-    # How long to wait for other replicas once the first last-known one can lead (`recovery`).
+    # How long an unclean recovery waits for other replicas, once the last one that had all records
+    # is back (see ``recovery``).
     recovery_timeout: float = 10.0
     balance_interval: float = 5.0
     balance_batch_max: int = 1000

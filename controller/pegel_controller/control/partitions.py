@@ -65,7 +65,8 @@ def change_to(
 
 
 def next_epoch(old: PartitionState, leader: int, *, resigned: bool = False) -> int:
-    """Bumped when the leader changes, or when the leader `resigned` and is re-elected.
+    """Return the leader epoch, which rises if the leader changes, or has ``resigned`` and is
+    re-elected.
 
     `change_to` also bumps it when a replica is removed.
     """
@@ -73,7 +74,7 @@ def next_epoch(old: PartitionState, leader: int, *, resigned: bool = False) -> i
 
 
 def election_inputs(state: PartitionState) -> tuple[object, ...]:
-    """Everything `next_partition` depends on: if this is equal, so is the resulting change."""
+    """Return everything that ``next_partition`` depends on; equal inputs give equal changes."""
     return (
         state.replicas,
         state.isr,
@@ -90,7 +91,10 @@ def election_inputs(state: PartitionState) -> tuple[object, ...]:
 def change_like(
     other: PartitionChangeRecord, topic_id: UUID, number: int, old: PartitionState
 ) -> PartitionChangeRecord:
-    """Another partition's change for one with equal `election_inputs`; no start of a move."""
+    """Reuse the change of a partition with equal ``election_inputs``.
+
+    It must not start a reassignment.
+    """
     assert not other.replicas
     return PartitionChangeRecord(
         topic_id=topic_id,
@@ -110,14 +114,14 @@ def change_like(
 def last_holders(state: PartitionState) -> tuple[int, ...]:
     """Replicas that have every acknowledged record, or the last ones known to have had them.
 
-    Empty only in metadata from versions that could lose track of them. Such a partition stays
-    offline until an unclean election is requested or allowed.
+    The result is empty only in metadata from versions that could lose track of them. Such a
+    partition stays offline until an unclean election is requested or allowed.
     """
     return state.isr or state.elr or state.last_known_elr
 
 
 def needed_in_sync(min_isr: int, replication_factor: int) -> int:
-    """In-sync replicas needed to acknowledge acks=all; with this many, the ELR is empty."""
+    """Return how many in-sync replicas acks=all needs; with this many, the ELR is empty."""
     return min(min_isr, replication_factor)
 
 
@@ -198,9 +202,9 @@ def _last_known(
 ) -> tuple[int, ...]:
     """Replicas that had every acknowledged record when they lost their page cache, latest first.
 
-    Their disks may still have it, whether flushed or by luck. When no trusted replica is left, log
-    ends are compared once the first of these has returned (`recovery`). One whose disk is empty has
-    nothing, and is kept only if there is no other.
+    Their disks may still have those records, whether synced or by luck. When no trusted replica is
+    left, log ends are compared once the first of these has returned (`recovery`). A replica whose
+    disk is empty has nothing, and is kept only if there is no other.
     """
     known = [r for r in old.last_known_elr if r not in trusted and r != lost]
     was_known = lost in old.isr or lost in old.elr or lost in old.last_known_elr
@@ -219,7 +223,7 @@ def _elect(
     ranking: Sequence[int],
     prefer: int,
 ) -> tuple[int, bool]:
-    """(leader, whether it may be missing acknowledged records)."""
+    """Return the leader, and whether it may be missing acknowledged records."""
     if prefer in isr and eligible(prefer):
         return prefer, False
     if old.leader in isr and eligible(old.leader):

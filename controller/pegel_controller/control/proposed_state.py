@@ -25,7 +25,7 @@ from pegel_controller.metadata.records import (
 )
 
 PartitionKey = tuple[UUID, int]
-# A partition, and the id of a broker.
+# A replica is identified by its partition and the id of its broker.
 Replica = tuple[PartitionKey, int]
 
 
@@ -74,7 +74,10 @@ class ProposedState:
         return self._image.brokers
 
     def apply(self, records: Sequence[Record]) -> None:
-        """Raises `ValueError` if a record does not fit; the proposed state is then unchanged."""
+        """Apply the records.
+
+        Raises ``ValueError`` if one does not fit; the state is then unchanged.
+        """
         changes = [record for record in records if isinstance(record, PartitionChangeRecord)]
         if len(changes) == len(records):
             self._change(changes)
@@ -119,7 +122,10 @@ class ProposedState:
             self._partitions_of.setdefault(broker, {})[topic_id, number] = None
 
     def _index_change(self, record: PartitionChangeRecord) -> None:
-        """Relies on a partition changing its replicas at most once per `apply`."""
+        """Update the indexes.
+
+        This relies on a partition changing its replicas at most once per ``apply``.
+        """
         key = (record.topic_id, record.partition)
         if record.replicas:
             for broker in self.partition(key).replicas:
@@ -153,7 +159,7 @@ class ProposedState:
         return eligible
 
     def partition(self, key: PartitionKey) -> PartitionState:
-        """Raises `LookupError` if it does not exist."""
+        """Return the partition's state. Raises ``LookupError`` if it does not exist."""
         changed = self._changed.get(key) if self._changed else None
         return changed or self._image.topics_by_id[key[0]].partitions[key[1]]
 
@@ -173,7 +179,7 @@ class ProposedState:
         return value
 
     def policy(self, topic_id: UUID) -> tuple[int, bool]:
-        """(min.insync.replicas, unclean.leader.election.enable)."""
+        """Return the topic's min.insync.replicas and unclean.leader.election.enable."""
         name = self._image.topics_by_id[topic_id].name
         min_isr = topic_value(self._image, name, "min.insync.replicas", self.static)
         key = "unclean.leader.election.enable"
@@ -250,7 +256,8 @@ class _Cause:
         self._proposed = proposed
         self._reason, self._lost, self._emptied = reason, lost, emptied
         self._policies: dict[UUID, tuple[int, bool]] = {}
-        # Which brokers can lead these differs for each of them.
+        # Partitions with a failed replica cannot share a result, because the brokers that can lead
+        # them differ.
         self._failed = {k for b in proposed.image.brokers.values() for k in b.offline_replicas}
         self._known: dict[object, PartitionChangeRecord | None] = {}
 
@@ -293,7 +300,9 @@ class _Cause:
 
 
 def _with_who_is_needed(change: PartitionChangeRecord) -> PartitionChangeRecord:
-    """Say in the record which broker has to return first: no list that people see names it."""
+    """Add to the record which broker has to return first, because no list that people
+    see names it.
+    """
     if change.isr or change.elr or not change.last_known_elr:
         return change
     first = change.last_known_elr[0]

@@ -31,7 +31,7 @@ from pegel_controller.metadata.quotas import (
 from pegel_controller.metadata.records import ConfigRecord, Record
 from pegel_controller.rpc.quota_messages import AlterQuotasRequest, QuotaAlteration, QuotaResult
 
-# Limits in a request: they are planned and applied as one Raft entry.
+# The most limits in one request. They are planned and applied as one Raft entry.
 MAX_CHANGES = 1_000
 TOO_MANY_CHANGES = f"More than {MAX_CHANGES:,} limits in a request: send several requests"
 # Length of a user or client id in UTF-8. Certificate subjects can be long.
@@ -135,7 +135,10 @@ def _checked(parts: tuple[tuple[str, str | None], ...]) -> Entity:
 
 
 def _address(text: str) -> str:
-    """In the form that brokers use for client addresses. No host names: they can change address."""
+    """Return the address in the form that brokers use.
+
+    Host names are refused: their address can change.
+    """
     try:
         ip_address(text)
     except ValueError:

@@ -47,7 +47,9 @@ class RackReturn:
 def _slot(
     proposed: ProposedState, key: PartitionKey, state: PartitionState, unfit: Set[int]
 ) -> Slot | None:
-    """The next stand-in to move. A move could not finish unless all replicas are in sync."""
+    """Return the next stand-in to move, but only if all replicas are in sync: otherwise the move
+    could not finish.
+    """
     brokers = proposed.brokers
     if state.reassigning or not all(r in state.isr and r in brokers for r in state.replicas):
         return None

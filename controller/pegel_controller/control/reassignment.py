@@ -78,7 +78,7 @@ def alter(
 def alter_all(
     proposed: ProposedState, handovers: Handovers, request: AlterReassignmentsRequest
 ) -> tuple[list[Record], AlterReassignmentsResponse]:
-    """Partitions are handled independently: a rejected one does not hold up the others."""
+    """Alter each partition on its own, so that a rejected one does not hold up the others."""
     records: list[Record] = []
     results = []
     times = Counter((p.topic, p.partition) for p in request.partitions)

@@ -8,7 +8,7 @@ log: the newest leader epoch in its last record, then the highest log end offset
 the same way, §5.4.1: the leader of an epoch started with everything committed before it, and logs
 that end in the same epoch are prefixes of its log.)
 
-Whom it waits for:
+The controller waits for:
 
 - the *first* of the last known ELR, indefinitely: it was the last to have everything;
 - every other replica, up to `timeout` seconds after the first one could lead. That bounds the delay
@@ -31,7 +31,7 @@ from pegel_controller.metadata.image import PartitionState
 from pegel_controller.metadata.records import PartitionChangeRecord, Record
 from pegel_controller.rpc.recovery_messages import ReportLogEndsRequest, Wanted
 
-# Per heartbeat response; the next one asks for more.
+# The most log ends that one heartbeat response asks for; the next one asks for more.
 ENDS_PER_HEARTBEAT_MAX = 1_000
 
 End = tuple[int, int]  # (last record's leader epoch, log end offset); greatest is best
@@ -44,9 +44,9 @@ class _Round:
     """What replicas reported for one partition in one leader epoch."""
 
     leader_epoch: int
-    # By replica: the broker epoch in which it reported, and its log end.
+    # For each replica: the broker epoch in which it reported, and its log end.
     ends: dict[int, tuple[int, End]] = field(default_factory=dict)
-    # Since when the first of the last known ELR can lead; None: it cannot.
+    # Since when the first replica of the last known ELR can lead; None if it cannot.
     since: float | None = None
 
 
@@ -57,8 +57,8 @@ class Recoveries:
         """`timeout`: seconds to wait for replicas other than the first of the last known ELR."""
         self.timeout = timeout
         self._rounds: dict[PartitionKey, _Round] = {}
-        # What each broker still has to report, and the metadata that was scanned for that and by
-        # `advance`: until it changes, partitions need not be scanned again.
+        # What each broker still has to report, and the metadata that was last scanned for that and
+        # by ``advance``. Until the metadata changes, partitions need not be scanned again.
         self._to_ask: dict[int, dict[PartitionKey, None]] = {}
         self._asked: dict[int, _Seen] = {}
         self._advanced: _Seen | None = None
@@ -75,7 +75,7 @@ class Recoveries:
             self.clear()
             return ()
         if not proposed.eligible(broker):
-            return ()  # while it waits to be unfenced, it asks every few milliseconds
+            return ()  # a fenced broker asks every few milliseconds
         queue = self._to_ask.setdefault(broker, {})
         if len(queue) < ENDS_PER_HEARTBEAT_MAX and not _is_seen(self._asked.get(broker), proposed):
             self._asked[broker] = _seen(proposed)
@@ -109,7 +109,7 @@ class Recoveries:
         for end in request.ends:
             key = (end.topic_id, end.partition)
             if key not in proposed.leaderless:
-                continue  # it has a leader by now, or was deleted
+                continue  # the partition has a leader by now, or was deleted
             state = proposed.partition(key)
             if end.leader_epoch == state.leader_epoch and request.broker_id in state.replicas:
                 answer = (request.broker_epoch, (end.last_epoch, end.end_offset))
@@ -128,7 +128,9 @@ class Recoveries:
         return self._decide(now, proposed, list(proposed.leaderless))
 
     def ends(self, proposed: ProposedState, key: PartitionKey) -> dict[int, End]:
-        """Log ends by replica, if it can lead now and has reported since its broker registered."""
+        """Return the log ends of the replicas that can lead now, and have reported since their
+        broker registered.
+        """
         state, round_ = proposed.partition(key), self._rounds.get(key)
         if round_ is None or round_.leader_epoch != state.leader_epoch:
             return {}
@@ -191,8 +193,8 @@ class Recoveries:
             return None
         ranking = self.ranking(proposed, key)
         if first not in ends and not state.is_last_known_empty:
-            # It is alive but does not report: it runs an older release, or its disk hangs. It was
-            # the last to have everything, so it is preferred.
+            # The first replica is alive but does not report: it runs an older release, or its disk
+            # hangs. It was the last to have everything, so it is preferred.
             ranking = (first, *ranking)
         min_isr, _ = proposed.policy(key[0])
         change = next_partition(
@@ -221,7 +223,7 @@ def _is_seen(before: _Seen | None, proposed: ProposedState) -> bool:
 def _may_have_an_end(proposed: ProposedState, key: PartitionKey, replica: int) -> bool:
     """Whether this replica may still report a log end.
 
-    Not if it is alive and its log has failed, nor if its broker was removed from the cluster.
+    It will not if its log has failed, or if its broker was removed from the cluster.
     """
     broker = proposed.brokers.get(replica)
     return broker is not None and (broker.fenced or key not in broker.offline_replicas)

@@ -32,8 +32,8 @@ class Replacements:
 
     def __init__(self) -> None:
         self._gone_since: dict[int, float] = {}
-        # Lost brokers and metadata for which nothing could be done; not examined again until they
-        # change.
+        # The lost brokers and the metadata for which nothing could be done. They are not examined
+        # again until one of the two changes.
         self._in_vain: tuple[set[int], MetadataImage] | None = None
 
     def clear(self) -> None:
@@ -175,9 +175,9 @@ class Slot:
 def spread(slots: Sequence[Slot], load: Mapping[int, int]) -> list[int | None]:
     """A broker for each slot, with replicas spread as evenly as possible; None if there is none.
 
-    Starts greedily, with preferred leaders first so that these are spread too. Then, while one
-    broker has at least two more than another, it looks for a chain of slots that can each move to
-    the next broker (an augmenting path). Without such a path no better plan exists.
+    The search starts greedily, with preferred leaders first so that these are spread too. Then,
+    while one broker has at least two more than another, it looks for a chain of slots that can each
+    move to the next broker (an augmenting path). Without such a path no better plan exists.
     """
     total = dict(load)
     chosen: list[int | None] = [None] * len(slots)
@@ -208,7 +208,9 @@ def _chain(
     total: Mapping[int, int],
     giver: int,
 ) -> list[tuple[int, int]]:
-    """(slot, its new broker), last receiver first; empty if the plan cannot be made more even."""
+    """Return pairs of a slot and its new broker, last receiver first; none if the plan is as even
+    as possible.
+    """
     came_by: dict[int, int | None] = {giver: None}
     queue = deque([giver])
     while queue:
@@ -232,7 +234,7 @@ def _chain(
 def endangered(proposed: ProposedState, lost: Iterable[int]) -> list[PartitionKey]:
     """Partitions that should have a replica on a lost broker, fewest in-sync replicas first.
 
-    Leaderless ones are left out: there is nothing to copy from until a replica returns.
+    Leaderless partitions are left out: there is nothing to copy from until a replica returns.
     """
     found: dict[PartitionKey, tuple[int, int]] = {}
     for broker in sorted(lost):

@@ -20,15 +20,19 @@ from pegel_controller.rpc.rights_messages import (
     RuleResult,
 )
 
-# In a cluster: every broker and controller keeps all rules in memory.
+# The most rules in a cluster. Every broker and controller keeps all rules in memory.
 MAX_RULES = 100_000
 MAX_RULE_BYTES = 4096
-# In a request, as in Kafka: changes are planned and applied as one Raft entry.
+# The most changes in a request, as in Kafka. They are planned and applied as one Raft entry.
 MAX_CHANGES = 10_000
 
 
 def _taken(wanted: Filter, keys: Mapping[str, None]) -> list[str]:
-    """A filter for one exact rule needs no scan: tools remove hundreds in one request."""
+    """Return the rules that a filter matches.
+
+    An exact filter needs no scan, which matters because tools remove hundreds of rules in one
+    request.
+    """
     if wanted.is_one_rule:
         key = key_of(Rule(*wanted))  # type: ignore[arg-type]
         return [key] if key in keys else []
@@ -38,7 +42,10 @@ def _taken(wanted: Filter, keys: Mapping[str, None]) -> list[str]:
 def plan_rights(
     proposed: ProposedState, request: AlterRightsRequest
 ) -> tuple[list[Record], AlterRightsResponse]:
-    """Adding a rule that already exists is no error, and writes no record."""
+    """Plan the changes of ACLs.
+
+    Adding a rule that already exists is no error, and writes no record.
+    """
     keys = dict.fromkeys(kept(proposed.image))
     gone: dict[str, None] = {}
     removed = []

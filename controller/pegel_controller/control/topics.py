@@ -57,7 +57,7 @@ class TopicError(Exception):
 
 
 def check_name(name: str) -> None:
-    """Kafka's Topic.validate. Raises `TopicError`."""
+    """Check a topic's name as Kafka's Topic.validate does. Raises ``TopicError``."""
     why = ""
     if not name:
         why = "the empty string is not allowed"
@@ -75,7 +75,7 @@ def check_name(name: str) -> None:
 
 
 def check_fencing(proposed: ProposedState, configs: Mapping[str, str]) -> None:
-    """Only topics of a cluster whose brokers all know locks can name one. Raises `TopicError`."""
+    """Refuse a topic that names a lock unless all brokers support locks. Raises ``TopicError``."""
     if configs.get(FENCING_LOCK) and level_of(proposed.image, SHARED_STATE) <= 0:
         message = (
             f"{FENCING_LOCK} needs locks: `pegel cluster features upgrade {SHARED_STATE}` enables "
@@ -89,7 +89,9 @@ def deletion_enabled(proposed: ProposedState) -> bool:
 
 
 def folded(name: str) -> str:
-    """Names that differ only in this would have the same metric names in Kafka."""
+    """Return the name as it appears in Kafka's metric names, where some characters are
+    equivalent.
+    """
     return name.replace(".", "_")
 
 
@@ -106,7 +108,9 @@ def plan_topic(
     random: Random,
     options: ControllerOptions,
 ) -> tuple[UUID, int, int, list[Record]]:
-    """(id, partitions, replication factor, records). Raises `TopicError`.
+    """Return the id, partitions, replication factor and records of a new topic.
+
+    Raises ``TopicError``.
 
     ``taken``: all topics, as from ``by_folded_name``.
     """
@@ -239,7 +243,10 @@ def _manual(proposed: ProposedState, topic: CreatableTopic) -> list[tuple[int, .
 def new_partitions(
     proposed: ProposedState, topic_id: UUID, first: int, placed: list[tuple[int, ...]]
 ) -> list[Record]:
-    """Only eligible replicas start in the ISR; the first of them leads."""
+    """Return the records of new partitions.
+
+    Only eligible replicas start in the ISR; the first leads.
+    """
     eligible = {b for b in proposed.image.brokers if proposed.eligible(b)}
     in_sync = {replicas: tuple(r for r in replicas if r in eligible) for replicas in set(placed)}
     return [
@@ -327,7 +334,7 @@ def plan_deletions(
         elif topic is None:
             code, message = missing, missing.message
         elif topic.topic_id in named_both_ways and name is None:
-            continue  # reported under its name
+            continue  # the topic is reported under its name
         elif topic.topic_id in named_both_ways:
             message = "The provided topic name maps to an ID that was already supplied."
             results.append(DeleteTopicResult(name, topic.topic_id, code, message))
@@ -348,7 +355,7 @@ def plan_deletions(
 
 
 def _check_deletable(topic: TopicState) -> None:
-    """An internal topic can be deleted only if it is already broken. Raises `TopicError`.
+    """Refuse to delete an internal topic unless it is already broken. Raises ``TopicError``.
 
     While a partition has no leader, its groups cannot work. If its replicas are lost for good,
     recreating the topic is the only way out.

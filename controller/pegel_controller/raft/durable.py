@@ -1,4 +1,4 @@
-"""How much of a Raft node's state is on its own disk, and how long the disk takes."""
+"""How much of a Raft node's state is synced to its own disk, and how long a sync takes."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from pegel_controller.raft.ready import HardState, Ready
 class Durable:
     """Follows the Readys of one node from when they are handed out until they are synced.
 
-    ``index``: up to there, the log on disk is the same as in memory. Entries that are being
+    Up to ``index``, the synced log is the same as the log in memory. Entries that are being
     replaced do not count, even if the disk had the same ones before: a crash might leave only the
     truncation that is on its way to the disk.
     """
@@ -19,9 +19,10 @@ class Durable:
     def __init__(self, hard: HardState, last_index: int) -> None:
         self.term, self.vote, self.directory = hard.term, hard.vote, hard.directory
         self.index = last_index
-        self._end = last_index  # where the log on the disk ends
+        self._end = last_index  # where the synced log ends
         self._cut: int | None = None  # lowest index that was replaced since the last Ready
-        # For each Ready that is not durable yet: when it was handed out, and its cut.
+        # For each Ready that is not durable yet: when it was handed out, and the lowest index that
+        # it replaces.
         self._handed: deque[tuple[float, int | None]] = deque()
 
     def copy(self) -> Durable:
@@ -31,7 +32,7 @@ class Durable:
         return twin
 
     def on_truncated(self, index: int) -> None:
-        """In memory, the log now ends before ``index``."""
+        """Note that the log in memory now ends before ``index``."""
         self.index = min(self.index, index - 1)
         self._cut = index if self._cut is None else min(self._cut, index)
 
@@ -40,7 +41,7 @@ class Durable:
         self._cut = None
 
     def on_persisted(self, ready: Ready, now: float) -> float:
-        """The oldest Ready that was handed out is durable; returns how many seconds that took."""
+        """Note that the oldest outstanding Ready is durable; return how many seconds that took."""
         handed_at, _ = self._handed.popleft()
         if (hard := ready.hard_state) is not None:
             self.term, self.vote, self.directory = hard.term, hard.vote, hard.directory

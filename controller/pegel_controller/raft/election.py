@@ -3,9 +3,9 @@
 A vote belongs to a server and its directory: the response shows the candidate whether it comes from
 the directory that the voter set names. A server with an empty log belongs to a cluster that is
 still being formed, or has lost its disk. It cannot tell which, and neither can a majority of such
-servers: the one voter that is off may have everything. So it starts a new log only when *every*
-voter has answered, and none knows of an older one. The configured voters may be outdated, so a call
-from any node of an existing cluster prevents a new log too.
+servers: the one voter that is down may have the whole log. So such a server starts a new log only
+when *every* voter has answered, and none knows of an older one. The configured voters may be
+outdated, so a call from any node of an existing cluster prevents a new log too.
 """
 
 from __future__ import annotations
@@ -26,11 +26,11 @@ class Election:
         self._server, self._role, self._timeouts = server, role, timeouts
 
     def on_silence(self, state: Follower | PreCandidate | Candidate, now: float) -> None:
-        """The time to hear from a leader, or to win an election, is over."""
+        """Campaign, because the time to hear from a leader, or to win an election, is over."""
         server = self._server
         if (server.disk.term, server.disk.vote) != (server.term, server.vote):
-            # Its own vote is still being written to disk, and the next one would have to wait for
-            # it.
+            # This server's own vote is still being synced, and a vote in the next term would have
+            # to wait for that.
             state.deadline = self._timeouts.deadline(server.term, now, votes=True)
             return
         if isinstance(state, Candidate):
@@ -38,8 +38,9 @@ class Election:
         self.campaign(now, pre_vote=True)
 
     def on_vote_saved(self, took: float, now: float) -> None:
-        """This node's vote is on disk, which took ``took`` seconds. Messages that depend on it are
-        only sent now, so the time for responses starts now."""
+        """Start the time for responses, now that this node's vote is synced, which took ``took``
+        seconds. Messages that depend on the vote are only sent now.
+        """
         if took > 0 and self._role.leader_id is None:
             self._timeouts.on_vote_saved(took)
             state = self._role.state
@@ -52,7 +53,7 @@ class Election:
             self._role.follow(server.term, None, now)
             return
         if server.is_empty and not pre_vote:
-            server.is_new = False  # it is forming the cluster
+            server.is_new = False  # this server is forming the cluster
         state = self._role.stand(now, pre_vote=pre_vote)
         # A pre-vote request does not contain a vote of its own, so it need not wait for the disk.
         send = server.send_of_term if pre_vote else server.send_after_sync
@@ -88,7 +89,10 @@ class Election:
             self.campaign(now, pre_vote=False)
 
     def _has_heard_all(self, state: PreCandidate) -> bool:
-        """Before a new cluster is formed: any voter might know of an existing one."""
+        """Whether every voter has answered.
+
+        Forming a cluster needs that: any voter might know of an existing one.
+        """
         return all(voter in state.votes for voter in self._server.memberships.newest.voters)
 
     def on_cluster_exists(self, now: float) -> None:
@@ -126,13 +130,15 @@ class Election:
         up_to_date = server.log.is_up_to_date(request.last_index, request.last_term)
         forms = server.is_empty and server.may_form and request.last_index == 0
         if forms and not request.pre_vote:
-            server.is_new = False  # the cluster is still being formed: nothing can be missing here
+            server.is_new = False  # the cluster is still being formed, so this log lacks nothing
         if request.directory == ANY_DIRECTORY:
             up_to_date &= forms or server.may_vote_for_any()
         elif request.directory != server.directory:
-            up_to_date = True  # its memory does not count: it only has to vote once per term
+            # The candidate does not rely on what this directory remembers, only on its voting once
+            # per term.
+            up_to_date = True
         if request.last_index == 0 and not server.may_form:
-            up_to_date = False  # it would start a cluster that exists already
+            up_to_date = False  # the candidate would form a cluster that exists already
         if request.pre_vote:
             granted = request.term > server.term and up_to_date
             term = request.term if granted else server.term
@@ -181,7 +187,7 @@ class Election:
     def _is_of_this_cluster(self, response: VoteResponse) -> bool:
         """Whether a voter answered, and not a member of a cluster that was formed again.
 
-        Without directory ids, as in earlier releases, they cannot be told apart.
+        Without directory ids, as in earlier releases, the two cannot be told apart.
         """
         return any(
             not m.directories or response.directory in m.directories for m in self._server.deciding
@@ -190,8 +196,8 @@ class Election:
     def _lacks_committed(self, response: VoteResponse) -> bool:
         """Whether this log lacks an entry that a voter knows to be committed.
 
-        Then no quorum votes for it, unless a directory was restored from an old copy and forgot
-        what it had acknowledged.
+        Then no quorum votes for this server, unless a directory was restored from an old copy and
+        forgot what it had acknowledged.
         """
         server, index = self._server, response.commit_index
         if not response.directory or not server.memberships.newest.directories:
@@ -200,6 +206,6 @@ class Election:
         return index > server.log.last_index or held not in (None, response.commit_term)
 
     def on_timeout_now(self, sender: int, message: TimeoutNow, now: float) -> None:
-        """The leader hands over to this server."""
+        """Campaign at once, because the leader is handing over to this server."""
         if message.term == self._server.term and self._role.leader_id == sender:
             self.campaign(now, pre_vote=False, transfer=True)

@@ -24,8 +24,8 @@ class Following:
     """Appends the leader's entries, and installs its snapshots once all chunks have arrived.
 
     The leader's messages may show that this directory has lost something that it had acknowledged,
-    because it was restored from an old copy or its end is missing. Then it gets another id, and has
-    no vote until it has caught up, like an empty directory.
+    because it was restored from an old copy or its end is missing. Then the directory gets another
+    id, and has no vote until it has caught up, like an empty directory.
     """
 
     def __init__(self, server: ServerState, role: Role, random: Random) -> None:
@@ -72,7 +72,7 @@ class Following:
         return request.previous_index <= confirmed or self._server.log.last_index < confirmed
 
     def _acknowledge(self, leader_id: int, request: AppendRequest, matched: int) -> None:
-        """Respond at once, so that this server is heard; acknowledge entries once they are on disk.
+        """Respond at once, so that this server is heard; acknowledge entries once they are synced.
 
         A server whose disk syncs slowly must not look dead.
         """

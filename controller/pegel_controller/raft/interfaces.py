@@ -13,7 +13,10 @@ class RaftTransport(Protocol):
     """Carries opaque payloads between controllers. It may lose a payload, but not alter one."""
 
     def send(self, peer_id: int, payload: bytes) -> None:
-        """Best effort, never blocks or raises; ordered per peer while connected."""
+        """Send a payload on a best-effort basis.
+
+        This never blocks or raises, and keeps the order per peer while connected.
+        """
         ...
 
 
@@ -25,7 +28,9 @@ class RaftStateMachine(Protocol):
         ...
 
     def snapshot_pieces(self) -> Iterable[bytes]:
-        """The whole state as it is now, although more is applied while the pieces are taken."""
+        """Return the whole state as it is now, even if more is applied while the pieces
+        are taken.
+        """
         ...
 
     def restore(self, index: int, term: int, data: bytes) -> None:
@@ -33,7 +38,10 @@ class RaftStateMachine(Protocol):
         ...
 
     def on_leader_change(self, leader_id: int | None, term: int, is_leader: bool) -> None:
-        """``is_leader`` is true only once an entry of this node's own term has been applied."""
+        """Report a new leader.
+
+        ``is_leader`` is true only once an entry of this node's term is applied.
+        """
         ...
 
 
@@ -51,6 +59,6 @@ class RaftStatus:
     snapshot_index: int
     voters: tuple[int, ...]
     learners: tuple[int, ...]
-    directory: bytes  # of this node
+    directory: bytes  # the id of this node's directory
     membership: Membership  # the newest one, with the voters and learners above
     is_voter: bool  # whether this node has a vote with its directory

@@ -71,7 +71,7 @@ class LogView:
     def merge(self, entries: Sequence[Entry]) -> tuple[int | None, Sequence[Entry]]:
         """Add a leader's entries, whose predecessor matches; truncate only at a mismatch.
 
-        Without that condition, a delayed, shorter message could undo what this node has
+        If it always truncated, a delayed, shorter message could undo what this node has
         acknowledged. Returns the index truncated from, if any, and the entries appended.
 
         Raises:
@@ -79,7 +79,7 @@ class LogView:
         """
         for position, entry in enumerate(entries):
             if entry.index <= self.snapshot_index:
-                continue  # committed and compacted, so it must be equal
+                continue  # this entry is committed and compacted, so it must be equal
             known = self.term_at(entry.index)
             if known == entry.term:
                 continue
@@ -141,7 +141,7 @@ class LogView:
         self.snapshot_index, self.snapshot_term = index, term
 
     def reset(self, index: int, term: int) -> None:
-        """Start again after a snapshot that this log does not reach, or contradicts."""
+        """Start again after a snapshot that lies beyond this log, or contradicts it."""
         assert index > self.commit_index
         self._entries.clear()
         self.snapshot_index, self.snapshot_term, self.commit_index = index, term, index

@@ -22,9 +22,11 @@ class Memberships:
         return twin
 
     def deciding(self, commit_index: int) -> tuple[Membership, ...]:
-        """The memberships that each need a quorum for a decision: ``newest``, and the previous one
-        while a change between two and three voters, or from two to one, may be uncommitted (see
-        ``quorum.py``)."""
+        """Return the memberships that each need a quorum for a decision.
+
+        These are ``newest`` and, while a change between two and three voters or from two to one may
+        be uncommitted, the previous one (see ``quorum.py``).
+        """
         if self.newest_index > commit_index:
             before = self.at(self.newest_index - 1)
             sizes = len(before.voters), len(self.newest.voters)
@@ -43,7 +45,7 @@ class Memberships:
             self.newest_index, self.newest = self._known[-1]
 
     def on_truncated(self, index: int) -> None:
-        """The log now ends before ``index``: later memberships no longer apply."""
+        """Drop the memberships from ``index`` on, because the log now ends before it."""
         while len(self._known) > 1 and self._known[-1][0] >= index:
             self._known.pop()
         self.newest_index, self.newest = self._known[-1]

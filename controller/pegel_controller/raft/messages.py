@@ -23,12 +23,14 @@ ENTRIES_MAX = 100_000
 
 @immutable
 class VoteRequest:
-    """``pre_vote`` asks without increasing anybody's term (Ongaro, 2014, section 9.6).
+    """A request for a vote.
+
+    ``pre_vote`` asks without increasing anybody's term (Ongaro, 2014, section 9.6).
 
     ``transfer`` is set by a candidate whose leader told it to take over. Only then may a voter that
     still hears a leader grant its vote. ``directory`` is the voter's directory that has the vote,
-    according to the candidate's log; empty if any directory has. ``is_formed``: the candidate knows
-    of committed entries.
+    according to the candidate's log; it is empty if any directory may vote. ``is_formed``: the
+    candidate knows of committed entries.
     """
 
     term: int
@@ -42,7 +44,9 @@ class VoteRequest:
 
 @immutable
 class VoteResponse:
-    """``directory`` is the voter's own. ``is_formed``: it knows that the cluster exists already.
+    """A vote.
+
+    ``directory`` is the voter's own, and ``is_formed`` says that it knows of an existing cluster.
 
     The voter knows that the entry at ``commit_index``, of term ``commit_term``, is committed.
     """
@@ -76,7 +80,9 @@ class AppendRequest:
 
 @immutable
 class AppendResponse:
-    """``index``: the last entry known to match if ``success``, else that of the conflict hint.
+    """A follower's answer.
+
+    ``index`` is the last entry known to match if ``success``, or else the conflict hint.
 
     ``directory`` is the follower's own.
     """
@@ -132,7 +138,7 @@ Message = (
     | TimeoutNow
 )
 
-# The position is the type number on the wire: only ever append.
+# A type's position in this tuple is its number on the wire, so only ever append to it.
 _TYPES: tuple[type[Message], ...] = (
     VoteRequest,
     VoteResponse,
@@ -152,10 +158,10 @@ _ENTRIES = [field.name for field in fields(AppendRequest)].index("entries")
 
 
 def _numbers_of(message_type: type[Message]) -> Callable[[list[Any]], tuple[Any, ...]]:
-    """Selects the numeric fields of an array that begins with the type, to check them together."""
+    """Return a function that selects a message's numeric fields, to check them together."""
     declared = enumerate(_FIELDS[message_type], start=1)
     places = [place for place, (_, annotation) in declared if annotation == "int"]
-    return itemgetter(*places, places[0])  # a single place would not return a tuple
+    return itemgetter(*places, places[0])  # with a single place, itemgetter would return no tuple
 
 
 _INTS = {t: _numbers_of(t) for t in _TYPES}

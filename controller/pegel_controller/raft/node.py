@@ -38,7 +38,7 @@ class RaftNode:
     """One server's consensus state (Ongaro, 2014). Times are seconds of a monotonic clock.
 
     ``voters`` is the membership of a new cluster; one from a snapshot or the log takes precedence.
-    ``hard_state``, ``snapshot`` and ``entries`` were read from disk, so they are durable.
+    ``hard_state``, ``snapshot`` and ``entries`` were recovered from the disk, so they are durable.
     ``may_form``: if the disk is empty, this server may help to form a new cluster. If it is known
     to have belonged to a cluster, it waits for that one instead. ``new_log_id``: the id that this
     server gives to a log without one; random if it is empty.
@@ -112,7 +112,7 @@ class RaftNode:
 
     @property
     def persisted_index(self) -> int:
-        """The log up to this index is on this node's disk."""
+        """The index up to which this node's log is synced."""
         return self._server.disk.index
 
     @property
@@ -121,7 +121,9 @@ class RaftNode:
 
     @property
     def membership(self) -> Membership:
-        """The newest one in the log; it applies as soon as it is appended (section 4.1)."""
+        """The newest membership in the log, which applies as soon as it is appended
+        (section 4.1).
+        """
         return self._server.memberships.newest
 
     def membership_at(self, index: int) -> Membership:
@@ -142,12 +144,14 @@ class RaftNode:
 
     @property
     def is_leader(self) -> bool:
-        """Whether it leads and has applied an entry of its own term: then it knows all commits."""
+        """Whether this node leads and has applied an entry of its term, and so knows
+        all commits.
+        """
         state = self._role.state
         return isinstance(state, Leader) and self._server.applied_index >= state.first_index
 
     def lease_valid(self, now: float) -> bool:
-        """Whether it leads, and no other leader can exist yet."""
+        """Whether this node leads, and no other leader can exist yet."""
         state = self._role.state
         return isinstance(state, Leader) and self._rounds.lease_valid(state, now)
 
@@ -171,9 +175,9 @@ class RaftNode:
     def _on_leader_tick(self, leader: Leader, now: float) -> None:
         if now >= leader.transfer_deadline:
             if leader.transfer_sent:
-                # The target may still obey, and gets votes that ignore leases. But it can only
-                # campaign in the next term, so the leader enters that itself before it trusts its
-                # lease again.
+                # The target of the transfer may still campaign, and voters then ignore leases. But
+                # it can only campaign in the next term, so the leader enters that term itself
+                # before it trusts its lease again.
                 self._role.follow(self.term, None, now)
                 self._election.campaign(now, pre_vote=False, transfer=True)
                 return
@@ -227,12 +231,12 @@ class RaftNode:
                 self._election.on_timeout_now(sender, message, now)
 
     def on_cluster_exists(self, now: float) -> None:
-        """A node of an existing cluster has called: an empty log must not begin a new one."""
+        """Note a call from a node of an existing cluster: an empty log must not begin a new one."""
         self._now = now
         self._election.on_cluster_exists(now)
 
     def on_peer_lost(self, peer: int, now: float) -> None:
-        """The process of ``peer`` is known to be dead."""
+        """Note that the process of ``peer`` is known to be dead."""
         self._now = now
         state = self._role.state
         if isinstance(state, Leader) and peer in state.progress:
@@ -249,7 +253,9 @@ class RaftNode:
         return state
 
     def _free_leader(self) -> Leader:
-        """During a transfer, nothing is appended, or its target could never catch up."""
+        """Return the leader's state, unless a transfer is under way: its target could never catch
+        up with further appends.
+        """
         leader = self._leader()
         if leader.transfer_to is not None:
             raise NotLeaderError(leader.transfer_to)
@@ -303,7 +309,8 @@ class RaftNode:
         if set(new.voters) & set(new.learners):
             return RaftError("a node cannot be both a voter and a learner")
         for peer in sorted(set(new.voters) - set(self.membership.voters)):
-            # Before it has caught up, its vote would only make quorums larger (section 4.2.1).
+            # Until the new voter has caught up, its vote would only make quorums larger (section
+            # 4.2.1).
             known = leader.progress.get(peer)
             if known is None or known.match_index < commit_index:
                 return RaftError(f"node {peer} is not a learner that has caught up")
@@ -315,12 +322,15 @@ class RaftNode:
         return self._rounds.read(self._leader())
 
     def transfer_leadership(self, to: int | None, now: float) -> int:
-        """Hand over to ``to`` or the most advanced voter; returns which. Gives up after a while."""
+        """Hand over to ``to`` or the most advanced voter, and return its id.
+
+        Gives up after a while.
+        """
         self._now = now
         return self._replication.begin_transfer(self._leader(), to, now)
 
     def step_down(self, now: float) -> None:
-        """This node cannot lead properly: another one should (or this one, in a new term)."""
+        """Stop leading, so that another node is elected, or this one in a new term."""
         if isinstance(self.state, Leader):
             self._role.follow(self.term, None, now)
 
@@ -331,8 +341,8 @@ class RaftNode:
         state = self._role.state
         if isinstance(state, Leader):
             if unknown_voters(self.membership, without_ids=()):
-                # Until all are named, a voter that did not help to form the cluster cannot replace
-                # a leader that dies.
+                # Until the voter set names all directories, a voter that did not help to form the
+                # cluster cannot replace a leader that dies.
                 self._name_directories(self._now)
             self._flush(state)
         return self._server.take_ready(self._now)
@@ -347,7 +357,7 @@ class RaftNode:
             self._role.follow(server.term, None, self._now)
 
     def on_persisted(self, ready: Ready, now: float) -> None:
-        """``ready`` is durable; it must be the oldest one that was not reported yet."""
+        """Note that ``ready`` is durable; it must be the oldest Ready that was not reported yet."""
         self._now = now
         disk = self._server.disk
         voted = (disk.term, disk.vote)
@@ -357,11 +367,13 @@ class RaftNode:
         self._replication.advance_commit()
 
     def on_applied(self, index: int) -> None:
-        """The state machine has applied ``index``; ignored after a newer snapshot was installed."""
+        """Note that the state machine has applied ``index``; ignored if a newer snapshot was
+        installed.
+        """
         server = self._server
         assert index <= server.log.commit_index
         server.applied_index = max(server.applied_index, index)
 
     def compact(self, snapshot: Snapshot) -> None:
-        """A snapshot of the applied state is durable: drop the log up to it."""
+        """Drop the log up to a snapshot of the applied state, which is durable now."""
         self._server.compact(snapshot)

@@ -16,8 +16,8 @@ class RaftOptions:
     heartbeat_interval: float = 0.200
     election_timeout_min: float = 0.600
     election_timeout_max: float = 0.900
-    # If a leader was silent for a while but came back, followers then wait longer by that time, at
-    # most by ``lull_max``, for ``lull_remembered`` seconds.
+    # If a leader was silent for a while but came back, followers add that time to their election
+    # timeout. They add at most ``lull_max``, and keep it for ``lull_remembered`` seconds.
     lull_max: float = 1.0
     lull_remembered: float = 60.0
     peer_lost_delay_min: float = 0.005
@@ -25,13 +25,15 @@ class RaftOptions:
     peer_lost_stagger: float = 0.060
     hurry_retry_min: float = 0.030
     hurry_retry_max: float = 0.090
-    # An empty directory gets its predecessor's vote once its server has used only it for this long.
+    # An empty directory gets its predecessor's vote once its server has answered from no other
+    # directory for this long.
     replacement_wait: float = 1.0
     # A sole voter with an empty log waits this long for a call from an existing cluster.
     forming_wait: float = 0.0
     # Maximum extra time for voters whose disks sync slowly.
     vote_wait_max: float = 5.0
-    # A leader whose own sync takes longer steps down. Until then, it commits by the others' disks.
+    # A leader steps down if its own sync takes longer than this. Until then, it commits what the
+    # other voters have synced.
     disk_stall_max: float = 10.0
     append_bytes_max: int = 1 << 20
     inflight_messages_max: int = 64

@@ -28,7 +28,10 @@ class Outbox:
         self._hard = hard
 
     def on_truncated(self, index: int) -> None:
-        """The log now ends before ``index``. The shell only has to drop what it was given."""
+        """Note that the log now ends before ``index``.
+
+        The shell only has to drop what it was given.
+        """
         if index <= self._entries_to:
             known = self._truncate_from
             self._truncate_from = index if known is None else min(known, index)
@@ -71,7 +74,8 @@ class Outbox:
         hard = (
             HardState(term, vote, commit, directory, is_new, knows_cluster) if changed else handed
         )
-        # After a restart, it must be known that a membership is committed (``deciding``).
+        # The commit of a membership has to be synced: after a restart, it decides who must vote
+        # (``deciding``).
         renewed = changed and any(entry.kind is EntryKind.MEMBERSHIP for entry in unapplied)
         result = Ready(
             hard_state=hard if changed else None,

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import msgpack
 
-# Bytes. A packer keeps the memory of the largest message that it has packed.
+# A packer keeps the memory of the largest message that it has packed, so it is replaced after a
+# message of more bytes than this.
 KEPT_BYTES = 1 << 20
 
 _packer = msgpack.Packer()
@@ -13,7 +14,7 @@ _packer = msgpack.Packer()
 def pack(value: object) -> bytes:
     """Like ``msgpack.packb``, which allocates a new packer of a quarter of a megabyte each time.
 
-    Only for the event loop's thread: msgpack's fallback in pure Python would mix the bytes of two.
+    Use it only on the event loop's thread: msgpack's fallback in pure Python is not thread-safe.
 
     Raises:
         TypeError, ValueError, OverflowError: msgpack cannot represent the value.
@@ -26,6 +27,9 @@ def pack(value: object) -> bytes:
 
 
 def bytes_header(size: int) -> bytes:
-    """What msgpack writes before so many bytes; a packer only does that with a copy of them."""
+    """Return msgpack's header for ``size`` bytes.
+
+    A packer would only write it with a copy of the bytes.
+    """
     code, width = (0xC4, 1) if size < 1 << 8 else (0xC5, 2) if size < 1 << 16 else (0xC6, 4)
     return bytes([code]) + size.to_bytes(width, "big")

@@ -10,14 +10,17 @@ from enum import Enum
 class ProgressState(Enum):
     PROBE = "probe"  # it is unknown where the logs match: one append at a time
     REPLICATE = "replicate"  # the logs match: appends are pipelined
-    SNAPSHOT = "snapshot"  # it needs entries from before the log's start: one chunk at a time
+    SNAPSHOT = "snapshot"  # the follower needs a snapshot: one chunk at a time
 
 
 @dataclass(slots=True)
 class Progress:
-    """Invariant: ``match_index < next_index``; ``match_index`` never decreases within a term.
+    """The leader's view of one follower.
 
-    All of it is about one ``directory``: if the follower answers from another, it starts again.
+    ``match_index < next_index``, and ``match_index`` never decreases within a term.
+
+    The view is about one ``directory``. If the follower answers from another, the leader starts a
+    new one.
     """
 
     next_index: int
@@ -30,10 +33,10 @@ class Progress:
     commit_sent: int = 0
     snapshot_index: int = 0
     snapshot_offset: int = 0
-    inflight: deque[tuple[int, int]] = field(default_factory=deque)  # last index, bytes
+    inflight: deque[tuple[int, int]] = field(default_factory=deque)  # last index and size of each
     inflight_bytes: int = 0
     directory: bytes | None = None  # None: the server has not answered yet
-    directory_since: float = float("-inf")  # when it first answered from there
+    directory_since: float = float("-inf")  # when it first answered from that directory
 
     def sent(self, last_index: int, size: int) -> None:
         self.inflight.append((last_index, size))

@@ -4,7 +4,7 @@ Membership changes one server at a time, so that any two quorums of consecutive 
 a voter (Ongaro, 2014, section 4.1). Decisions therefore need a quorum of only one configuration,
 with one exception.
 
-A voter whose disk was replaced has forgotten what it had, and for whom it voted. So it does not
+A voter whose disk was replaced has forgotten its entries and its votes. So that voter does not
 count: a quorum consists of voters that remember (``remembering``). If there are two voters and one
 has lost its disk, this rule would block the cluster forever. But each of the two has everything
 that was committed, so the one that remembers is enough, together with the other's consent.
@@ -12,8 +12,8 @@ that was committed, so the one that remembers is enough, together with the other
 That breaks the rule on consecutive configurations: the voter that remembers need not be in a quorum
 of the next configuration, or of the previous one. With the vote of an empty directory, a candidate
 could win although it missed that a third voter was added, or that it was removed itself; and so
-could one that alone knows of a removal. Until such a change is committed, each decision needs a
-quorum of both configurations (``Memberships.deciding``).
+could the only server that knows of a removal. Until such a change is committed, each decision needs
+a quorum of both configurations (``Memberships.deciding``).
 """
 
 from __future__ import annotations
@@ -35,7 +35,7 @@ def quorum_size(voter_count: int) -> int:
 
 
 def remembering_size(voter_count: int) -> int:
-    """How many voters of a quorum must remember."""
+    """Return how many voters of a quorum must still have the directory that they voted with."""
     return 1 if voter_count == 2 else quorum_size(voter_count)
 
 

@@ -19,8 +19,9 @@ from pegel_controller.raft.voters import Membership
 class HardState:
     """What must survive a crash besides the log.
 
-    ``directory`` is the id of the directory that contains both. It is created when the directory is
-    first used, and again if it turns out to have lost something that it had acknowledged.
+    ``directory`` is the id of the directory that contains the log and this state. It is created
+    when the directory is first used, and again if it turns out to have lost something that it had
+    acknowledged.
 
     ``is_new``: another directory may have had this server's vote before, and this one may lack what
     that one acknowledged. None only while reading a log that does not contain this value.
@@ -57,7 +58,7 @@ class Snapshot:
 
     @classmethod
     def decode(cls, index: int, term: int, payload: bytes) -> Snapshot:
-        """Raises RaftError if ``payload`` is not a snapshot."""
+        """Parse the encoded form. Raises RaftError if ``payload`` is not a snapshot."""
         try:
             membership, data = msgpack.unpackb(payload)[:2]
         except Exception as error:
@@ -75,7 +76,10 @@ class Envelope:
 
 @immutable
 class ReadResult:
-    """Answers the read ``token``: first apply up to ``index``. None: leadership was lost."""
+    """The answer to the read ``token``: apply up to ``index`` first.
+
+    None means that leadership was lost.
+    """
 
     token: int
     index: int | None
@@ -86,19 +90,17 @@ class Ready:
     """One batch of effects. Handle each Ready completely, strictly in the order taken.
 
     1. Send ``messages``, which need no sync. They are a leader's appends and snapshot chunks (its
-       term is already durable, and it counts itself only up to ``on_persisted``), and messages that
-       only show that a server is alive, such as responses to heartbeats.
-    2. Restore ``snapshot``; apply ``committed`` in order; call ``on_applied(index)``. A quorum has
-       these entries on disk. This node's disk may still lack them, because a crash also loses the
-       applied state. Resolve ``reads`` once their index is applied. If more is committed than one
-       Ready holds, take the next one soon.
-    3. Make durable, in this order: ``snapshot`` (then drop log entries up to its index);
-       ``truncate_from`` (drop the entries from that index on); ``entries``; ``hard_state``. One
-       sync may cover them all. Without ``must_sync``, only the commit index changed: no sync is
-       needed.
-    4. Only then send ``messages_after_sync`` (votes, vote requests, acknowledgements of entries),
-       and call ``on_persisted`` with this Ready. They also wait for the syncs of all earlier
-       Readys. After a failed sync, nothing may be sent: the node must stop.
+    term is already durable, and it counts itself only up to ``on_persisted``), and messages that
+    only show that a server is alive, such as responses to heartbeats. 2. Restore ``snapshot``;
+    apply ``committed`` in order; call ``on_applied(index)``. A quorum has synced these entries.
+    This node's disk may still lack them, because a crash also loses the applied state. Resolve
+    ``reads`` once their index is applied. If more is committed than one Ready holds, take the next
+    one soon. 3. Make durable, in this order: ``snapshot`` (then drop log entries up to its index);
+    ``truncate_from`` (drop the entries from that index on); ``entries``; ``hard_state``. One sync
+    may cover them all. Without ``must_sync``, only the commit index changed: no sync is needed. 4.
+    Only then send ``messages_after_sync`` (votes, vote requests, acknowledgements of entries), and
+    call ``on_persisted`` with this Ready. They also wait for the syncs of all earlier Readys. After
+    a failed sync, nothing may be sent: the node must stop.
     """
 
     hard_state: HardState | None = None

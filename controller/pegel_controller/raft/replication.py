@@ -35,9 +35,10 @@ class Replication:
         server, options = self._server, self._options
         heard = {peer: progress.heard_at for peer, progress in leader.progress.items()}
         heard[server.node_id] = now
-        # After a standstill of this process, silence means nothing until the next round.
+        # After this process was paused, the followers' silence means nothing until the next round.
         stood_still = now > leader.heartbeat_at + options.heartbeat_interval
-        # Only here: rounds for reads must not delay the check for silence.
+        # Only this method moves the deadline, so that rounds for reads cannot delay the check for
+        # silence.
         leader.heartbeat_at = next_tick(now, options.heartbeat_interval)
         heard_at = quorum_time(
             server.memberships.newest.voters, heard, self._rounds.remembering(leader)
@@ -97,7 +98,7 @@ class Replication:
         previous = progress.match_index if snapshotting else progress.next_index - 1
         previous_term = log.term_at(previous)
         if previous_term is None:
-            previous, previous_term = 0, 0  # matches every log, and claims nothing
+            previous, previous_term = 0, 0  # this matches every log, and claims nothing
             empty = True
         entries = (
             () if empty else log.slice(previous + 1, log.last_index, self._options.append_bytes_max)
@@ -132,7 +133,7 @@ class Replication:
     def _send_chunk(self, peer: int, progress: Progress) -> None:
         server, snapshot = self._server, self._server.snapshot
         assert snapshot is not None
-        if progress.snapshot_index != snapshot.index:  # a newer one replaced it
+        if progress.snapshot_index != snapshot.index:  # a newer snapshot has replaced it
             progress.snapshot_index, progress.snapshot_offset = snapshot.index, 0
         size = len(snapshot.head()) + len(snapshot.data)
         start = min(progress.snapshot_offset, size)
@@ -170,7 +171,7 @@ class Replication:
         progress.acknowledged_sequence = max(progress.acknowledged_sequence, response.read_sequence)
         log = self._server.log
         if response.success:
-            # Beyond the log: impossible if the peer follows the protocol.
+            # An index beyond the log is impossible if the peer follows the protocol.
             if response.index > log.last_index:
                 raise RaftError(
                     f"node {sender} acknowledges entry {response.index}, beyond the log"
@@ -211,10 +212,10 @@ class Replication:
         if not isinstance(leader, Leader) or commit == server.log.last_index:
             return
         held = {peer: progress.match_index for peer, progress in leader.progress.items()}
-        held[server.node_id] = server.disk.index  # not what is only in memory
+        held[server.node_id] = server.disk.index  # the leader counts only what it has synced
         ahead = [index for index in held.values() if index > commit]
         if len(ahead) < quorum_size(len(server.memberships.newest.voters)):
-            return  # the usual case: it does not matter yet which of them count
+            return  # the usual case, in which it does not matter which voters count
         index = self._rounds.reached(leader, held)
         # Entries of older terms are only committed along with one of the current term (5.4.2).
         if index > commit and server.log.term_at(index) == server.term:
@@ -224,7 +225,7 @@ class Replication:
     # -- membership and transfers
 
     def on_membership(self, leader: Leader, now: float) -> None:
-        """Another membership applies."""
+        """Adjust the followers' progress after another membership has taken effect."""
         known, next_index = leader.progress, self._server.log.last_index + 1
         leader.progress = {
             peer: known.get(peer) or Progress(next_index, heard_at=now)

@@ -42,8 +42,10 @@ class Role:
         return self.state.leader_id if isinstance(self.state, Follower) else None
 
     def hears_leader(self, now: float) -> bool:
-        """Whether a leader may still rely on this server's last response: then it votes for nobody
-        else."""
+        """Whether a leader may still rely on this server's last response.
+
+        If so, this server votes for nobody else.
+        """
         if isinstance(self.state, Leader) or now < self._quiet_until:
             return True
         heard = self.state.heard_at if isinstance(self.state, Follower) else float("-inf")
@@ -69,15 +71,17 @@ class Role:
         self._become(Follower(deadline))
 
     def follow_term(self, term: int, now: float) -> None:
-        """A response has a newer term. It may be old, so a server that hears a leader ignores it.
+        """Enter the newer term of a response, unless this server hears a leader: the response may
+        be old.
 
-        In the newer term, it could vote while the lease that it has acknowledged is still valid.
+        In the newer term, the server could vote while the lease that it has acknowledged is still
+        valid.
         """
         if not (isinstance(self.state, Follower) and self.hears_leader(now)):
             self.follow(term, None, now)
 
     def on_leader_lost(self, now: float) -> None:
-        """The leader that this server follows is dead, so its lease no longer matters."""
+        """Forget the lease of the leader that this server follows, because that leader is dead."""
         server = self._server
         others = set(server.memberships.newest.voters) - {self.leader_id, server.node_id}
         rank = sum(voter < server.node_id for voter in others)
@@ -106,5 +110,6 @@ class Role:
         self._timeouts.on_elected()
         for peer in server.peers():
             leader.progress[peer] = Progress(first, heard_at=now)
-        # An entry of its own term, without which nothing older can be committed (section 5.4.2).
+        # The leader needs an entry of its own term, without which nothing older can be committed
+        # (section 5.4.2).
         server.append_own(EntryKind.NO_OP, b"")

@@ -15,7 +15,10 @@ ROUNDS_MAX = 64  # number of rounds whose start is remembered
 
 
 class Rounds:
-    """A leader's rounds prove that nobody else led when an answered round was sent."""
+    """A leader's rounds of heartbeats.
+
+    If a quorum answers a round, nobody else led when it was sent.
+    """
 
     def __init__(self, server: ServerState, options: RaftOptions) -> None:
         self._server, self._options = server, options
@@ -53,7 +56,7 @@ class Rounds:
         """Whether no other leader can exist yet, as a quorum has answered a recent round."""
         if leader.transfer_to is not None:
             return False
-        # Until then, the voters vote for nobody else, each by its own clock.
+        # For this long, the voters vote for nobody else, each by its own clock.
         lease = self._options.election_timeout_min / CLOCK_DRIFT
         return now < self._lease_start(leader) + lease
 

@@ -76,7 +76,7 @@ class RaftRunner:
         self._sync_began = 0.0
         self._waiting = Waiting()
         self._reported_leadership: tuple[int | None, int, bool] = (None, 0, False)
-        self._awake_since = float("-inf")  # when this process last continued after a standstill
+        self._awake_since = float("-inf")  # when this process last resumed after a pause
         self._applied_index = 0  # what the state machine has applied
         # By peer: when it last answered a request for its vote, and from which directory.
         self._answers: dict[int, tuple[float, bytes]] = {}
@@ -94,7 +94,7 @@ class RaftRunner:
 
     @property
     def is_leader(self) -> bool:
-        """Whether it leads and has applied an entry of its own term."""
+        """Whether this node leads and has applied an entry of its own term."""
         return bool(self._node and not self._closed and self._node.is_leader)
 
     def lease_valid(self, now: float) -> bool:
@@ -106,8 +106,9 @@ class RaftRunner:
         return self._node.timeouts.lull(now) if self._node else 0.0
 
     def awake_since(self, now: float) -> float:
-        """When this leader last continued after a standstill of at least a heartbeat; ``now`` if it
-        has only just continued. A standstill must not be mistaken for silence of the others."""
+        """Return when this leader last resumed after a pause of at least a heartbeat; ``now`` if it
+        has only just resumed. Its own pause must not be mistaken for silence of the others.
+        """
         node = self._node
         late = node is not None and now > node.next_deadline() + self._options.heartbeat_interval
         return now if late else self._awake_since
@@ -132,7 +133,9 @@ class RaftRunner:
 
     @property
     def has_applied_own_vote(self) -> bool:
-        """Whether all that is committed is applied, and gives a vote to this very directory."""
+        """Whether everything committed is applied, and that state gives this very
+        directory a vote.
+        """
         node = self._node
         if node is None or self._closed or self._applied_index < node.log.commit_index:
             return False
@@ -145,7 +148,7 @@ class RaftRunner:
 
     @property
     def running(self) -> bool:
-        """Whether it has recovered, and is not closed."""
+        """Whether this node has recovered its log, and is not closed."""
         return self._node is not None and not self._closed
 
     def follower_lag(self) -> dict[int, int]:
@@ -168,7 +171,8 @@ class RaftRunner:
             RaftError: the log is damaged in the middle (names file and offset).
         """
         found = await self._storage.recover()
-        # A generator of its own: elections must not depend on other users of the world's.
+        # The node gets a generator of its own, so that elections do not depend on other users of
+        # the world's generator.
         random = Random(self._world.random.getrandbits(64))
         if found.snapshot is not None:
             snapshot = found.snapshot
@@ -242,7 +246,8 @@ class RaftRunner:
         return await self._appended(self.propose_nowait(data))
 
     async def change_membership(self, voters: Sequence[int], learners: Sequence[int]) -> int:
-        """Add or remove one voter, or change the learners; the entry's index once committed.
+        """Add or remove one voter, or change the learners; return the entry's index once it is
+        committed.
 
         Raises:
             NotLeaderError, RaftClosedError: as ``propose``.
@@ -312,10 +317,12 @@ class RaftRunner:
             self._schedule_pump()
 
     def on_peer_connected(self, peer_id: int) -> None:
-        """The transport can reach ``peer_id`` again; the next heartbeat continues replication."""
+        """Note that the transport can reach ``peer_id`` again; the next heartbeat continues
+        replication.
+        """
 
     def on_peer_lost(self, peer_id: int) -> None:
-        """The process of ``peer_id`` is known to be dead; if it led, elect a new leader at once."""
+        """Note that the process of ``peer_id`` is dead; if it led, elect a new leader at once."""
         if self._node is not None and not self._closed:
             self._node.on_peer_lost(peer_id, self._world.clock.monotonic())
             self._schedule_pump()
@@ -340,8 +347,9 @@ class RaftRunner:
         if now >= self._node.next_deadline():
             self._awake_since = self.awake_since(now)
             self._node.tick(now)
-            # A leader needs its disk neither for heartbeats nor for commits. If the disk hangs, it
-            # would lead forever, with a log that exists only in memory and is never compacted.
+            # A leader needs its disk neither for heartbeats nor for commits. If its disk hangs, it
+            # would otherwise lead forever, with a log that exists only in memory and is never
+            # compacted.
             if self._syncing and now - self._sync_began > self._options.disk_stall_max:
                 self._node.step_down(now)
             self._pump()
@@ -373,7 +381,8 @@ class RaftRunner:
             except Exception as error:
                 self._die(error)  # later entries would be applied to a state that lacks this one
                 raise
-            if self._applied_index < self._node.log.commit_index:  # more than fit into one Ready
+            # More entries are committed than fit into one Ready.
+            if self._applied_index < self._node.log.commit_index:
                 self._schedule_pump()
         self._report_leadership()
         self._arm()
@@ -407,7 +416,7 @@ class RaftRunner:
         self._pump()
 
     def _finish(self, batch: Sequence[Ready]) -> None:
-        """``batch`` is durable: send the messages that had to wait for that."""
+        """Send the messages that had to wait until ``batch`` was durable."""
         assert self._node is not None
         now = self._world.clock.monotonic()
         for ready in batch:
@@ -432,7 +441,7 @@ class RaftRunner:
             self._applied_index = ready.committed[-1].index
             self.stats.on_applied(self._applied_index, self._world.clock.monotonic())
             self._node.on_applied(ready.committed[-1].index)
-        # Not the core's applied index, which jumps ahead when it installs a snapshot.
+        # This is not the core's applied index, which jumps ahead when the core installs a snapshot.
         self._waiting.on_reads(ready.reads, self._applied_index, self.leader_id)
         self._snapshots.take_if_due(self._node)
 
@@ -444,8 +453,9 @@ class RaftRunner:
             return
         before, self._reported_leadership = self._reported_leadership, now
         self.stats.on_leader(before[0], now[0], now[1])
-        # It may have accepted proposals before an entry of its term was applied, so ``is_leader``
-        # is not enough. If it leads in a newer term, it has lost its leadership in between.
+        # This node may have accepted proposals before an entry of its term was applied, so
+        # ``is_leader`` is not enough. If it leads in a newer term, it has lost its leadership in
+        # between.
         if before[0] == self.node_id and before[:2] != now[:2]:
             self._waiting.on_leadership_lost(now[1], now[0], leads_again=now[0] == self.node_id)
         if now[0] not in {None, self.node_id}:

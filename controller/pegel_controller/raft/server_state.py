@@ -36,8 +36,8 @@ class ServerState:
         # Whether an empty log may be the start of a new cluster, as far as this server knows.
         self.may_form = may_form and not hard.knows_cluster
         self._knows_cluster = hard.knows_cluster
-        # Its directory was created empty, perhaps in an old cluster: its memory does not count
-        # until the voter set names it.
+        # Whether this directory was created empty, perhaps in an old cluster. Its log and votes
+        # then do not count until the voter set names it.
         self.is_new = bool(hard.is_new)
         self.term = hard.term  # never decreases
         self.vote = hard.vote  # given in ``term``, and forgotten with it
@@ -68,7 +68,7 @@ class ServerState:
 
     @property
     def is_empty(self) -> bool:
-        """Whether nothing was ever written here, or everything is lost."""
+        """Whether this server has never stored anything, or has lost all of it."""
         return self.log.last_index == 0
 
     @property
@@ -84,23 +84,29 @@ class ServerState:
         return is_alone or self._has_vote(membership)
 
     def _has_vote(self, membership: Membership) -> bool:
-        """Whether ``membership`` gives the vote to this directory. It must name a new directory,
-        unless that forms the cluster, or has no id by which it could be named."""
+        """Whether ``membership`` gives the vote to this directory.
+
+        A new directory has to be named in it, unless that directory forms the cluster, or has no id
+        by which it could be named.
+        """
         if self.is_new and self.directory and not self.is_empty:
             return self.directory in membership.directories
         return membership.is_voter(self.node_id, self.directory)
 
     @property
     def is_leaving(self) -> bool:
-        """Whether it was a voter until a change that may be uncommitted. If only this server has
-        the change, nobody else can be elected (Ongaro, 2014, section 4.2.2)."""
+        """Whether this server was a voter until a change that may be uncommitted.
+
+        If only this server has the change, nobody else can be elected (Ongaro, 2014, section
+        4.2.2).
+        """
         members = self.memberships
         if self.node_id in members.newest.voters or members.newest_index <= self.log.commit_index:
             return False
         return self._has_vote(members.at(members.newest_index - 1))
 
     def may_vote_for_any(self) -> bool:
-        """Whether a candidate may rely on this server's memory without knowing its directory.
+        """Whether a candidate may count this server's vote without knowing its directory.
 
         Candidates do so if their log is older than directory ids. But this directory may lack what
         a lost one had acknowledged.
@@ -120,13 +126,18 @@ class ServerState:
         )
 
     def lose_memory(self, directory: bytes) -> None:
-        """This directory lacks what it acknowledged: continue with another id, as a new one."""
+        """Continue as a new directory with another id, because this one lacks what it
+        acknowledged.
+        """
         self.directory, self.is_new = directory, True
 
     # -- term and vote
 
     def enter_term(self, term: int) -> None:
-        """``term`` must not be below the current one. The vote is only reset by a new term."""
+        """Enter ``term``, which must not be below the current one.
+
+        Only a new term resets the vote.
+        """
         assert term >= self.term
         if term > self.term:
             self.term, self.vote = term, None
@@ -155,7 +166,7 @@ class ServerState:
     # -- snapshots
 
     def compact(self, snapshot: Snapshot) -> None:
-        """A snapshot of the applied state is durable: drop the log up to it."""
+        """Drop the log up to a snapshot of the applied state, which is durable now."""
         assert self.log.snapshot_index <= snapshot.index <= self.applied_index
         self.log.compact(snapshot.index)
         self._take_snapshot(snapshot)

@@ -18,14 +18,14 @@ from pegel_controller.raft.storage import RaftStorage
 
 _log = logging.getLogger("pegel.controller")
 
-SNAPSHOT_RETRY = 10.0  # seconds, if it did not fit on the disk
+SNAPSHOT_RETRY = 10.0  # seconds to wait if a snapshot did not fit on the disk
 # Seconds between two pieces. All controllers take a snapshot at the same entry, and an election
 # needs dozens of iterations of their event loops.
 PAUSE = 0.002
 
 
 async def with_pauses(pieces: Iterable[bytes]) -> list[bytes]:
-    """All pieces of a snapshot; one that has a single piece takes no pause."""
+    """Collect the pieces of a snapshot, with a pause between every two."""
     taken: list[bytes] = []
     for piece in pieces:
         taken.append(piece)
@@ -44,8 +44,9 @@ class Snapshots:
         options: RaftOptions,
         on_failed: Callable[[Exception], None],
     ) -> None:
-        self.applied_bytes = 0  # of the entries since the last snapshot
-        self.wanted_from = 0  # the next snapshot must include this entry; do not wait for more
+        self.applied_bytes = 0  # the size of the entries since the last snapshot
+        # A snapshot is due as soon as this entry is applied.
+        self.wanted_from = 0
         self._state_machine = state_machine
         self._storage = storage
         self._options = options
@@ -60,7 +61,9 @@ class Snapshots:
             self._task.cancel()
 
     async def close(self, node: RaftNode | None) -> None:
-        """A snapshot that is wanted is still taken: an older release may start next."""
+        """Take a snapshot that is still wanted before closing, because an older release may start
+        next.
+        """
         await end_tasks([self._task] if self._task else [])
         if node is not None and node.log.snapshot_index < self.wanted_from and self._is_due(node):
             pieces, snapshot_of = self._begin(node)
@@ -68,7 +71,7 @@ class Snapshots:
                 await self._storage.save_snapshot([*pieces], snapshot_of)
 
     def take_if_due(self, node: RaftNode) -> None:
-        """The state machine must have applied exactly what ``node`` knows of."""
+        """Begin a snapshot if one is due. The state machine must be at ``node``'s applied index."""
         if self._task is None and self._is_due(node):
             self._task = self._loop.create_task(self._take(node, *self._begin(node)))
 
@@ -108,7 +111,7 @@ class Snapshots:
                 self._on_failed(error)
             return
         self._task = None
-        if node.log.snapshot_index < snapshot.index:  # one from a leader may be newer
+        if node.log.snapshot_index < snapshot.index:  # a snapshot from a leader may be newer
             node.compact(snapshot)
             self._storage.compact(snapshot.index)
         self.take_if_due(node)

@@ -27,7 +27,10 @@ class LogEnd:
 
 
 def log_end(found: Recovered) -> LogEnd | None:
-    """None if the log is empty. ``voters`` is empty if only the settings name them."""
+    """Return how far the log goes, or None if it is empty.
+
+    ``voters`` is empty if only the settings name them.
+    """
     snapshot, entries = found.snapshot, found.entries
     if snapshot is None and not entries:
         return None

@@ -18,7 +18,8 @@ class Follower:
 class PreCandidate:
     deadline: float
     votes: dict[int, bool] = field(default_factory=dict)
-    remembering: set[int] = field(default_factory=set)  # voted with the directory that has the vote
+    # Voters that voted from the directory which has their vote.
+    remembering: set[int] = field(default_factory=set)
 
 
 @dataclass(slots=True)
@@ -36,7 +37,7 @@ class PendingRead:
 
 @dataclass(slots=True)
 class Leader:
-    first_index: int  # of the no-op of its own term
+    first_index: int  # the index of this leader's no-op entry
     elected_at: float
     heartbeat_at: float
     progress: dict[int, Progress] = field(default_factory=dict)  # of all other servers

@@ -24,14 +24,14 @@ class RaftStats:
     _proposed: deque[tuple[int, float]] = field(default_factory=deque)
 
     def on_hard_state(self, state: HardState, node_id: int) -> None:
-        """A vote for itself in a new term means that it is a candidate."""
+        """Count an election if this node has voted for itself in a new term."""
         if state.vote == node_id and state.term > self._stood_in:
             self._stood_in = state.term
             self.elections += 1
 
     def on_leader(self, before: int | None, leader_id: int | None, term: int) -> None:
         if before != leader_id:
-            self._proposed.clear()  # of a leadership that began or ended
+            self._proposed.clear()  # these belong to a leadership that has begun or ended
         if leader_id is not None and self._led_by != (leader_id, term):
             self._led_by = (leader_id, term)
             self.leader_changes += 1

@@ -34,8 +34,8 @@ SNAPSHOT_MARGIN = 1024 * 1024
 class RaftStorage:
     """Makes Readys durable, in order.
 
-    A full disk has not failed: writing continues once there is space. At first, it uses the space
-    that was reserved for this.
+    A full disk has not failed: writing continues once there is space. At first, the storage uses
+    the space that was reserved for this.
     """
 
     def __init__(self, world: World, node_id: int, directory: str, segment_bytes: int) -> None:
@@ -53,7 +53,7 @@ class RaftStorage:
         self._stopped = False
 
     async def recover(self) -> Recovered:
-        """What is on disk; gives the directory an id if it has none. Raises RaftError, OSError."""
+        """Read the log, and give the directory an id if it has none. Raises RaftError, OSError."""
         made = new_directory(self._random)
         return await self._queue.submit(lambda: self._recover(made))
 
@@ -74,7 +74,7 @@ class RaftStorage:
             self._holds_room = self._reserved_space.hold()
 
     def _with_reserved_space(self, work: Callable[[], T]) -> T:
-        """If the disk is full, use the space that is reserved for that."""
+        """Run ``work``; if the disk is full, release the reserved space for it."""
         try:
             return work()
         except OSError as error:
@@ -83,7 +83,7 @@ class RaftStorage:
             return work()
 
     def stop(self) -> None:
-        """Nothing more will be saved."""
+        """Save nothing more."""
         self._stopped = True
         if self._room_timer is not None:
             self._room_timer.cancel()
@@ -99,19 +99,20 @@ class RaftStorage:
 
         self._queue.hurry()
         if recovered:
-            # A full or broken disk must not keep a node from stopping: it will learn the commit
-            # index again.
+            # A full or broken disk must not keep a node from stopping. The node will learn the
+            # commit index again.
             with contextlib.suppress(OSError):
                 await self._queue.submit(finish)
         self._queue.close()
         if self._snapshot_queue is not None:
-            await self._snapshot_queue.submit(lambda: None)  # or ``close`` would block the loop
+            # Otherwise ``close`` would block the event loop.
+            await self._snapshot_queue.submit(lambda: None)
             self._snapshot_queue.close()
 
     # -- Readys
 
     def remember_commit(self, batch: Sequence[Ready]) -> None:
-        """Only commit indexes changed: they are saved with the next entries, or on closing."""
+        """Keep a new commit index, to save it with the next entries or on closing."""
         for ready in batch:
             self._unsaved_commit = ready.hard_state or self._unsaved_commit
 
@@ -125,7 +126,8 @@ class RaftStorage:
         wal = self._wal
         unsaved, self._unsaved_commit = self._unsaved_commit, None
         for ready in batch:
-            # Each write costs the thread a turn at the interpreter's lock: none for a commit index.
+            # A commit index gets no write of its own, because each write costs the thread a turn at
+            # the interpreter's lock.
             hard_state, unsaved = ready.hard_state or unsaved, None
             snapshot = ready.snapshot
             if snapshot is not None:
@@ -149,7 +151,9 @@ class RaftStorage:
     def save_snapshot(
         self, pieces: Sequence[bytes], snapshot_of: Callable[[bytes], Snapshot]
     ) -> asyncio.Future[Snapshot]:
-        """Join and save them on a queue of its own: entries must not wait for megabytes."""
+        """Join and save the pieces on a separate queue, so that entries do not wait for
+        megabytes.
+        """
 
         def save() -> Snapshot:
             size = sum(map(len, pieces))
@@ -165,13 +169,15 @@ class RaftStorage:
         return self._snapshot_queue.submit(save)
 
     def compact(self, index: int) -> None:
-        """A saved snapshot contains everything up to ``index``."""
+        """Remove the log up to ``index``, which a saved snapshot contains."""
         self._queue.submit(lambda: self._wal.compact(index))
 
     # -- disk space
 
     def _on_shortage(self, error: OSError | None) -> None:
-        """The log cannot be written for now, because of ``error``; None: it can be again."""
+        """Note that the log cannot be written for now because of ``error``; None means that it can
+        again.
+        """
         if error is None:
             _log.info("the metadata log can be written again")
         elif lacks_room(error) and self._holds_room:

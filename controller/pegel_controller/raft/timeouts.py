@@ -7,7 +7,7 @@ from random import Random
 from pegel_controller.raft.options import RaftOptions
 
 # Extra seconds that a candidate gives the voters' disks after its first campaign without enough
-# responses. Each further campaign doubles them, up to ``RaftOptions.vote_wait_max``.
+# responses. Each further campaign doubles this time, up to ``RaftOptions.vote_wait_max``.
 VOTE_WAIT_MIN = 0.1
 
 
@@ -16,7 +16,7 @@ class ElectionTimeouts:
 
     def __init__(self, options: RaftOptions, random: Random) -> None:
         self._options, self._random = options, random
-        self._hurry_until = float("-inf")  # until then elections are retried quickly
+        self._hurry_until = float("-inf")  # until this time, elections are retried quickly
         # The longest recent silence of a leader that came back, and until when it counts.
         self._lull, self._lull_until = 0.0, float("-inf")
         self._vote_wait = 0.0  # extra time for the disks of voters
@@ -24,7 +24,7 @@ class ElectionTimeouts:
     def deadline(self, term: int, now: float, *, votes: bool = False) -> float:
         """When to campaign, or to do so again.
 
-        ``votes``: it waits for votes, which voters write to disk before they send them.
+        ``votes``: this server waits for votes, which voters sync before they send them.
         """
         options = self._options
         if votes:
@@ -40,8 +40,8 @@ class ElectionTimeouts:
     def on_leader_heard(self, term: int, silence: float, now: float) -> float:
         """The deadline after hearing from a leader that was silent for ``silence`` seconds.
 
-        On a busy host, a leader may pause again and again. If it was worth waiting for it once, the
-        server waits as long the next time.
+        On a busy host, a leader may pause again and again. If the leader came back once, this
+        server waits as long for it the next time.
         """
         options = self._options
         if silence > max(2 * options.heartbeat_interval, self.lull(now)):
@@ -68,8 +68,8 @@ class ElectionTimeouts:
     def on_candidate_behind(self, deadline: float, now: float) -> float:
         """The deadline after refusing a candidate that lacks entries.
 
-        If the leader is known to be dead, there is no reason to leave that one its turn: all who
-        refuse it move up by one rank.
+        If the leader is known to be dead, there is no reason to wait for that candidate's turn to
+        pass: all servers that refuse the candidate move up by one rank.
         """
         if now >= self._hurry_until:
             return deadline
@@ -77,11 +77,13 @@ class ElectionTimeouts:
         return min(deadline, max(soon, deadline - self._options.peer_lost_stagger))
 
     def on_vote_saved(self, took: float) -> None:
-        """This node's disk needed ``took`` seconds for a vote; those of others may be as slow."""
+        """Note that this node needed ``took`` seconds to sync a vote; other disks may
+        be as slow.
+        """
         self._vote_wait = min(max(took, self._vote_wait), self._options.vote_wait_max)
 
     def on_votes_late(self) -> None:
-        """An election ended without a result."""
+        """Give the voters' disks more time, because an election has ended without a result."""
         longer = max(VOTE_WAIT_MIN, 2 * self._vote_wait)
         self._vote_wait = min(longer, self._options.vote_wait_max)
 

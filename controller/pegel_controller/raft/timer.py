@@ -23,7 +23,7 @@ class DeadlineTimer:
         self._monotonic = monotonic
         self._on_due = on_due
         self._handle: asyncio.TimerHandle | None = None
-        self._at = float("inf")  # not all of uvloop's handles report it
+        self._at = float("inf")  # not every uvloop handle can tell its time
         self._has_read = False
 
     def arm(self, deadline: float) -> None:

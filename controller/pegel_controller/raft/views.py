@@ -20,7 +20,7 @@ class FollowerView:
     match_index: int
     heard_at: float
     caught_up_at: float
-    directory: bytes = b""  # that it last answered from; empty: unknown
+    directory: bytes = b""  # the one it last answered from; empty if unknown
     lacks_vote_since: float | None = None
 
 
@@ -44,7 +44,7 @@ def status(node: RaftNode) -> RaftStatus:
 
 
 def followers(node: RaftNode | None) -> dict[int, FollowerView]:
-    """Empty unless ``node`` leads."""
+    """Return the other servers as ``node`` knows them; empty unless it leads."""
     if node is None or not isinstance(node.state, Leader):
         return {}
     members = node.membership

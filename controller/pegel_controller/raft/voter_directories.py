@@ -19,7 +19,7 @@ _NOT_NAMED = frozenset({ANY_DIRECTORY, NO_DIRECTORY})
 def next_directories(
     membership: Membership, caught_up: Mapping[int, bytes], settled: Collection[int]
 ) -> Membership:
-    """``membership`` with what can change in one step; unchanged if nothing can.
+    """Return ``membership`` with the changes of directories that one step allows, if there are any.
 
     Args:
         caught_up: by voter, the directory that it answers from, if that has everything committed.
@@ -48,7 +48,8 @@ def may_follow(before: Membership, after: Membership) -> bool:
 
 
 def unknown_voters(membership: Membership, without_ids: Collection[int]) -> list[int]:
-    """Voters whose directory may turn out to be empty, and then has no vote until it is named.
+    """Return the voters whose directory may turn out to be empty, and then has no vote until it is
+    named.
 
     If every quorum needs one of them, no other leader can be elected.
 

@@ -16,7 +16,7 @@ NO_DIRECTORY = bytes(16)  # the old directory no longer has the vote, and the ne
 
 
 def new_directory(random: Random) -> bytes:
-    """The id of a directory that is used for the first time, or that has lost something."""
+    """Return an id for a directory that is used for the first time, or that has lost something."""
     return random.getrandbits(128).to_bytes(16, "big")
 
 
@@ -35,7 +35,7 @@ class Membership:
     log_id: bytes = b""
 
     def directory_of(self, voter: int) -> bytes:
-        """The id, ``ANY_DIRECTORY`` or ``NO_DIRECTORY``."""
+        """Return the id of the voter's directory, ``ANY_DIRECTORY`` or ``NO_DIRECTORY``."""
         if not self.directories:
             return ANY_DIRECTORY
         return self.directories[self.voters.index(voter)]
@@ -50,13 +50,13 @@ class Membership:
         return replace(self, directories=directories if any(directories) else ())
 
     def encode(self) -> bytes:
-        """Releases without directory ids write only the first two items, and ignore the others."""
+        """Encode the membership. Releases without directory ids read only the first two items."""
         later = [self.directories, self.log_id] if self.directories or self.log_id else []
         return bytes(msgpack.packb([self.voters, self.learners, *later]))
 
     @classmethod
     def decode(cls, data: bytes) -> Membership:
-        """Raises RaftError if ``data`` is not a membership."""
+        """Parse an encoded membership. Raises RaftError if ``data`` is not one."""
         try:
             voters, learners, *more = msgpack.unpackb(data)
             directories, log_id = more[:2] if more else ((), b"")

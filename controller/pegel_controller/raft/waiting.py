@@ -22,13 +22,17 @@ class Waiting:
         self._for_leader: list[asyncio.Future[None]] = []
 
     def entry(self, index: int, term: int) -> asyncio.Future[int]:
-        """Done when the entry that was proposed in ``term`` is applied."""
+        """Return a future that completes when the entry that was proposed in ``term``
+        is applied.
+        """
         future: asyncio.Future[int] = self._loop.create_future()
         self._proposals[index] = (term, future)
         return future
 
     def read(self, token: int) -> asyncio.Future[None]:
-        """Done when the read is confirmed and applied. Reads of one round share the future."""
+        """Return a future that completes when the read is confirmed and applied; one for each
+        round.
+        """
         future = self._read_tokens.get(token)
         if future is None:
             future = self._read_tokens[token] = self._loop.create_future()
@@ -40,7 +44,9 @@ class Waiting:
         return waiter
 
     def on_entry(self, entry: Entry, leader_id: int | None) -> None:
-        """``entry`` is applied; it may not be the one that was proposed at its index."""
+        """Resolve the proposal at the index of an applied ``entry``, which may be
+        another leader's.
+        """
         waiting = self._proposals.pop(entry.index, None)
         if waiting is not None and not waiting[1].done():
             if waiting[0] == entry.term:
@@ -49,7 +55,9 @@ class Waiting:
                 waiting[1].set_exception(NotLeaderError(leader_id))
 
     def on_reads(self, reads: Sequence[ReadResult], applied: int, leader_id: int | None) -> None:
-        """``reads`` are answered; the state machine has applied everything up to ``applied``."""
+        """Resolve the answered ``reads``, as far as the state machine has ``applied`` their
+        indexes.
+        """
         for read in reads:
             future = self._read_tokens.pop(read.token, None)
             if future is None:
@@ -64,8 +72,10 @@ class Waiting:
         self._reads_to_apply = [(i, f) for i, f in self._reads_to_apply if not f.done()]
 
     def on_leadership_lost(self, term: int, leader_id: int | None, *, leads_again: bool) -> None:
-        """This node led, and the term is ``term`` now. If it leads again, it may still commit what
-        it proposed in this term."""
+        """Fail the calls that a former leader cannot complete; the term is ``term`` now.
+
+        If this node leads again, it may still commit what it proposed in this term.
+        """
         error = NotLeaderError(leader_id)
         for index, (proposed_in, future) in sorted(self._proposals.items()):
             if proposed_in < term or not leads_again:
@@ -79,7 +89,7 @@ class Waiting:
         self._for_leader.clear()
 
     def fail(self, error: Exception) -> None:
-        """This node has stopped."""
+        """Fail all calls, because this node has stopped."""
         for _, future in self._proposals.values():
             refuse(future, error)
         reads = [*self._read_tokens.values(), *(f for _, f in self._reads_to_apply)]

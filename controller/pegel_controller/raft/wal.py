@@ -1,8 +1,8 @@
 """What a Raft node keeps on disk: a segmented write-ahead log and one snapshot.
 
 One stream of checksummed records (``wal_format``) contains entries, truncations and hard states. So
-one sync covers them all, and they are on disk in the order in which they were decided. Each segment
-starts with the hard state at that time, so that older segments can be deleted.
+one sync covers them all, and they reach the disk in the order in which they were decided. Each
+segment starts with the hard state at that time, so that older segments can be deleted.
 
 A separate file contains the directory's id. It counts only if there is a log: if the log is lost,
 so is the id.
@@ -67,7 +67,8 @@ class WriteAheadLog:
         self._size = 0
         self._number = 0
         self._hard_state = HardState()
-        # Highest entry index of each segment, by its number: determines when it can be deleted.
+        # The highest entry index of each segment, by its number. It determines when the segment can
+        # be deleted.
         self._last_indexes: dict[int, int] = {}
 
     def recover(self) -> Recovered:
@@ -110,7 +111,8 @@ class WriteAheadLog:
             index = found.snapshot.index
             self.append(index + 1, (), None, sync=True, compacted=index)
         for name in names:
-            if name.endswith(f"{_SNAPSHOT_SUFFIX}.tmp"):  # a crash came while it was written
+            # A crash has interrupted the writing of this file.
+            if name.endswith(f"{_SNAPSHOT_SUFFIX}.tmp"):
                 self._disk.remove(self._path(name))
         return found
 
@@ -188,7 +190,9 @@ class WriteAheadLog:
             self._file = None
 
     def _read_directory(self) -> bytes:
-        """Empty if a release without these ids wrote the log, or if the file is damaged."""
+        """Return the directory's id; empty if a release without ids wrote the log, or the file is
+        damaged.
+        """
         path = self._path(DIRECTORY_FILE)
         if not self._disk.exists(path):
             return b""
@@ -212,12 +216,12 @@ class WriteAheadLog:
         full.close()
 
     def _start_segment(self, number: int) -> None:
-        """If this fails, the previous segment remains the current one."""
+        """Begin a new segment. If this fails, the previous segment remains the current one."""
         record = [RecordKind.SEGMENT, _FORMAT_VERSION, *_packed(self._hard_state)]
         header = frame(bytes(msgpack.packb(record)))
         file = self._disk.open(self._segment_path(number), create=True)
         try:
-            file.truncate(0)  # left by an earlier attempt
+            file.truncate(0)  # an earlier attempt may have left bytes
             file.append([header])
             file.sync()
             self._disk.sync_directory(self._directory)
@@ -281,7 +285,8 @@ class WriteAheadLog:
             raise RaftError(f"{path} is truncated at {len(data)} bytes")
         magic, crc, index, term = _SNAPSHOT_HEADER.unpack_from(data)
         body = data[_SNAPSHOT_HEADER.size :]
-        # It was written to another file and renamed, so this is not a torn write: never fall back.
+        # The snapshot was written to another file and renamed, so this is no torn write. Never fall
+        # back to an older snapshot.
         if magic != _SNAPSHOT_MAGIC or crc32c(body, crc32c(data[8:24])) != crc:
             raise RaftError(f"{path} is damaged: its checksum does not match")
         return Snapshot.decode(index, term, body)
@@ -313,7 +318,10 @@ def _replay(record: list[object], entries: list[Entry], found: Recovered) -> Non
 
 
 def _packed(state: HardState) -> list[object]:
-    """The items in a record. Earlier releases write only three or four, and ignore the others."""
+    """Return the items of a hard state's record.
+
+    Earlier releases read only the first three or four.
+    """
     return [state.term, state.vote, state.commit_index, state.is_new, state.knows_cluster]
 
 

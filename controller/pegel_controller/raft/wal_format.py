@@ -1,6 +1,6 @@
 """Framing of write-ahead log records: 4-byte length, 4-byte CRC-32C, payload (big-endian).
 
-The CRC also covers the length, so a damaged length is never used. Pure: bytes in, bytes out.
+The CRC also covers the length, so a damaged length is never used. This module does no I/O.
 """
 
 from __future__ import annotations

@@ -35,7 +35,8 @@ T = TypeVar("T")
 
 # An eighth of the memory is reserved for small logs.
 RESERVED_SHARE = 8
-# A log is small up to this multiple of the memory, so it needs few passes even if all keys differ.
+# A log is small up to this multiple of the memory for keys. It then needs few passes, even if all
+# its keys differ.
 SMALL_MULTIPLE = 2
 # Seconds until a log is tried again after an unexpected error.
 RETRY_AFTER = 600.0
@@ -112,7 +113,7 @@ class Cleaner:
                     await self._configs_changed.wait()
 
     def on_configs_changed(self) -> None:
-        """The interval and the limits may have changed."""
+        """Take note that the interval and the limits may have changed."""
         self._configs_changed.set()
 
     def close(self) -> None:
@@ -147,9 +148,9 @@ class Cleaner:
         return max(stamp, made) if made > self._began_ms else stamp
 
     async def clean_dirtiest(self) -> bool:
-        """One pass over the dirtiest log that has not had one in this round.
+        """Run one pass over the dirtiest log that has not had one in this round.
 
-        False if no log needs compaction, or if the pass lacked disk space, memory or file
+        Returns False if no log needs compaction, or if the pass lacked disk space, memory or file
         descriptors. The next interval then continues with the next log.
         """
         while self._round and self._dirty_ratio_if_due(self._round[0]) is None:
@@ -160,7 +161,10 @@ class Cleaner:
         return bool(self._round) and await self.clean(self._round.popleft())
 
     async def clean(self, log: PartitionLog) -> bool:
-        """One pass over this log, whether or not it is due. False if it lacked resources."""
+        """Run one pass over this log, even if none is due.
+
+        Returns False if resources were lacking.
+        """
         table_bytes = self._table_bytes()
         reserved = table_bytes // RESERVED_SHARE
         return await self._run_pass(log, table_bytes - reserved, self._giving_way(log, table_bytes))
@@ -177,7 +181,7 @@ class Cleaner:
                 for other in self._due():
                     if other is not log and _closed_bytes(other) < small_bytes:
                         await self._run_pass(other, table_bytes // RESERVED_SHARE, self._step)
-                # However many there are, they get no more than half of the time.
+                # However many small logs there are, they get no more than half of the time.
                 self._turn_at = clock.monotonic() + (clock.monotonic() - began)
             return await self._step(call, size)
 
@@ -215,8 +219,8 @@ class Cleaner:
     async def _run_pass(self, log: PartitionLog, table_bytes: int, step: Step) -> bool:
         """Collect as many keys as fit, then compact every segment up to that point.
 
-        False if there is not enough disk space for the new segments, which are written next to the
-        old ones, or if the process lacks memory or file descriptors.
+        Returns False if there is not enough disk space for the new segments, which are written next
+        to the old ones, or if the process lacks memory or file descriptors.
         """
         spans = _cleanable(log, self._world.clock.wall_ms())
         if not spans or not _may_compact(log):
@@ -247,7 +251,7 @@ class Cleaner:
             elif isinstance(error, OSError):
                 log.checkpoints.directory.fail(f"{type(error).__name__}: {error}")
             else:
-                # The other logs must go on.
+                # Skip this log for a while, so that the other logs are still compacted.
                 self._failed_at[log] = self._world.clock.monotonic()
                 _log.exception("compacting %s-%d failed", log.topic, log.partition)
             return True
@@ -294,11 +298,11 @@ class Cleaner:
 def pause_after(used: float, loop_used: float, *, is_behind: bool) -> float:
     """Seconds to pause after a step that took ``used`` seconds of processor time.
 
-    Compaction shares the interpreter with the event loop, so it takes no more than half of it. If
-    it is behind, the pause depends on the time that the event loop has used since the step before
-    (``loop_used``). So it gets nearly a whole core on an idle broker, and half of one again once
-    the event loop is busy for a sixteenth of the time. That threshold is low because the event
-    loop waits for the interpreter after every system call while a step runs.
+    Compaction shares the interpreter with the event loop, so it takes no more than half of the
+    time. If compaction is behind, the pause depends on the time that the event loop has used since
+    the step before (``loop_used``). So it gets nearly a whole core on an idle broker, and half of
+    one again once the event loop is busy for a sixteenth of the time. That threshold is low because
+    the event loop waits for the interpreter after every system call while a step runs.
 
     Waits for the disk, the interpreter or a core do not count: pausing for those too would slow
     compaction down twice over on a busy broker, which needs it most.
@@ -325,7 +329,7 @@ def _closed_bytes(log: PartitionLog) -> int:
 
 
 def _cleanable(log: PartitionLog, now_ms: int) -> Sequence[decisions.SegmentSpan]:
-    """Closed segments with complete files, up to where they may be compacted."""
+    """Return the closed segments with complete files, as far as they may be compacted."""
     spans = []
     for segment, following in pairwise(log.segments):
         if segment.index is not None or following.base_offset > log.recovery_point:

@@ -69,7 +69,7 @@ class CompactionPass:
         self._newest = by_base[spans[-1].base]
 
     async def run(self) -> int:
-        """Returns the offset up to which the log is clean afterwards.
+        """Run the pass, and return the offset up to which the log is clean afterwards.
 
         Raises:
             GivenUpError: completed steps are valid, but the log does not count as cleaner than
@@ -97,7 +97,7 @@ class CompactionPass:
         )
 
     def _check(self) -> None:
-        """Raises GivenUpError if the pass cannot continue."""
+        """Raise GivenUpError if the pass cannot continue."""
         log = self._log
         if log.deleted or log.offline is not None or log.truncation is not None:
             raise GivenUpError
@@ -136,13 +136,14 @@ class CompactionPass:
             await self._step(partial(writer.finish, aborted))
             self._check()
             if not all(map(self._log.state.segments.has, old)):
-                raise GivenUpError  # retention removed some of them
+                raise GivenUpError  # retention has removed some of these segments
         except (GivenUpError, CorruptLogError, FileNotFoundError):
             await self._step(writer.discard)
             raise
         except BaseException as error:
             if is_temporary(error):
-                await self._step(writer.discard)  # it may be what fills the disk
+                # The unfinished segment may be what fills the disk.
+                await self._step(writer.discard)
             else:
                 writer.close()
             raise
@@ -191,7 +192,9 @@ class CompactionPass:
     async def _aborted_of(
         self, group: Sequence[decisions.SegmentSpan], removed: Collection[int]
     ) -> bytes | None:
-        """The group's aborted transactions whose markers are still there; None if unchanged."""
+        """Return the aborted transactions whose markers remain in these segments; None if all
+        remain.
+        """
         if not removed and len(group) == 1:
             return None
         entries = entries_from(self._log.state.aborted, group[0].base)
@@ -201,7 +204,7 @@ class CompactionPass:
     async def _replace(
         self, old: Sequence[Segment], writer: SegmentWriter, aborted: bytes | None
     ) -> None:
-        """Replace the old segments with the new one, in the log and then on disk."""
+        """Replace the old segments with the new one, in the log and then in its folder."""
         for segment in old:
             del self._segments[segment.base_offset]
         self._segments[writer.segment.base_offset] = writer.segment

@@ -1,9 +1,10 @@
 """The rules of compaction: which records are kept, and which segments are merged.
 
-Pure. The rules are Apache Kafka's (KIP-58, KIP-354, KIP-534). The newest record of each key is
-kept. A tombstone is kept until its delete horizon. Records keep their offsets. The last batch of a
-producer is kept, if necessary without records, so that its sequence number is known. Records of
-aborted transactions are removed, and a marker is removed after the last record of its transaction.
+This module is pure. The rules are Apache Kafka's (KIP-58, KIP-354, KIP-534). The newest record of
+each key is kept. A tombstone is kept until its delete horizon. Records keep their offsets. The last
+batch of a producer is kept, if necessary without records, so that its sequence number is known.
+Records of aborted transactions are removed, and a marker is removed after the last record of its
+transaction.
 
 Where the rules differ from Kafka's, more is kept. A tombstone is kept until all replicas are in
 sync, and its horizon counts from the pass that removed the deleted records *here*, whatever another
@@ -29,13 +30,13 @@ from pegel_broker.log.producers.aborted_transactions import decode_entries
 
 # The default of ``log.cleaner.dedupe.buffer.size``.
 TABLE_BYTES = 128 * 1024 * 1024
-# Segments that are merged at a time: reads of all logs wait while their files are removed.
+# The most segments that are merged at a time. Reads of all logs wait while their files are removed.
 MERGED_MAX = 100
 _LATEST_MS = 2**63 - 1
 
 
 class Transactions:
-    """How the transactions of a log ended. None is open in the part that is compacted.
+    """How the transactions of a log ended. No transaction is open in the part that is compacted.
 
     Args:
         aborted: entries of ``aborted_transactions.py``, from the start of the dirty part.
@@ -55,7 +56,8 @@ class Transactions:
         self.removed: set[int] = set()
 
     def is_aborted(self, header: BatchHeader) -> bool:
-        if self._ranges is None:  # here and not on the event loop, because there may be many
+        # There may be many, so this is done here and not on the event loop.
+        if self._ranges is None:
             self._ranges = {}
             for one in decode_entries(self._aborted):
                 found = self._ranges.setdefault(one.producer_id, [])
@@ -71,12 +73,12 @@ class Transactions:
         )
 
     def on_batch(self, header: BatchHeader) -> None:
-        """The pass has found this batch."""
+        """Note that the pass has found this batch."""
         if header.is_transactional:
             self._begun.add(header.producer_id)
 
     def end(self, header: BatchHeader) -> bool:
-        """Returns whether the pass has found any batch of the transaction that this marker ends."""
+        """End a transaction at its marker; return whether the pass has found any of its batches."""
         is_left = header.producer_id in self._begun
         self._begun.discard(header.producer_id)
         return is_left
@@ -85,8 +87,8 @@ class Transactions:
 class KeyMap:
     """The last offset of each key in the dirty part of a log, as far as it was read.
 
-    That is from ``start_offset`` to before ``end_offset``. Later records may replace or delete
-    anything, so nothing after it can be judged yet.
+    The map covers the offsets from ``start_offset`` to before ``end_offset``. Later records may
+    replace or delete anything, so nothing after that end can be judged yet.
 
     Args:
         table_bytes: the memory that the keys may take. It is allocated with the first of them.
@@ -151,7 +153,9 @@ class KeyMap:
         return True
 
     def skip_to(self, offset: int) -> None:
-        """There is nothing more below ``offset``: a segment may have lost its last batches."""
+        """Move on to ``offset``, below which there is nothing more: a segment may have lost its
+        last batches.
+        """
         self.end_offset = max(self.end_offset, offset)
 
     def survivors(self, *, keep_tombstones: bool) -> Keep:
@@ -189,7 +193,7 @@ class Rules(NamedTuple):
         return None if horizon_ms > _LATEST_MS else horizon_ms
 
     def need(self, header: BatchHeader) -> bool:
-        """Whether the batch itself is needed, even without its records."""
+        """Whether the batch has to stay even if none of its records does."""
         if header.base_offset in self.epoch_starts:
             return True
         if header.is_control:
@@ -247,7 +251,9 @@ def _compact_batch(
     *,
     keep_empty: bool,
 ) -> Buffer | None:
-    """Returns a view of ``chunk`` if the batch is unchanged."""
+    """Return what remains of the batch: None, a new batch, or a view of ``chunk`` if it is
+    unchanged.
+    """
     # This pass is the first to remove what the tombstones in this batch delete.
     is_dirty = header.last_offset >= keys.start_offset
     # A tombstone that does not supersede anything must be kept as long as what it deletes.
@@ -278,11 +284,15 @@ def _compact_batch(
 
 
 def _has_expired(header: BatchHeader, keys: KeyMap, rules: Rules) -> bool:
-    """Whether the delete horizon has passed. If there is one, the base timestamp contains it."""
+    """Whether the delete horizon has passed.
+
+    A batch that has one stores it as its base timestamp.
+    """
     return (
         header.has_delete_horizon
         and rules.now_ms >= header.base_timestamp
-        # Otherwise this pass removes the records that it deletes.
+        # In the dirty part, this pass removes the records that the tombstone deletes, so its
+        # horizon begins only now.
         and header.last_offset < keys.start_offset
         and rules.all_in_sync
     )
@@ -297,7 +307,8 @@ def _compact_marker(
     *,
     stays: bool,
 ) -> Buffer | None:
-    """A marker is removed some time after the last record of its transaction.
+    """Return what remains of a marker, which is removed some time after its transaction's last
+    record.
 
     A consumer that has read one of those records must be able to learn the outcome.
     """
@@ -307,7 +318,7 @@ def _compact_marker(
     if header.base_offset < keys.transactions.known_from:
         return whole
     if is_left:
-        # The batch was replicated, and its horizon with it.
+        # A horizon in the dirty part was replicated from another broker, so it begins anew here.
         renews = is_dirty and header.has_delete_horizon
     elif header.has_delete_horizon and not is_dirty:
         return None if _has_expired(header, keys, rules) and not stays else whole

@@ -29,11 +29,11 @@ _pack_offset: Final = _OFFSET.pack
 _unpack_offset: Final = _OFFSET.unpack_from
 _SLOT_BYTES: Final = 4
 _OFFSET_BYTES: Final = 4
-# Allowed for the length of a key, when it is checked whether keys fit.
+# The bytes allowed for the length of each key, when checking whether keys fit.
 _LENGTH_BYTES_MAX: Final = 5
 _KEYS_BETWEEN_PAUSES: Final = 512
-# From this number of slots on, finding the page of a random one takes longer than the rest of a
-# look-up. Linux then uses huge pages if it is asked to.
+# From this number of slots on, the processor takes longer to find the memory page of a slot than
+# for the rest of a look-up. The table then asks Linux for huge pages.
 _MANY_SLOTS: Final = 1 << 18
 _HUGE_PAGES: Final[int] = getattr(mmap, "MADV_HUGEPAGE", 0)
 
@@ -59,18 +59,19 @@ class KeyTable:
 
     def __init__(self, size: int, keys_max: int, base_offset: int) -> None:
         size = min(size, BYTES_MAX)
-        # A power of two, so that probing reaches every slot. They take up to a third of the size.
+        # The number of slots is a power of two, so that probing reaches every slot. The slots take
+        # up to a third of the size.
         slots = min(1 << (size // (3 * _SLOT_BYTES)).bit_length() - 1, _slots_for(keys_max))
         self._base_offset = base_offset
         self._memory = mmap.mmap(-1, size, flags=mmap.MAP_PRIVATE)
         if slots >= _MANY_SLOTS and _HUGE_PAGES:
-            with suppress(OSError):  # the kernel was built without them
+            with suppress(OSError):  # the kernel may have been built without huge pages
                 self._memory.madvise(_HUGE_PAGES)
         self._slots = memoryview(self._memory)[: slots * _SLOT_BYTES].cast("I")
         self._mask = slots - 1
         self._position_mask = (1 << size.bit_length()) - 1
         self._count = 0
-        self._end = slots * _SLOT_BYTES  # of the entries, which follow the slots
+        self._end = slots * _SLOT_BYTES  # the end of the entries, which follow the slots
 
     @staticmethod
     def size_for(count: int, key_bytes: int) -> int:
@@ -120,7 +121,8 @@ class KeyTable:
     def _slot_of(self, name: bytes) -> tuple[int, int, int]:
         """Find the slot with this length and key, or the free one in which it belongs.
 
-        Returns its number, the key's bits of the hash for it, and the key's position or 0.
+        Returns the slot's number, the bits of the key's hash that a slot stores, and the position
+        of the key's entry or 0.
 
         Python seeds its hash at random, so clients cannot choose keys that collide. Only the slot
         depends on it: what fits and what is found is the same in every run.
@@ -151,7 +153,7 @@ def survivors(table: KeyTable | None, *, keep_tombstones: bool) -> Keep:
 
 
 def _slots_for(count: int) -> int:
-    """The power of two that ``count`` keys fill to less than three quarters."""
+    """Return the smallest power of two that ``count`` keys fill to less than three quarters."""
     return 1 << (4 * count // 3).bit_length()
 
 

@@ -35,14 +35,14 @@ from pegel_broker.log.state import LogState
 
 # Kafka: replica.high.watermark.checkpoint.interval.ms.
 CHECKPOINT_INTERVAL = 5.0
-# Small files of logs that are written at a time, and the length of the pause afterwards, as a
-# multiple of the time it took: all writes share the device's journal.
+# How many small files of logs are written at a time, and the length of the pause afterwards as a
+# multiple of the time that this took. All writes share the device's journal, and wait for these.
 FILES_AT_ONCE = 8
 REST_FACTOR = 2
 
 _CONTENT: dict[str, Callable[[LogState], int | None]] = {
-    # Recovery treats a log that ends below this as damaged, and a follower that is catching up
-    # knows a high watermark beyond what is on its disk.
+    # Recovery treats a log that ends below this offset as damaged. A follower that is catching up
+    # knows a high watermark beyond what it has written, so that one cannot be stored.
     HIGH_WATERMARK_FILE: lambda log: min(log.high_watermark, log.written_offset),
     RECOVERY_POINT_FILE: lambda log: log.recovery_point,
     # Kafka includes only logs that start within their first segment. But as long as the files of
@@ -66,7 +66,8 @@ class DirectoryCheckpoints:
         self.set_aside = SetAsideFolders(directory)
         self._random = random
         self.logs: dict[tuple[str, int], LogState] = {}
-        # Checkpoint lines, by file, of logs that could not be loaded. They are preserved.
+        # The checkpoint lines of logs that could not be loaded, by file. They are written again
+        # unchanged.
         self.refused: dict[tuple[str, int], Mapping[str, int]] = {}
         self._dirty_files: dict[str, None] = {}
         # Deleted logs that the checkpoint files may still contain.
@@ -76,16 +77,16 @@ class DirectoryCheckpoints:
         self._dirty_epochs: dict[LogState, None] = {}
         self._dirty_ids: dict[LogState, None] = {}
         self._files_handle: asyncio.Handle | None = None
-        self._batches_in_flight = 0  # of small files
+        self._batches_in_flight = 0  # batches of small files being written
         self._renames: list[tuple[str, str, Callable[[bool], None]]] = []
         self._timer: asyncio.TimerHandle | None = None
         self._loop = asyncio.get_running_loop()
 
     def on_loaded(self) -> None:
-        """Save at once what took long to recover.
+        """Save the tails that took long to recover, without waiting for their turns.
 
-        With turns and checkpoints, that takes about ten seconds. A broker that crashed again within
-        this time would read it all again, and one in a crash loop every time.
+        Otherwise a save and its checkpoint would take about ten seconds. A broker that crashed
+        again within this time would have to recover the same tails again.
         """
         if self.saves.save_urgent():
             self.directory.run("background", lambda: None, lambda _: self.write_checkpoints())
@@ -149,7 +150,7 @@ class DirectoryCheckpoints:
         return sorted([*failed, *self.refused])
 
     def on_gone(self, keys: Iterable[tuple[str, int]]) -> None:
-        """These logs are in the checkpoint files but no longer exist."""
+        """Note that these logs are in the checkpoint files but no longer exist."""
         self._named.update(dict.fromkeys(keys))
 
     def before_making(self, key: tuple[str, int], make: Callable[[], None]) -> None:
@@ -209,7 +210,7 @@ class DirectoryCheckpoints:
         """
         self._files_handle = None
         if self._batches_in_flight and self._marked(FILES_AT_ONCE + 1) > FILES_AT_ONCE:
-            return  # called again when they are written
+            return  # this is called again when they are written
         began = self._loop.time()
 
         def written(_result: None) -> None:
@@ -229,7 +230,9 @@ class DirectoryCheckpoints:
         self._write_files(len(self._dirty_ids) + len(self._dirty_epochs), None)
 
     def _marked(self, most: int) -> int:
-        """How many could be written, counted up to ``most`` because there may be thousands."""
+        """Count the files that are due to be written, but only up to ``most``: there may be
+        thousands.
+        """
         ready = (log for log in chain(self._dirty_ids, self._dirty_epochs) if log.ready)
         return sum(1 for _ in islice(ready, most))
 
@@ -302,7 +305,7 @@ class DirectoryCheckpoints:
         self.directory.run("background", rename, renamed, makes_room=True)
 
     def forget(self, log: LogState) -> None:
-        """``log`` is deleted: write the checkpoint files without it."""
+        """Write the checkpoint files without ``log``, which is deleted."""
         key = (log.topic, log.partition)
         self.logs.pop(key, None)
         self.refused.pop(key, None)
@@ -331,7 +334,10 @@ class DirectoryCheckpoints:
 
 
 def write_epoch_files(disk: Disk, folder: str, entries: list[tuple[int, int]]) -> None:
-    """The checksum needs no sync: without it, the next start merely compares all entries."""
+    """Write the leader epochs and their checksum.
+
+    The checksum needs no sync: without it, the next start merely compares all entries.
+    """
     data = encode_epochs(entries)
     disk.write_file(f"{folder}/{LEADER_EPOCH_FILE}", data)
     if len(entries) > FEW_EPOCHS:

@@ -1,4 +1,4 @@
-"""Decides whose records are accepted when a log directory's disk is almost full. Pure.
+"""Decides whose records are accepted when a log directory's disk is almost full.
 
 Clients are rejected first. Then followers can still replicate what clients were promised, consumer
 groups can commit their offsets, and there is room for checkpoints, indexes and the metadata log: a
@@ -76,7 +76,7 @@ class DiskReserve:
 
     @property
     def refuses_all(self) -> bool:
-        """Followers and internal topics are rejected too."""
+        """Whether the records of followers and internal topics are rejected too."""
         return self._own.closed or self.exhausted
 
     def admits(self, size: int, *, own: bool) -> bool:
@@ -92,12 +92,14 @@ class DiskReserve:
         return admitted
 
     def take(self, size: int) -> None:
-        """``size`` bytes were accepted and will be written."""
+        """Count ``size`` bytes that were accepted and will be written."""
         self.free -= size
         self.spare -= size
 
     def look(self, total: int, free: int, unwritten: int) -> None:
-        """Update from the disk; ``unwritten`` is what was accepted but is not on it yet."""
+        """Take over the disk's figures; ``unwritten`` bytes were accepted but are not
+        written yet.
+        """
         self.free = free - unwritten
         self.reserve = reserve_of(total, self._setting)
         for gate, floor in ((self._clients, self.reserve), (self._own, self.reserve // 2)):

@@ -31,8 +31,8 @@ _log = logging.getLogger("pegel.broker")
 
 T = TypeVar("T")
 
-# Appended but not yet written, for all logs of the directory. Beyond this, appends are rejected
-# with a retriable error until the disk has caught up.
+# The most bytes that may be appended but not yet written, for all logs of the directory. Beyond
+# this, appends are rejected with a retriable error until the disk has caught up.
 MAX_UNWRITTEN_BYTES = 64 << 20
 # Beyond this, the broker stops reading from producers' connections: with acks=0 nothing else slows
 # a client down.
@@ -41,7 +41,8 @@ CROWDED_BYTES = 16 << 20
 # client may have five requests of a megabyte in flight; with less than that, followers would have
 # to read them back from the file.
 TAIL_CACHE_BYTES = 8 << 20
-# Each batch there counts this much more, for its objects. Small ones take several times their size.
+# Each cached batch counts as this many bytes more, for its Python objects. A small batch takes
+# several times its own size.
 CACHED_BATCH_BYTES = 512
 # Writes up to this size that need no sync are done by the event loop itself while the write queue
 # is idle: writing to the page cache takes microseconds, handing over to a thread and back a
@@ -50,8 +51,8 @@ CACHED_BATCH_BYTES = 512
 # broker is then silent, which the others notice.
 AT_ONCE_BYTES, AT_ONCE_PIECES = 64 << 10, 32
 LONG_WRITE, LONG_WRITE_PAUSES = 0.002, 50
-# Files kept open because they are being sent, even if their segment is gone. Beyond this, responses
-# contain only what they can hold in memory, which is less.
+# The most files that are kept open because they are being sent, even if their segment is gone.
+# Beyond this, responses are smaller: they contain only what they may hold in memory.
 MAX_SENDING_FILES = 256
 # Seconds between checks of the free space: during writes, and while the disk is full.
 LOOK_INTERVAL = 1.0
@@ -62,8 +63,8 @@ LOOK_INTERVAL_FULL = 0.5
 class WriteBatch:
     """One log's part of a write: buffers by segment, and segments to sync.
 
-    Once it is done, everything below ``end_offset`` is in the files, and if ``synced`` on stable
-    storage.
+    Once the write is done, everything below ``end_offset`` is written, and also synced if
+    ``synced`` is set.
     """
 
     log: WritableLog
@@ -91,7 +92,7 @@ class WritableLog(Protocol):
         ...
 
     def on_written(self, batch: WriteBatch) -> None:
-        """``batch`` is in the files, and synced if it asked for that."""
+        """Note that ``batch`` is written, and synced if it asked for that."""
         ...
 
     def fail(self, reason: str) -> None:
@@ -112,12 +113,13 @@ class Writers:
     def __init__(self, disk: Disk, most: int) -> None:
         self.disk = disk
         self._most = most
-        # In the order of opening. Some may have been closed together with their segment.
+        # The segments in the order in which they were opened. Some files may have been closed
+        # since, together with their segment.
         self._open: OrderedDict[Segment, None] = OrderedDict()
         self._tidy_at = _TIDY_AT
 
     def of(self, segment: Segment) -> File:
-        """The segment's file, opened if necessary. That may close the one that was opened first."""
+        """Return the segment's file. Opening it may close the file that was opened first."""
         if segment.writer is None:
             if len(self._open) >= self._tidy_at:
                 self._open = OrderedDict((s, None) for s in self._open if s.writer is not None)
@@ -218,18 +220,18 @@ class LogDirectory:
         self._files = files
         self.segment_bytes_max = files.size_max
         self._writers = Writers(world.disk, files.writers)
-        self.lacks = False  # it is offline only because a shutdown ended the retries: see ``hurry``
+        self.lacks = False  # whether it is offline only because a shutdown ended the retries
         # Queues that are waiting for disk space, file handles or memory.
         self._short: set[str] = set()
-        self._was_full = False  # according to the last log message
+        self._was_full = False  # whether the last log message said so
         self._looked_at = 0.0
         self._look_timer: asyncio.TimerHandle | None = None
         self._on_offline = on_offline
-        self.on_exhausted: Callable[[], None] = lambda: None  # the disk has rejected a write
+        self.on_exhausted: Callable[[], None] = lambda: None  # called when the disk rejects a write
         self._dirty: dict[WritableLog, None] = {}
         self._writing: list[WriteBatch] | None = None
-        self._writing_since = 0.0  # monotonic seconds, during a write
-        self._at_once_from = 0.0  # until then the write queue does all writes
+        self._writing_since = 0.0  # when the current write began, in monotonic seconds
+        self._at_once_from = 0.0  # until this time, the write queue does all writes
         self._reading = 0  # unfinished reads
         # When the last read finished, or when the first one was requested.
         self._reading_since = 0.0
@@ -262,7 +264,7 @@ class LogDirectory:
             resume()
 
     def check_writable(self, size: int, *, own: bool = False) -> None:
-        """Raises LogError if a batch of ``size`` bytes cannot be accepted.
+        """Raise LogError if a batch of ``size`` bytes cannot be accepted.
 
         KAFKA_STORAGE_ERROR if the directory is offline or full, REQUEST_TIMED_OUT if the disk is
         ``MAX_UNWRITTEN_BYTES`` behind. (If nothing is waiting, one batch of any size is accepted.)
@@ -322,7 +324,9 @@ class LogDirectory:
             self._write(at_once=self._may_write_at_once(self.clock.monotonic()))
 
     def _write(self, *, at_once: bool) -> None:
-        """Write what is pending, in the write queue or, if it is little, ``at_once``."""
+        """Write what is pending: in the write queue or, if it is little and ``at_once`` is set,
+        right here.
+        """
         if self.offline is not None or self._closed:
             return
         logs, self._dirty = self._dirty, {}
@@ -377,7 +381,7 @@ class LogDirectory:
             self._submit()
 
     def give_back(self, size: int) -> None:
-        """``size`` bytes that were counted as unwritten will not be written."""
+        """Stop counting ``size`` bytes as unwritten, because they will not be written."""
         self.unwritten_bytes -= size
         if self._awaiting_room and self.unwritten_bytes <= CROWDED_BYTES // 2:
             self._make_room()
@@ -392,7 +396,7 @@ class LogDirectory:
             self._cached_bytes -= size + CACHED_BATCH_BYTES
 
     def forget(self, log: WritableLog) -> None:
-        """``log`` is deleted: write nothing more of it."""
+        """Write nothing more of ``log``, which is deleted."""
         self._dirty.pop(log, None)
 
     def stalled_seconds(self) -> float:
@@ -427,8 +431,9 @@ class LogDirectory:
             return
         if outcome.error is None:
             total, free, is_held = outcome.result()
-            # If a write has failed for lack of space, the space that is held back tells when there
-            # is some again: free space shows neither quotas nor other processes that write there.
+            # After a write has failed for lack of space, only an attempt to hold the reserve again
+            # shows whether there is room. The reported free space reflects neither quotas nor other
+            # processes that write there.
             if self.room.exhausted and is_held and not self._short:
                 self.room.exhausted = False
             self.room.look(total, free, self.unwritten_bytes)
@@ -463,7 +468,9 @@ class LogDirectory:
             self.look()
 
     def _on_shortage(self, queue: str, error: OSError | None) -> None:
-        """A queue waits for disk space or another resource; ``error`` is None when it continues."""
+        """Note that a queue waits for disk space or another resource; ``error`` is None when it
+        continues.
+        """
         if error is None:
             self._short.discard(queue)
             return
@@ -473,7 +480,9 @@ class LogDirectory:
         self.on_shortage(error)
 
     def on_shortage(self, error: BaseException) -> None:
-        """Something failed for lack of a resource: free what this directory can do without."""
+        """Free what this directory can do without, because something has failed for lack of a
+        resource.
+        """
         if lacks_room(error):
             if not self.room.exhausted:
                 self.room.exhausted = True
@@ -590,7 +599,8 @@ class LogDirectory:
             self.reads.submit(file.close)
 
     async def hurry(self) -> None:
-        """The node is shutting down: stop waiting for disk space or file handles, and fail instead.
+        """Stop waiting for disk space or file handles and fail instead, because the node is
+        shutting down.
 
         If the disk is full, the space that was held back is released first.
         """

@@ -23,14 +23,14 @@ class Tail(Protocol):
 
     @property
     def urgency(self) -> float:
-        """Its length, as a multiple of the length at which a save is worth its cost."""
+        """The tail's length, as a multiple of the length at which a save is worth its cost."""
         ...
 
     def save(self) -> None: ...
 
 
 class SaveTurns:
-    """There is no timer while no log is waiting."""
+    """Lets the logs save in turns. There is no timer while no log is waiting."""
 
     def __init__(self, directory: LogDirectory) -> None:
         self._directory = directory

@@ -9,7 +9,7 @@ CHECK_INTERVAL = 1.0
 
 
 class SetAsideFolders:
-    """Their paths, for the broker's heartbeats."""
+    """The paths of the folders that were set aside, for the broker's heartbeats."""
 
     def __init__(self, directory: LogDirectory) -> None:
         self._directory = directory
@@ -20,7 +20,10 @@ class SetAsideFolders:
         self._paths[path] = None
 
     def paths(self) -> list[str]:
-        """Oldest first. Starts a check in the background, so that later calls omit removed ones."""
+        """Return the paths, oldest first.
+
+        Starts a check in the background, so that later calls omit folders that were removed.
+        """
         paths, directory = list(self._paths), self._directory
         if paths and directory.clock.monotonic() >= self._check_at:
             self._check_at = float("inf")

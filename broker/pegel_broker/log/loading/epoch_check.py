@@ -58,7 +58,8 @@ def epochs_are_of_log(
     for number, (epoch, start) in enumerate(entries[first:], first):
         following = entries[number + 1][1] if number + 1 < len(entries) else log_end_offset
         at = max(start, log_start_offset)
-        found = epoch_at(at) if at < following else None  # otherwise all of its records are deleted
+        # Otherwise all records of this epoch are deleted.
+        found = epoch_at(at) if at < following else None
         if found is not None:
             # The log start may be in the middle of a batch.
             begins = found[1] == start or start <= log_start_offset
@@ -108,7 +109,7 @@ def epochs_of_log(disk: Disk, segments: Sequence[Segment], progress: LoadProgres
 
 
 def check_epoch_order(segment: Segment, at: int, header: BatchHeader, newest: int) -> None:
-    """Epochs never decrease, and no checksum covers them. Raises CorruptLogError."""
+    """Raise CorruptLogError if the epoch decreases. No checksum covers a batch's epoch."""
     if header.partition_leader_epoch < newest:
         raise CorruptLogError(
             segment.path(),

@@ -1,6 +1,6 @@
 """Loads a log from its directory, and recovers it unless it was shut down cleanly.
 
-Blocking: runs in a disk queue before the log is used. It reads only the tail of the log; see
+This blocks, and runs in a disk queue before the log is used. It reads only the tail of the log; see
 ``write/saving.py``.
 """
 
@@ -142,10 +142,10 @@ def read_topic_id(disk: Disk, folder: str) -> uuid.UUID:
 
 
 def start_empty(disk: Disk, segments: Sequence[Segment], offset: int, now_ms: int) -> Contents:
-    """Remove these segments, which are all of a log, and continue at ``offset``.
+    """Remove these segments, which are the whole log, and continue at ``offset``.
 
-    The producers go too. What they wrote up to ``offset`` is unknown, and a transaction whose
-    marker is among that would stay open forever.
+    The producer state is removed too. What the producers wrote up to ``offset`` is unknown, and a
+    transaction whose marker is there would stay open forever.
     """
     folder = segments[0].folder
     for name in disk.list_directory(folder):
@@ -224,7 +224,7 @@ class _Loader:
         self._has_aborted = set(files[TRANSACTION_INDEX_SUFFIX])
         self._log_start_offset = max(options.log_start_offset, bases[0])
         self._log_end_offset = 0
-        self._indexed_bytes = 0  # of the last segment, whose index files lack these
+        self._indexed_bytes = 0  # bytes of the last segment that its index files lack
         self._epochs, self._epochs_are_intact = self._read_epochs()
         self._replay = self._replay_from(at_most=2**63 - 1)
 
@@ -234,7 +234,8 @@ class _Loader:
         first = self._segments[0].base_offset
         self._load_segments()
         end = self._log_end_offset
-        if end == first:  # it may start within a batch, and without that batch nothing is missing
+        # An empty log may start within a batch, and nothing is missing without that batch.
+        if end == first:
             end = start
         if end < options.recovery_point:
             last = self._segments[-1]
@@ -246,7 +247,7 @@ class _Loader:
             )
         if options.log_start_offset > first:
             self._check_start()
-        if self._log_end_offset < start:  # the leader had deleted all of it meanwhile
+        if self._log_end_offset < start:  # the leader has deleted all of this log meanwhile
             contents = start_empty(self._disk, self._segments, start, options.now_ms)
             self._epochs.clear()
         else:
@@ -267,7 +268,9 @@ class _Loader:
     # --- the directory ---
 
     def _tidy_directory(self) -> defaultdict[str, list[int]]:
-        """Returns the offsets in the names of the segments' files, by suffix."""
+        """Remove leftovers, and return the offsets in the names of the segments' files,
+        by suffix.
+        """
         files = defaultdict[str, list[int]](list)
         finish_swaps(self._disk, self._folder)
         for name in self._disk.list_directory(self._folder):
@@ -276,7 +279,8 @@ class _Loader:
             elif parsed := parse_segment_name(name):
                 offset, suffix = parsed
                 files[suffix].append(offset)
-        # Of a removal that was interrupted. A later segment with this base offset would get them.
+        # An interrupted removal leaves indexes without a segment. A later segment with the same
+        # base offset would inherit them.
         indexed = {offset for suffix in _INDEXES for offset in files[suffix]}
         for offset in sorted(indexed.difference(files[LOG_SUFFIX])):
             remove_segment_files(self._disk, Segment(self._folder, offset, 0))
@@ -327,7 +331,8 @@ class _Loader:
             if base in self._has_aborted:
                 data = read_if_there(self._disk, path) or b""
                 intact = intact_entries(data, base)
-                if intact != data and end <= replay.start:  # synced as a whole, so it is not torn
+                # This file was synced, so it is not torn.
+                if intact != data and end <= replay.start:
                     problem = "an aborted transaction is invalid; its records would be visible"
                     raise CorruptLogError(path, len(intact), problem)
                 kept = entries_below(intact, min(replay.start, end))
@@ -380,7 +385,7 @@ class _Loader:
         """
         options, end = self._options, self._log_end_offset
         if end == self._segments[0].base_offset:
-            return  # there is no batch that it could hide
+            return  # there is no batch that a wrong start could hide
         start, mark = options.log_start_offset, options.high_watermark
         torn = options.page_cache_lost or not (options.recovery_point or mark)
         if start > mark if options.clean else start > end and not torn:
@@ -418,7 +423,7 @@ class _Loader:
     def _trust_sealed(self, segment: Segment, file: File) -> bool:
         """Accept a closed, synced segment after a look at its indexes.
 
-        False if it has to be scanned.
+        Returns False if the segment has to be scanned.
         """
         if segment.size >= HEADER_SIZE:
             segment.first_timestamp = read_header(file.read(0, HEADER_SIZE)).newest_ms
@@ -434,7 +439,9 @@ class _Loader:
         return segment.max_timestamp >= 0 or segment.size == 0
 
     def _last_entry(self, path: str, entry_size: int) -> bytes | None:
-        """Of an index file; empty if it has none, None if the file is missing or torn."""
+        """Return the last entry of an index file; empty if it has none, None if it is missing or
+        torn.
+        """
         try:
             file = self._disk.open(path)
         except FileNotFoundError:
@@ -505,7 +512,7 @@ class _Loader:
         file: File,
         end: recovery.ScanEnd,
     ) -> bool:
-        """Truncate a torn end and remove later segments: True.
+        """Truncate a torn end and remove later segments; return whether that was necessary.
 
         Raises CorruptLogError for damage.
         """
@@ -528,7 +535,7 @@ class _Loader:
             file.read, segment.size, end.position, end.next_offset
         ) is not None or self._has_batches(self._segments[number + 1 :], end.next_offset)
         next_offset = end.next_offset
-        if number == 0 and end.position == 0:  # nothing below the log start is missed
+        if number == 0 and end.position == 0:  # nothing below the log start is missing
             next_offset = max(next_offset, self._log_start_offset)
         if recovery.is_damage(
             next_offset=next_offset,

@@ -74,16 +74,20 @@ async def close_directory(
     def write_finals(_future: object) -> None:
         if directory.offline is None:
             directory.writes.submit(finish).add_done_callback(on_done)
-        else:  # for example an earlier save has failed, and these would vouch for its files
+        # An earlier save may have failed, for example, and these saves would vouch for its files.
+        else:
             done.set_result(None)
 
-    # After everything in the background queue, and in the write queue, which owns the writers.
+    # This runs after everything in the background queue, and then in the write queue, which owns
+    # the open files.
     directory.background.submit(lambda: None).add_done_callback(write_finals)
     await done
 
 
 def _final_save(state: LogState) -> SavePoint | None:
-    """None if the files are up to date, as those of most logs are if there are thousands."""
+    """Return the last save of a log, or None if its files are up to date, as those of idle logs
+    are.
+    """
     index = state.segments.all[-1].index
     assert index is not None
     index.add_time_entry()

@@ -294,8 +294,8 @@ class LogManager:
             disk.make_directories(log.folder)
             disk.open(path, create=True).close()
             if not disk.exists(metadata):
-                # Not synced here: the file survives a crash of the process, and after ``mark_id``
-                # also one of the host.
+                # The file is not synced here. It survives a crash of the process, and after
+                # ``mark_id`` also a crash of the host.
                 file = disk.open(metadata, create=True)
                 file.append([data])
                 file.close()
@@ -304,8 +304,8 @@ class LogManager:
             log.set_ready()
             log.checkpoints.mark_id(log.state)
 
-        # Not in the write queue, where appends to other logs would wait for the creation of a
-        # thousand new ones.
+        # This is not done in the write queue, where appends to other logs would wait for the
+        # creation of a thousand new ones.
         directory.run("background", make, made)
 
     def delete(
@@ -323,7 +323,9 @@ class LogManager:
         return log.delete(keeps_files=keeps_files)
 
     def _on_deleted(self, log: PartitionLog, done: asyncio.Future[None]) -> None:
-        """``log`` is being deleted; its directory can be reused once ``done`` completes."""
+        """Note that ``log`` is being deleted; its directory can be reused once ``done``
+        completes.
+        """
         key = (log.topic, log.partition)
         if self._logs.get(key) is log:
             del self._logs[key]

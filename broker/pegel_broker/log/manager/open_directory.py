@@ -52,7 +52,7 @@ class Identity(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class OpenOptions:
-    """``gaps`` and ``index_interval`` as in ``LoadOptions``, for all logs of the directory."""
+    """How to open a directory. ``gaps`` and ``index_interval`` are as in ``LoadOptions``."""
 
     identity: Identity
     new_directory_id: uuid.UUID
@@ -88,7 +88,10 @@ class FoundLog:
 
 @dataclass(slots=True)
 class OpenedDirectory:
-    """``to_remove``: directories of deleted logs that a crash left behind."""
+    """A directory with its logs.
+
+    ``to_remove``: folders of deleted logs that a crash left behind.
+    """
 
     path: str
     lock: Lock
@@ -240,7 +243,8 @@ def _lower_high_watermarks(
     """Lower high watermarks in the checkpoint to what a crash of the host has left.
 
     This has to happen before any log grows. Otherwise the next restart without another host crash
-    would miss them below the high watermark, and treat the torn end of a later write as damage.
+    would find records missing below the high watermark, and treat the torn end of a later write as
+    damage.
     """
     rows = dict(checkpointed)
     for log in logs:
@@ -267,7 +271,7 @@ def _doubt_old_segments(disk: Disk, path: str, logs: list[FoundLog]) -> None:
     ends = {key: contents.log_end_offset for key, contents in found.items()}
     rows = None
     if data is not None:
-        with contextlib.suppress(CheckpointError):  # torn: all segments are in doubt again
+        with contextlib.suppress(CheckpointError):  # if the file is torn, all segments are in doubt
             rows = decode_offsets(data)
     unchecked = {}
     for key, contents in found.items():
@@ -282,6 +286,6 @@ def _doubt_old_segments(disk: Disk, path: str, logs: list[FoundLog]) -> None:
             disk.write_file(f"{path}/{UNCHECKED_FILE}", content)
         except OSError as error:
             if not lacks_room(error):
-                # Otherwise the next start records it: more segments are in doubt, but nothing is
-                # lost.
+                # A full disk is tolerated: the next start writes the file. More segments are in
+                # doubt then, but nothing is lost.
                 raise

@@ -3,8 +3,8 @@
 Each has an entry of 34 bytes. Entries are stored in the ``.txnindex`` file of the segment that
 contains the transaction's marker, in Apache Kafka's format. A log has all of them in memory.
 
-The functions that remove entries return a copy. So a read that began before still has those for the
-batches that it returns.
+The functions that remove entries return a copy. So a read that began before still has the entries
+for the batches that it returns.
 """
 
 from __future__ import annotations
@@ -26,7 +26,10 @@ _MARKER_AT = 18
 
 
 class AbortedTransaction(NamedTuple):
-    """``stable_offset``: when the marker was written, none that began below it was open."""
+    """One entry.
+
+    When its marker was written, no transaction from before ``stable_offset`` was open.
+    """
 
     producer_id: int
     first_offset: int
@@ -62,7 +65,7 @@ def entries_from(entries: Entries, start_offset: int) -> bytes:
 
 
 def decode_entries(entries: Entries) -> Iterator[AbortedTransaction]:
-    """In the order of their markers."""
+    """Yield the aborted transactions in the order of their markers."""
     for _, *fields in _ENTRY.iter_unpack(entries):
         yield AbortedTransaction(*fields)
 
@@ -75,20 +78,22 @@ def without_markers(entries: Entries, removed: Collection[int]) -> bytes:
 
 
 def replaced_between(entries: bytearray, start: int, end: int, others: bytes) -> bytearray:
-    """With ``others`` in place of ``entries_between(entries, start, end)``."""
+    """Return the entries with ``others`` in place of ``entries_between(entries, start, end)``."""
     first, last = _count_below(entries, start), _count_below(entries, end)
     return entries[: _ENTRY.size * first] + others + entries[_ENTRY.size * last :]
 
 
 def aborted_within(entries: Entries, start: int, end: int) -> list[tuple[int, int]]:
-    """Producer id and first offset of those with records from ``start`` to before ``end``."""
+    """Return producer id and first offset of the aborted transactions with records from ``start``
+    to before ``end``.
+    """
     found = []
     whole = len(entries) - len(entries) % _ENTRY.size
     for at in range(_ENTRY.size * _count_below(entries, start), whole, _ENTRY.size):
         _, producer_id, first_offset, _, stable = _ENTRY.unpack_from(entries, at)
         if first_offset < end:
             found.append((producer_id, first_offset))
-        if stable >= end:  # all that were aborted later began there or after it
+        if stable >= end:  # transactions that were aborted later began at or after ``end``
             break
     return found
 

@@ -25,7 +25,7 @@ class OpenTransactions:
 
     def __init__(self, begun: Mapping[int, int]) -> None:
         """``begun``: the producer ids of open transactions, by first offset."""
-        self._open = OrderedDict(sorted(begun.items()))  # those without a marker
+        self._open = OrderedDict(sorted(begun.items()))  # the transactions without a marker
         # Offsets of the markers that are not committed, and where the oldest transaction began just
         # before each. A replica that does not know the high watermark yet may have very many.
         self._markers, self._oldest_before = array("q"), array("q")
@@ -51,13 +51,15 @@ class OpenTransactions:
             self.first_offset = first_offset
 
     def end(self, first_offset: int, marker_offset: int) -> None:
-        """The transaction's marker was appended."""
+        """Note that the transaction's marker was appended."""
         self._markers.append(marker_offset)
         self._oldest_before.append(next(iter(self._open)))
         del self._open[first_offset]
 
     def on_committed(self, high_watermark: int) -> None:
-        """Markers below the high watermark cannot be lost any more."""
+        """Close the transactions whose markers are below the high watermark, and so
+        cannot be lost.
+        """
         markers, oldest_before = self._markers, self._oldest_before
         if markers and markers[0] < high_watermark:
             committed = bisect_left(markers, high_watermark)

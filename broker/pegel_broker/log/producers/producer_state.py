@@ -59,14 +59,18 @@ class ProducerTable:
     __hash__ = None  # type: ignore[assignment]
 
     def describe(self) -> dict[int, tuple[int, tuple[ProducedBatch, ...], int]]:
-        """Producer id to (epoch, batches, first offset of the open transaction or -1)."""
+        """Return for each producer id: epoch, batches, and first offset of the open transaction or
+        -1.
+        """
         return {
             producer_id: (p.epoch, tuple(p.batches), p.transaction_first_offset)
             for producer_id, p in self.store.freeze().items()
         }
 
     def last_offsets(self, end_offset: int, producer_ids: Iterable[int]) -> dict[int, int]:
-        """For these producers: the last offset of the last known batch below ``end_offset``."""
+        """Return for each of these producers the last offset of its last known batch below
+        ``end_offset``.
+        """
         found = {}
         for producer_id in producer_ids:
             if (producer := self.store.get(producer_id)) is None:
@@ -78,7 +82,7 @@ class ProducerTable:
         return found
 
     def marked_epochs(self, producer_ids: Iterable[int]) -> dict[int, int]:
-        """For those of these producers with no batch since their last marker: the epoch."""
+        """Return the epochs of those producers that have no batch since their last marker."""
         return {
             producer_id: producer.epoch
             for producer_id in producer_ids
@@ -86,7 +90,7 @@ class ProducerTable:
         }
 
     def oldest_open_ms(self) -> int | None:
-        """Last write of the producer whose transaction holds back the last stable offset, or None.
+        """Return the time of the last write of the producer that holds back the last stable offset.
 
         Safe to call from another thread.
         """
@@ -97,7 +101,9 @@ class ProducerTable:
     # --- may it be appended? ---
 
     def check(self, header: BatchHeader) -> ProducedBatch | None:
-        """Whether this client batch may be appended. Returns the earlier batch if it is a retry.
+        """Check that this client batch may be appended.
+
+        Returns the earlier batch if it is a retry.
 
         The order of the checks is Kafka's. It decides which error is returned if several apply.
 
@@ -117,7 +123,7 @@ class ProducerTable:
         verification = self._verification.get(producer_id)
         if verification is not None and verification.epoch == epoch:
             _check_order(header, verification, is_first=producer is None or not producer.batches)
-        if producer is None:  # unknown or expired: it may start anywhere
+        if producer is None:  # an unknown or expired producer may start anywhere
             return None
         known = NO_SEQUENCE
         if epoch == producer.epoch and producer.batches:
@@ -130,7 +136,8 @@ class ProducerTable:
                 f"expected (last seen {known})",
             )
         if not header.is_transactional and producer.transaction_first_offset >= 0:
-            # In any epoch: the marker to come has the transaction's epoch, and would be rejected.
+            # This holds in any epoch. The transaction's marker will have the old epoch, and would
+            # be rejected after this batch.
             raise LogError(
                 ErrorCode.INVALID_TXN_STATE,
                 f"producer {producer_id} is in a transaction, and this batch is not",
@@ -147,10 +154,12 @@ class ProducerTable:
         if producer is None or producer.epoch != header.producer_epoch or not producer.batches:
             return header.base_sequence > 0
         ahead = (header.base_sequence - producer.batches[-1].last_sequence - 1) & LAST_SEQUENCE
-        return 0 < ahead <= LAST_SEQUENCE // 2  # otherwise it is from before
+        return 0 < ahead <= LAST_SEQUENCE // 2  # a larger distance means an earlier batch
 
     def check_coordinators(self, header: BatchHeader) -> None:
-        """Like ``check``, for a coordinator's batch for a producer; it has no sequence numbers."""
+        """Like ``check``, for a batch that a coordinator writes for a producer: it has no sequence
+        numbers.
+        """
         self._check_transaction(header, self.store.get(header.producer_id))
 
     def _check_transaction(self, header: BatchHeader, producer: Producer | None) -> None:
@@ -192,7 +201,8 @@ class ProducerTable:
         return verification
 
     def check_marker(self, marker: EndMarker, transaction_version: int) -> None:
-        """Whether a coordinator may end this producer's transaction, be it open here or not.
+        """Check that a coordinator may end this producer's transaction, whether or not it is open
+        here.
 
         From version 2 on, the marker's epoch is one higher than that of the records. If the marker
         is repeated when a later transaction is open, it has that transaction's epoch and must not
@@ -225,7 +235,7 @@ class ProducerTable:
             )
 
     def revoke_verification(self, producer_id: int) -> None:
-        """The next batch has to be verified again, unless the transaction is open here."""
+        """Require a new verification for the next batch, unless the transaction is open here."""
         verification = self._verification.get(producer_id)
         if verification is not None:
             verification.revoke()

@@ -27,8 +27,8 @@ from pegel_broker.log.segments.segment import (
 # Snapshots of Kafka and of format 3 have only one batch of each producer. The others, which
 # distinguish a retry from a gap, are read again from this many bytes before the snapshot.
 REFILL_BYTES = 512 << 10
-# A long replay packs the producers after this many of their batches, to bound its memory. Packing
-# copies them all, so it also waits for one batch per so many producers.
+# To bound its memory, a long replay packs the producers after ``PACK_AFTER`` of their batches.
+# Packing copies all producers, so with very many it waits for proportionally more batches.
 PACK_AFTER = 20_000
 PRODUCERS_PER_BATCH = 50
 
@@ -36,7 +36,9 @@ OnBatch = Callable[[Segment, recovery.Reader, int, BatchHeader], None]
 
 
 class ProducerReplay:
-    """Starts from the newest valid snapshot at or below ``at_most``. All methods block.
+    """Rebuilds producers from the newest valid snapshot at or below ``at_most``.
+
+    All methods block.
 
     Recovery passes it the batches that it reads anyway (``take``), so that none is read twice. It
     reads the others itself (``catch_up``).
@@ -74,7 +76,9 @@ class ProducerReplay:
         self._unpacked = 0
 
     def _load_snapshot(self, at_most: int) -> Snapshot:
-        """One from before the first segment is of no use: the batches in between are gone.
+        """Load the newest usable snapshot.
+
+        One from before the first segment is of no use, because the batches in between are gone.
 
         A transaction whose marker was among them would stay open forever.
         """
@@ -145,7 +149,7 @@ class ProducerReplay:
         return self._table
 
     def remove_unusable(self) -> None:
-        """Remove the files of ``unusable``, for good: the log will grow past their offsets."""
+        """Durably remove the unusable snapshots, because the log will grow past their offsets."""
         if self.unusable:
             folder = self._segments[0].folder
             remove_snapshots(self._disk, folder, self.unusable)

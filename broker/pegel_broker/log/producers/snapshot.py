@@ -56,7 +56,7 @@ class Snapshot:
 
     def __init__(self, data: bytes, ids: array[int], producers: int) -> None:
         self.data = data
-        self._ids = ids  # of each entry
+        self._ids = ids  # the producer id of each entry
         self._producers = producers
 
     @classmethod
@@ -95,11 +95,14 @@ class Snapshot:
 
     @property
     def has_earlier_batches(self) -> bool:
-        """Whether some producer has several entries. If so, all have those of their batches."""
+        """Whether some producer has several entries.
+
+        If so, every producer has an entry for each kept batch.
+        """
         return len(self._ids) > self._producers
 
     def ids(self) -> Iterator[int]:
-        """In ascending order."""
+        """Yield the producer ids in ascending order."""
         return (producer_id for producer_id, _ in groupby(self._ids))
 
     def get(self, producer_id: int) -> Producer | None:
@@ -107,7 +110,7 @@ class Snapshot:
         return _decode(self.data[_position(start) : _position(end)]) if start < end else None
 
     def open_transactions(self) -> dict[int, int]:
-        """The producer id by the first offset of its transaction."""
+        """Return the producer id of each open transaction, by the transaction's first offset."""
         # The offset is -1 without a transaction, which its first byte is enough to tell.
         first_bytes = self.data[_HEAD.size + _TRANSACTION_AT :: _ENTRY.size]
         entries = (match.start() for match in _NOT_NEGATIVE.finditer(first_bytes))
@@ -175,9 +178,9 @@ def _with_head(pieces: list[bytes | memoryview], entries: int) -> bytes:
 
 
 def _encode(producer_id: int, producer: Producer) -> bytes:
-    """The timestamp of the last entry is the producer's, and decides when it expires.
+    """Encode a producer. The timestamp of its last entry decides when the producer expires.
 
-    If that is not the timestamp of its last batch, the batch gets a second entry.
+    If the producer's timestamp differs from that of its last batch, that batch gets a second entry.
     """
     batches = producer.batches
     if not batches or batches[-1].timestamp != producer.last_timestamp:

@@ -35,7 +35,7 @@ class FrozenProducers:
         return self.snapshot.get(producer_id)
 
     def items(self) -> Iterator[tuple[int, Producer]]:
-        """Sorted by producer id."""
+        """Yield the producers, sorted by id."""
         for producer_id, _ in groupby(heapq.merge(self.snapshot.ids(), *map(sorted, self.changes))):
             producer = self.get(producer_id)
             assert producer is not None
@@ -75,11 +75,13 @@ class ProducerStore:
         return len(self._frozen.snapshot.data)
 
     def get(self, producer_id: int) -> Producer | None:
-        """The result must not be changed."""
+        """Return the producer, which the caller must not change."""
         return self._changed.get(producer_id) or self._frozen.get(producer_id)
 
     def to_change(self, producer_id: int, epoch: int) -> Producer:
-        """The producer, to be changed before the next freeze; a new one has ``epoch``."""
+        """Return the producer for the caller to change before the next freeze; a new one has
+        ``epoch``.
+        """
         producer = self._changed.get(producer_id)
         if producer is None:
             frozen = self._frozen.get(producer_id)
@@ -97,7 +99,9 @@ class ProducerStore:
         return self._frozen
 
     def adopt(self, packed: FrozenProducers) -> None:
-        """Replace what ``packed`` was made from, unless a later one has done so already."""
+        """Replace the snapshot and changes that ``packed`` was made from, unless a later packing
+        has done so.
+        """
         assert not packed.changes
         frozen = self._frozen
         later = frozen.version - packed.version

@@ -36,23 +36,23 @@ class VerificationState:
         self._granted_epoch = -1
 
     def take_batch(self, epoch: int, sequence: int) -> None:
-        """Another batch waits for the verification."""
+        """Note that another batch waits for the verification."""
         if epoch > self.epoch:
             self.epoch, self.lowest_sequence = epoch, sequence
         elif epoch == self.epoch:
             self.lowest_sequence = min(self.lowest_sequence, sequence)
 
     def grant(self, epoch: int) -> None:
-        """The coordinator has confirmed a transaction with this epoch and partition."""
+        """Note that the coordinator has confirmed a transaction with this epoch and partition."""
         self._granted_epoch = max(self._granted_epoch, epoch)
 
     def revoke(self) -> None:
-        """The confirmed transaction may have ended."""
+        """Withdraw the confirmation, because the confirmed transaction may have ended."""
         self._granted_epoch = -1
 
     def is_for(self, epoch: int) -> bool:
         return self._granted_epoch == epoch
 
     def outlives(self, marker_epoch: int) -> bool:
-        """Whether it applies to the transaction after the one that this marker ends."""
+        """Whether this verification is for the transaction after the one that the marker ends."""
         return self.has_own_epoch and marker_epoch in (self.epoch, self._granted_epoch)

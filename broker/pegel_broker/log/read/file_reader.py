@@ -26,9 +26,9 @@ from pegel_broker.log.segments.segment import IndexFile, Segment
 from pegel_broker.log.state import LogState
 
 _UNKNOWN = -1
-# How much is read at a time to find the end of a response whose records stay in the file. From a
-# device it is much more: reading only headers would take it as long, and afterwards the data to be
-# sent is in the page cache.
+# How many bytes are read at a time to find the end of a response whose records stay in the file.
+# The window is much larger when reading from the device: that takes no longer than reading only the
+# headers, and leaves the data to be sent in the page cache.
 _WINDOW_BYTES = 16 << 10
 _DEVICE_WINDOW_BYTES = 1 << 20
 
@@ -55,7 +55,7 @@ class FileReader:
     def __init__(self, state: LogState, reads: ReadQueue) -> None:
         self._state = state
         self._reads = reads
-        # An offset, with its segment and byte position.
+        # Where the next read will probably continue: an offset, with its segment and byte position.
         self._next_read: tuple[int, Segment, int] | None = None
 
     def read(
@@ -155,12 +155,14 @@ class FileReader:
         return self._reads.run(read, finish)
 
     def _end_offset(self, number: int) -> int:
-        """An offset above all those of this segment."""
+        """Return an offset above all offsets of this segment."""
         following = self._state.segments.all[number + 1 : number + 2]
         return following[0].base_offset if following else self._state.log_end_offset
 
     def _start(self, segment: Segment, offset: int) -> tuple[int, int]:
-        """Byte position of a batch at or before ``offset``, and how far away it may be."""
+        """Return the byte position of a batch at or before ``offset``, and its largest possible
+        distance.
+        """
         hint = self._next_read
         if (
             hint is not None
@@ -199,7 +201,7 @@ async def _read_on(
 
 
 def _indexed(segment: Segment, limit_offset: int) -> Callable[[int], int]:
-    """The ``known`` argument of ``find_batches``.
+    """Return the ``known`` argument of ``find_batches``.
 
     Closed segments have their index in a file, so for them nothing is known.
     """

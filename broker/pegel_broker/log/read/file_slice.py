@@ -52,18 +52,18 @@ class FileSlice:
         return self._size
 
     def close(self) -> None:
-        """The slice has been sent, or will not be."""
+        """Release the file, because the slice has been sent or will not be."""
         if not self._closed:
             self._closed = True
             self._directory.let_file_go(self._file)
 
     def __del__(self) -> None:
-        self.close()  # for a response that was never sent because the client had disconnected
+        self.close()  # the response was never sent, because the client had disconnected
 
     def fill_nowait(self, start: int, buffer: memoryview) -> bool:
         """Fill ``buffer`` from ``start`` of the slice.
 
-        False if that would have to wait for the device.
+        Returns False if that would have to wait for the device.
 
         Raises:
             SliceLostError: the data is gone, or its directory is offline.

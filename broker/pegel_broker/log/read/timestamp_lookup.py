@@ -54,7 +54,7 @@ async def find_time(
 def _search_from(
     state: LogState, tail: RecentBatches, reads: ReadQueue, timestamp: int, offset: int
 ) -> asyncio.Future[TimestampOffset | int | None]:
-    """One step of ``find_time``. An offset as the result says where the next one begins."""
+    """Run one step of ``find_time``. If the result is an offset, the next step begins there."""
     if state.offline is not None:
         raise state.refusal()
     disk, segments = reads.directory.disk, state.segments
@@ -137,7 +137,7 @@ async def _largest_in_file(state: LogState, reads: ReadQueue, segment: Segment) 
             return newest_in_file(file.read, at, end, start, STEP_BATCHES)
 
     while position == _UNKNOWN or end - position >= HEADER_SIZE:
-        if not state.segments.has(segment):  # its positions mean nothing any more
+        if not state.segments.has(segment):  # the segment's positions mean nothing any more
             return None
         newest, position = await reads.run(partial(look, position), lambda found: found)
         largest = max(largest, newest)

@@ -84,7 +84,7 @@ def last_time_entry(entries: Buffer) -> tuple[int, int]:
 
 
 def _valid_offset_entries(data: bytes, segment_size: int) -> int:
-    """How many entries are in order and within a segment of that size, from the first on."""
+    """Count the leading entries that are in order and lie within a segment of that size."""
     count = len(data) // OFFSET_ENTRY_SIZE
     offsets = column(data, 0, OFFSET_ENTRY_SIZE, count, "i")
     positions = column(data, 4, OFFSET_ENTRY_SIZE, count, "i")
@@ -95,7 +95,7 @@ def _valid_offset_entries(data: bytes, segment_size: int) -> int:
 
 
 def _valid_time_entries(data: bytes) -> int:
-    """For how many entries timestamps increase and offsets do not decrease, from the first on."""
+    """Count the leading entries whose timestamps increase and whose offsets do not decrease."""
     count = len(data) // TIME_ENTRY_SIZE
     timestamps = column(data, 0, TIME_ENTRY_SIZE, count, "q")
     offsets = column(data, 8, TIME_ENTRY_SIZE, count, "i")
@@ -154,7 +154,9 @@ class SegmentIndex:
 
     @classmethod
     def decode(cls, offsets: bytes, times: bytes, segment_size: int) -> SegmentIndex:
-        """From the files, up to their first invalid entry: a power failure may tear their ends."""
+        """Read the index files up to their first invalid entry: a power failure may tear their
+        ends.
+        """
         index = cls(
             bytearray(offsets[: OFFSET_ENTRY_SIZE * _valid_offset_entries(offsets, segment_size)]),
             bytearray(times[: TIME_ENTRY_SIZE * _valid_time_entries(times)]),
@@ -192,7 +194,9 @@ class SegmentIndex:
             self.times += TIME_ENTRY.pack(self.max_timestamp, self.max_timestamp_offset)
 
     def raise_time(self, timestamp: int, relative_offset: int) -> None:
-        """A batch up to ``relative_offset`` has a larger timestamp than was recorded."""
+        """Record that a batch up to ``relative_offset`` has a larger timestamp than the
+        index knew.
+        """
         if timestamp > self.max_timestamp:
             self.max_timestamp, self.max_timestamp_offset = timestamp, relative_offset
 

@@ -1,6 +1,6 @@
 """Continues the index of a segment from its last entry, by reading the batches after it.
 
-Recovery and truncation both end with this. Everything here blocks.
+This is the last step of both recovery and truncation. Everything here blocks.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ def saved_index(disk: Disk, segment: Segment) -> SegmentIndex:
     """The content of the index files, as far as it is valid."""
     offsets = read_if_there(disk, segment.path(OFFSET_INDEX_SUFFIX))
     times = read_if_there(disk, segment.path(TIME_INDEX_SUFFIX))
-    if offsets is None or times is None:  # they are always written and rebuilt together
+    if offsets is None or times is None:  # the two are always written and rebuilt together
         return SegmentIndex()
     return SegmentIndex.decode(offsets, times, segment.size)
 

@@ -86,7 +86,7 @@ def read_batches(
         at = 0
         next_offset = -1
         batch_size = 0
-        while size - at >= HEADER_SIZE:  # up to the batch that contains the offset
+        while size - at >= HEADER_SIZE:  # skip to the batch that contains the offset
             previous_end = next_offset
             base, next_offset, batch_size = _place(chunk, at, position)
             if base < previous_end:
@@ -181,7 +181,9 @@ def find_batches(
 def _gather(
     chunk: Buffer, start: int, first_offset: int, position: int, limit_offset: int, max_bytes: int
 ) -> FileRead:
-    """Whole batches of ``chunk``, from ``start``; always the first one, whatever its size."""
+    """Return whole batches of ``chunk`` from ``start`` on; at least the first, whatever
+    its size.
+    """
     at = start
     next_offset = first_offset
     size = len(chunk)
@@ -206,7 +208,7 @@ def find_timestamp(
 ) -> TimestampOffset | int | None:
     """The first record at or after ``start_offset`` with at least ``timestamp``, in file order.
 
-    After ``most_bytes`` of later batches without one, returns the offset at which to continue.
+    If ``most_bytes`` were searched without finding one, returns the offset at which to continue.
     """
     chunk: Buffer = b""
     chunk_at = position
@@ -223,7 +225,7 @@ def find_timestamp(
                 return found
         position += size
         if next_offset > start_offset:
-            most_bytes -= min(size, _TIME_CHUNK_BYTES)  # no more of it was read
+            most_bytes -= min(size, _TIME_CHUNK_BYTES)  # no more of the batch was read
             if most_bytes <= 0:
                 return next_offset
     return None
@@ -243,7 +245,7 @@ def find_timestamp_in(
 
 
 def _may_hold(header: BatchHeader, timestamp: int) -> bool:
-    """Whether there may be a record this new. A header may lack the largest timestamp."""
+    """Whether the batch may have a record this new. A header may lack the largest timestamp."""
     if not header.record_count:
         return False
     return header.max_timestamp >= timestamp or header.newest_ms != header.max_timestamp

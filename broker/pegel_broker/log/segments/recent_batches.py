@@ -25,7 +25,7 @@ class RecentBatches:
     def __init__(self) -> None:
         self._offsets: list[int] = []
         self._buffers: list[Buffer] = []
-        self._head = 0  # everything before it was dropped
+        self._head = 0  # batches before this index were dropped
         self.first_offset = -1
 
     def __len__(self) -> int:

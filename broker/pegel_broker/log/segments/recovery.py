@@ -19,7 +19,7 @@ Buffer = bytes | bytearray | memoryview
 Reader = Callable[[int, int], Buffer]
 """Reads up to ``size`` bytes from a byte position; shorter only at the end of the file."""
 
-# The cost of recovering batches is counted in bytes: their size, and this much for each of them.
+# The cost of recovering batches is counted in bytes: their size, plus this much for each batch.
 BATCH_COST = 16 << 10
 
 SCAN_CHUNK_BYTES = 1 << 20
@@ -62,7 +62,7 @@ def scan_batches(
     """
     chunk_size = SCAN_CHUNK_BYTES if checksums else HEADER_SCAN_CHUNK_BYTES
     chunk: Buffer = b""
-    start = position  # of the chunk
+    start = position  # the position of the chunk
     while position < size:
         at = position - start
         if len(chunk) - at < HEADER_SIZE:
@@ -149,7 +149,7 @@ def _is_valid(batch: Buffer, header: BatchHeader) -> bool:
 def evidence(
     *, next_offset: int, recovery_point: int, high_watermark: int, valid_after: bool
 ) -> str:
-    """The reason for the decision of ``is_damage``, for the error message."""
+    """Return the reason for the decision of ``is_damage``, for the error message."""
     end = max(recovery_point, high_watermark)
     if end <= next_offset:
         why = "valid batches follow it" if valid_after else "it does not look like a torn write"

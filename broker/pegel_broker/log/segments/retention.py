@@ -7,7 +7,10 @@ from typing import NamedTuple
 
 
 class SegmentFacts(NamedTuple):
-    """``next_base`` is the base offset of the next segment, or the log end offset."""
+    """What retention needs to know of a segment.
+
+    ``next_base`` is the next one's base offset, or the log end.
+    """
 
     next_base: int
     size: int

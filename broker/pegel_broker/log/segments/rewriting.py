@@ -31,11 +31,12 @@ from pegel_broker.log.segments.segment import (
     write_tail,
 )
 
-# Read, filtered and written at a time. Each of these steps waits for a turn of the event loop, so
-# small chunks make compaction slow. But the event loop is slower while a step runs.
+# The bytes that are read, filtered and written at a time. Each of these steps waits for a turn of
+# the event loop, so small chunks make compaction slow. But the event loop is slower while a step
+# runs.
 CHUNK_BYTES = 512 * 1024
-# File systems make the syncs of other files wait while they write or free a file, which takes
-# seconds for a whole segment. So no more than this is written or freed where other logs notice it.
+# While a file system writes out or frees a file, syncs of other files wait, which takes seconds for
+# a whole segment. So at most this many bytes are written out or freed at a time.
 BURST_BYTES = 16 * 1024 * 1024
 
 
@@ -54,7 +55,7 @@ class SegmentReader:
         self._from_offset = from_offset
         self._end = segment.size if end is None else end
         self._position = 0
-        self.chunk_position = 0  # of the last chunk
+        self.chunk_position = 0  # the position of the last chunk
         self._file: File | None = None
 
     @property
@@ -141,7 +142,7 @@ class SegmentWriter:
         self.add([view[at : at + header.size] for at, header in iter_batches(chunk)])
 
     def finish(self, aborted: bytes | None = None) -> None:
-        """Put everything on stable storage, and keep large old files open until ``close``.
+        """Sync everything, and keep large old files open until ``close``.
 
         A file's space is freed by whoever closes it last. That should not be the read queue.
 

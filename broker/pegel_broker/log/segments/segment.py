@@ -66,15 +66,15 @@ class Segment:
         self.folder = folder
         self.base_offset = base_offset
         self.created_ms = created_ms
-        self.changed_ms = created_ms  # when it was last written to
+        self.changed_ms = created_ms  # when the segment was last written to
         # Whether records may be newer than ``max_timestamp``: the segment was written by an earlier
         # release, which trusted headers without their largest timestamp.
         self.doubtful = False
-        self.looked_at = False  # whether that has been checked, before it expires
+        self.looked_at = False  # whether a doubtful segment's batches were checked
         self.size = 0
         self.written = 0
         self.cut_at = _NOT_CUT
-        self.entry_synced = False  # whether its directory entry is known to be on stable storage
+        self.entry_synced = False  # whether its directory entry is known to be synced
         self.index: SegmentIndex | None = None
         self.first_timestamp = -1  # the largest timestamp of the first batch
         self.max_timestamp = -1
@@ -86,7 +86,9 @@ class Segment:
         return f"{self.folder}/{segment_name(self.base_offset, suffix)}"
 
     def renewed(self) -> Segment:
-        """The same state in a new object, without open files, to continue after a truncation."""
+        """Return the same state in a new object without open files, to continue after a
+        truncation.
+        """
         other = copy.copy(self)
         other.cut_at = _NOT_CUT
         other.looked_at = False
@@ -96,7 +98,7 @@ class Segment:
         return other
 
     def close_writer(self) -> None:
-        """Call this in the write queue, which owns the handle."""
+        """Close the file for appends. Call this in the write queue, which owns it."""
         if self.writer is not None:
             self.writer.close()
             self.writer = None
@@ -139,7 +141,7 @@ def write_tail(disk: Disk, path: str, saved: int, data: bytes, *, sync: bool) ->
     file = disk.open(path, create=True)
     try:
         size = file.size()
-        if size < saved:  # impossible: what a crash may lose, the caller still has
+        if size < saved:  # this cannot happen: the caller still has all that a crash may lose
             raise OSError(f"{path} has {size} bytes where {saved} were written")
         if size > saved:
             file.truncate(saved)
@@ -186,7 +188,7 @@ Unsaved = tuple[int, bytes, int, bytes]
 
 
 def take_unsaved(index: SegmentIndex) -> Unsaved:
-    """What the index files lack, and where it belongs. From now on it counts as saved."""
+    """Return what the index files lack, and where it belongs. From now on it counts as saved."""
     taken = (
         index.saved_offsets,
         bytes(memoryview(index.offsets)[index.saved_offsets :]),

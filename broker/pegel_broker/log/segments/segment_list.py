@@ -1,4 +1,4 @@
-"""The segments and producer snapshots of a log. Pure: it returns what to remove."""
+"""The segments and producer snapshots of a log. It touches no file, but returns what to remove."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ class SegmentList:
         self.adopt(segments, snapshots)
 
     def adopt(self, segments: list[Segment], snapshots: list[int]) -> None:
-        """Replace everything."""
+        """Replace all segments and snapshots."""
         self.all = segments
         self.snapshots = snapshots
         if segments[-1].index is None:
@@ -40,7 +40,7 @@ class SegmentList:
 
     @property
     def size_bytes(self) -> int:
-        """Includes what has not been written yet."""
+        """The size of all segments, including what has not been written yet."""
         return sum(segment.size for segment in self.all)
 
     def number_of(self, offset: int) -> int:
@@ -48,7 +48,7 @@ class SegmentList:
         return max(0, bisect_right(self.all, offset, key=_BASE_OFFSET) - 1)
 
     def has(self, segment: Segment) -> bool:
-        """Whether it has been neither removed, replaced nor truncated."""
+        """Whether the segment has been neither removed, replaced nor truncated."""
         return self.all[self.number_of(segment.base_offset)] is segment
 
     def saved_up_to(self, offset: int) -> int:
@@ -63,9 +63,9 @@ class SegmentList:
     def take_superseded_snapshots(self, high_watermark: int) -> list[int]:
         """Remove the snapshots within the last segments that newer ones have made unnecessary.
 
-        Those at the start of a segment stay, and so does the newest. A truncation needs one below
-        its offset, which is above the high watermark unless the new leader has lost records. For
-        that case two stay there.
+        Snapshots at the start of a segment stay, and so does the newest. A truncation needs a
+        snapshot below its offset. That offset is above the high watermark unless the new leader has
+        lost records, so two snapshots below the high watermark stay as well.
         """
         snapshots, last = self.snapshots, self.all[-3:]
         first = bisect_right(snapshots, last[0].base_offset)
@@ -79,7 +79,7 @@ class SegmentList:
     def take_oldest(self, count: int) -> tuple[list[Segment], list[int]]:
         """Remove the ``count`` oldest segments.
 
-        Returns them and the snapshots that are no longer needed.
+        Returns those segments, and the snapshots that are no longer needed.
         """
         gone, self.all = self.all[:count], self.all[count:]
         return gone, self._take_snapshots(0, self.first_offset)
@@ -96,7 +96,7 @@ class SegmentList:
         return self._take_snapshots(new.base_offset + 1, end)
 
     def _take_snapshots(self, start: int, end: int) -> list[int]:
-        """Remove those from ``start`` to before ``end``."""
+        """Remove and return the snapshots from ``start`` to before ``end``."""
         within = slice(bisect_left(self.snapshots, start), bisect_left(self.snapshots, end))
         stale = self.snapshots[within]
         del self.snapshots[within]

@@ -32,7 +32,7 @@ def begin_at(
     disk = directory.disk
     directory.drop_reader(replaced)
     fresh = Segment(state.folder, base_offset, directory.clock.wall_ms())
-    snapshots = state.segments.snapshots  # they would seem to cover the batch
+    snapshots = state.segments.snapshots  # these would seem to cover the new batch
     state.segments.adopt([fresh], [])
     writer.forget((replaced,))
 

@@ -50,7 +50,7 @@ def remove_directory(
         if not done.done():
             done.set_result(None)
 
-    if directory.offline is not None:  # it is removed at the next start, when the directory is back
+    if directory.offline is not None:  # the next start removes it, if the directory is back
         done.set_result(None)
     else:
         directory.run("write", release, released, makes_room=True)

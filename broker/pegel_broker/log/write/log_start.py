@@ -20,7 +20,7 @@ from pegel_broker.log.segments.segment import (
 from pegel_broker.log.state import LogState
 from pegel_broker.log.write.writing import LogWriter
 
-# Batch headers read in one go; other work in the queue waits for that long.
+# This many batch headers are read at a time; other work in the queue waits for that long.
 _LOOKED_AT_ONCE = 10_000
 
 
@@ -111,8 +111,8 @@ class LogStart:
     def _removable(self) -> int:
         """How many segments may be removed now; the others are removed by a later call.
 
-        During a compaction's file replacement there are none, because removed files would come
-        back.
+        During a compaction's file replacement no segment may be removed, because its files would
+        come back.
         """
         state = self._state
         if state.truncation is not None or state.replacement is not None:
@@ -122,7 +122,7 @@ class LogStart:
     def _look_for_newer(self, segment: Segment, now_ms: int) -> None:
         """Before a segment expires, check in the batch headers that its records are that old.
 
-        Retention is then applied again, this time without doubt.
+        Retention is then applied again, with the segment's true age.
         """
         state, directory = self._state, self._directory
         retention_ms = state.config.retention_ms
@@ -145,7 +145,7 @@ class LogStart:
 
         def looked(found: tuple[int, int] | CorruptLogError) -> None:
             if state.truncation is not None or segment not in state.segments.all:
-                return  # its file was truncated, or belongs to another segment now
+                return  # the file was truncated, or belongs to another segment now
             if isinstance(found, CorruptLogError):
                 self._writer.fail(str(found))
                 return

@@ -24,7 +24,7 @@ def replace_segments(
     compacted: SegmentWriter,
     aborted: bytes | None,
 ) -> asyncio.Future[None]:
-    """Replace segments in the log at once, and on disk later: ``LogState.replacement``.
+    """Replace segments in the log at once, and their files later; see ``LogState.replacement``.
 
     The files are replaced in the read queue, so reads that are already queued see the old files,
     and later ones the new files. ``aborted``: as passed to ``SegmentWriter.finish``.

@@ -29,7 +29,7 @@ from pegel_broker.log.segments.segment import (
 )
 from pegel_broker.log.state import LogState
 
-# A tail is saved from this cost on (see ``BATCH_COST``): 32 MiB, or 2,000 small batches.
+# A tail is saved once its cost reaches this (see ``BATCH_COST``): 32 MiB, or 2,000 small batches.
 TAIL_COST = 32 << 20
 # Each save writes all producers. If there are very many, the tail may cost this much for each byte
 # of their snapshot, so that the bytes written stay in proportion to what is appended.
@@ -56,7 +56,11 @@ class SavePoint:
 
     @classmethod
     def of(cls, state: LogState, *, closes: bool = False) -> SavePoint:
-        """It has to be written, after all earlier ones: its index entries count as saved now."""
+        """Take a save point now.
+
+        It must be written after all earlier ones, because its index entries count as saved from now
+        on.
+        """
         active = state.segments.all[-1]
         assert active.index is not None
         active.index.add_time_entry()  # if nothing more is appended, the index is complete
@@ -71,7 +75,9 @@ class SavePoint:
         )
 
     def write(self, disk: Disk) -> FrozenProducers | None:
-        """Runs in a disk queue, once the batches are in the file. Returns the packed producers.
+        """Save the files in a disk queue, once the batches are written.
+
+        Returns the packed producers.
 
         Each file is synced before the next is written, because it vouches for those before it: an
         index entry for its batch, and the snapshot for the aborted transactions below its offset.
@@ -111,15 +117,16 @@ class LogSaver:
         self._checkpoints = checkpoints
         self._on_saved = on_saved
         self._due_at = 0  # the cost of the tail at which to consider a save again
-        self._writing: SavePoint | None = None  # begun, and not finished; of the background queue
+        self._writing: SavePoint | None = None  # the save that the background queue has begun
         self.unwritten: list[SavePoint] = []
 
     # --- when ---
 
     def on_loaded(self) -> None:
-        """Also catches up on the save of a segment that was closed just before a crash.
+        """Ask for a save if one is due, also that of a segment which was closed just before a
+        crash.
 
-        Compaction waits for its recovery point, and retention needs its snapshot.
+        Compaction waits for that save's recovery point, and retention needs its snapshot.
         """
         self.consider()
         state, segments = self._state, self._state.segments
@@ -172,7 +179,11 @@ class LogSaver:
             directory.run("background", partial(self._write, point), partial(self._saved, point))
 
     def _write(self, point: SavePoint) -> FrozenProducers | None:
-        """If a save fails for good, those queued behind it must not vouch for its files."""
+        """Write one save point.
+
+        After a save has failed for good, later ones are skipped, because they would vouch for its
+        files.
+        """
         if self._state.deleted or (self._writing or point) is not point:
             return None
         self._writing = point
@@ -187,7 +198,7 @@ class LogSaver:
         state.producers.store.adopt(packed)
         state.segments.add_snapshot(point.offset)
         self._on_saved(point)
-        if state.truncation is None:  # otherwise it may be about to load one of them
+        if state.truncation is None:  # a truncation may be about to load one of them
             self._remove(state.segments.take_superseded_snapshots(state.high_watermark))
 
     def _remove(self, snapshots: list[int]) -> None:
@@ -204,11 +215,11 @@ class LogSaver:
         """Forget the producers that wrote nothing after this time, in the background."""
         producers = self._state.producers
         producers.expire_verifications(until_ms)
-        store = producers.store  # a truncation may replace the log's meanwhile
+        store = producers.store  # a truncation may replace the log's store meanwhile
         if len(store):
             pack = partial(store.freeze().packed, expire_until_ms=until_ms)
             self._checkpoints.directory.run("background", pack, store.adopt)
 
     def release(self) -> None:
-        """The log is deleted or has failed."""
+        """Give up any turn, because the log is deleted or has failed."""
         self._checkpoints.saves.forget(self)

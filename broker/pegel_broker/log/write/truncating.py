@@ -88,7 +88,8 @@ class LogTruncation:
         if state.truncation is not truncation:  # deleted or failed meanwhile
             return
         segments = state.segments
-        # The new end is not known yet: the offset may be within a batch. These two are below it.
+        # The new end is not known yet, because the offset may be within a batch. These two values
+        # are certainly below it.
         floor = saved = 0
         if not truncation.fully and truncation.offset > segments.first_offset:
             floor = segments.all[segments.number_of(truncation.offset)].base_offset
@@ -119,7 +120,9 @@ class LogTruncation:
         self._directory.run("write", close, self._cut)
 
     def _cut(self, _closed: None) -> None:
-        """In the background queue: appends to other logs must not wait for the syncs."""
+        """Truncate the files in the background queue: appends to other logs must not wait for the
+        syncs.
+        """
         state, truncation = self._state, self._truncation
         if state.truncation is not truncation:  # as above; damaged files stay as they are
             return

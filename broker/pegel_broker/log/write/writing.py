@@ -75,7 +75,7 @@ class LogWriter:
         self.begin_anew()
 
     def begin_anew(self) -> None:
-        """Continue after the end of the files, which have just been loaded."""
+        """Continue at the end of the files, which have just been loaded."""
         assert not self._pending
         assert not self._in_flight
         state = self._state
@@ -123,7 +123,10 @@ class LogWriter:
         self._directory.stats.rolled += 1
 
     def _on_saved(self, point: SavePoint) -> None:
-        """Retention may have removed the segment from the log meanwhile."""
+        """Move the recovery point after a save.
+
+        Retention may have removed its segment meanwhile.
+        """
         if point.closes:
             point.segment.index = None
             self.forget((point.segment,))
@@ -163,7 +166,7 @@ class LogWriter:
         return WriteBatch(self, pending, list(self._unsynced) if sync else [], sync, end, size)
 
     def on_written(self, batch: WriteBatch) -> None:
-        """``batch`` is in the files, and synced if it asked for that."""
+        """Note that ``batch`` is written, and synced if it asked for that."""
         self._in_flight = False
         state = self._state
         if state.deleted or state.offline is not None:
@@ -197,7 +200,7 @@ class LogWriter:
                 future.set_result(None)
 
     def _advance_recovery_point(self, offset: int) -> None:
-        """Everything below ``offset`` is synced. Ignored during a truncation."""
+        """Note that everything below ``offset`` is synced, unless a truncation is in progress."""
         if offset > self._state.recovery_point and self._state.truncation is None:
             self._state.recovery_point = offset
             self._checkpoints.mark(RECOVERY_POINT_FILE)
@@ -253,7 +256,7 @@ class LogWriter:
             self._directory.enqueue(self)
 
     def look_idle(self) -> None:
-        """Check for ``when_idle``."""
+        """Call the function given to ``when_idle``, if the files match the log now."""
         call, state = self._on_idle, self._state
         if call is None or not state.ready or self._pending or self._in_flight or state.removals:
             return
@@ -261,7 +264,7 @@ class LogWriter:
         call()
 
     def set_ready(self) -> None:
-        """The log's directory exists now: write what was appended in the meantime."""
+        """Write what was appended before the log's directory existed."""
         self._state.ready = True
         note_gaps(self._state, self._directory)
         self._checkpoints.mark_epochs(self._state)
@@ -282,7 +285,7 @@ class LogWriter:
         return len(self._segments.all)
 
     def forget(self, segments: Collection[Segment]) -> None:
-        """These segments no longer need a sync."""
+        """Stop syncing these segments."""
         self._unsynced = [s for s in self._unsynced if s not in segments]
 
     def fail(self, reason: str) -> None:
@@ -290,13 +293,13 @@ class LogWriter:
         if self._state.offline is not None:
             return
         self._state.offline = reason
-        if self._directory.offline is None:  # not the disk, but its content
+        if self._directory.offline is None:  # the disk works, but this log's content is damaged
             self._directory.stats.corrupt += 1
         self._let_go()
         self._on_offline(reason)
 
     def release(self) -> None:
-        """The log is deleted: drop its batches, and fail whoever waits for it."""
+        """Drop the batches of a deleted log, and fail whoever waits for it."""
         self.saver.unwritten.clear()
         self._let_go()
         self._checkpoints.syncs.forget(self._sync_soon)

@@ -1,8 +1,8 @@
 """The replica fetcher: replicates all partitions led by one other broker, over one connection.
 
-Each round sends an incremental fetch (KIP-227), appends the records, waits until they are on disk
+Each round sends an incremental fetch (KIP-227), appends the records, waits until they are written
 and fetches again. A fetch offset promises that the follower has everything before it, so the
-fetcher never fetches past what its own disk has confirmed.
+fetcher never fetches past what it has written.
 """
 
 from __future__ import annotations
@@ -51,40 +51,42 @@ _log = logging.getLogger("pegel.broker")
 # The kernel sends a SYN at once and again after a second: with the back-off below, a leader that
 # becomes reachable again is found within 1.3 seconds.
 CONNECT_TIMEOUT = 2.0
-# In addition to the requested wait; see ``AnswerTimeout``.
+# Seconds to wait for a response, in addition to the requested wait; see ``AnswerTimeout``.
 ANSWER_TIMEOUT_MIN, ANSWER_TIMEOUT_MAX = 2.0, 10.0
-# Used while the local disk delays the next fetch.
+# Seconds between keep-alive requests while a slow local disk delays the next fetch.
 KEEP_ALIVE_INTERVAL = 1.0
 BACK_OFF_MIN = 0.010
 BACK_OFF_MAX = 0.250
-# After an error of one partition: the leader and this broker do not agree yet. Doubles with each
-# further error, because the leader may have yet to hear of thousands of partitions.
+# Seconds to delay a partition after an error, which means that the leader and this broker do not
+# agree yet. The delay doubles with each further error, because the leader may have yet to hear of
+# thousands of partitions.
 PARTITION_BACK_OFF = 0.020
 PARTITION_BACK_OFF_MAX = 0.500
-# The same if the local disk is full.
+# Seconds to delay a partition if the local disk is full.
 NO_ROOM_BACK_OFF = 1.0
 # The least time between two fetches that bring a full follower nothing. Leaders of 0.2.0 do not
 # delay such fetches.
 NO_ROOM_FETCH_INTERVAL = 0.5
-# Partitions that are added together (a new topic, a failover) are sent in one request.
+# Seconds to wait before a request is interrupted, so that partitions which are added together (a
+# new topic, a failover) are sent in one request.
 INTERRUPT_DELAY = 0.002
 # Throttled fetchers take turns. A leader that has no records or hangs must not occupy a turn for
 # long.
 THROTTLED_WAIT_MS = 20
 THROTTLED_REQUEST_TIMEOUT = 2.0
-# A raised throttle or a cancelled reassignment takes effect after at most this long.
+# A raised throttle or a cancelled reassignment takes effect after at most this many seconds.
 REST_MAX = 1.0
 REST_MIN = 0.001
 # Batches of one response appended per turn of the event loop: about 5 ms if they are small.
 TAKEN_AT_ONCE = 200
-# The same for a throttled fetcher, which nobody is waiting for.
+# A throttled fetcher appends fewer batches per turn, because nobody is waiting for them.
 THROTTLED_AT_ONCE = 50
-# The same when each partition has only a batch or two: switching logs costs more than further
-# batches of the same one.
+# Partitions processed per turn. This limit matters when each has only a batch or two: switching
+# logs costs more than appending further batches to the same one.
 PARTITIONS_AT_ONCE = 20
 
 
-# None: the request was abandoned.
+# The outcome of a fetch; None means that the request was abandoned.
 _Answer = Message | ConnectionFailedError | None
 
 
@@ -101,8 +103,8 @@ class ThrottledFetchers:
     turn: asyncio.Lock
     pace: ReassignmentPace
     clients: ClientActivity
-    # The sum of the log end offsets being copied, the records still to be copied, and the number of
-    # brokers that are receiving replicas.
+    # Returns the sum of the log end offsets being copied, the number of records still to be copied,
+    # and the number of brokers that are receiving replicas.
     copy_progress: Callable[[], tuple[int, int, int]]
     on_caught_up: Callable[[LocalReplica], None]
 
@@ -134,25 +136,27 @@ class ReplicaFetcher:
         self._stats = stats
         self._throttled = throttled
         self._has_room = has_room
-        self._reported_no_room = False  # with the last request
+        self._reported_no_room = False  # whether the last request said that the disk is full
         self._delays = ResponseDelays()
         self._answer_timeout = AnswerTimeout(ANSWER_TIMEOUT_MIN, ANSWER_TIMEOUT_MAX)
         self._loop = asyncio.get_running_loop()
         self._followed = FetcherSession(options.fetch_max_bytes)
-        # Appended to, but not yet known to be on disk.
+        # Partitions with appended records that may not be written yet.
         self._appended: dict[Key, FetchedPartition] = {}
         self._connection: Connection | None = None
-        self._secret = b""  # that the connection was authenticated with
+        self._secret = b""  # the secret with which the connection was authenticated
         self._taken = 0
         self._has_stored = False  # whether this round has brought records or a log start offset
         self._round_began = 0.0
-        self._asks_since: float | None = None  # since when fetches have had no response
+        self._asks_since: float | None = None  # when the first unanswered fetch was sent
         self._answered_at = 0.0
-        self._changed = asyncio.Event()  # there may be something to fetch
-        self._answer: asyncio.Future[_Answer] | None = None  # of the request in flight
-        self._hurried: asyncio.Future[_Answer] | None = None  # of the request that interrupts it
+        self._changed = asyncio.Event()  # set when there may be something to fetch
+        # The response to the request in flight.
+        self._answer: asyncio.Future[_Answer] | None = None
+        # The response to the request that interrupts the one in flight.
+        self._hurried: asyncio.Future[_Answer] | None = None
         self._may_wait = True  # whether the leader may delay the response to the request in flight
-        self._longest_wait = 0.0  # how long, in seconds
+        self._longest_wait = 0.0  # seconds for which the leader may delay it
         self._silence: asyncio.TimerHandle | None = None  # times out the request in flight
         self._interrupt_timer: asyncio.TimerHandle | None = None
         self._task = asyncio.create_task(
@@ -161,7 +165,7 @@ class ReplicaFetcher:
         )
 
     def silent_seconds(self, now: float) -> float:
-        """How long the leader has not responded."""
+        """Return for how many seconds the leader has not responded."""
         return 0.0 if self._asks_since is None else now - self._asks_since
 
     def __len__(self) -> int:
@@ -172,8 +176,8 @@ class ReplicaFetcher:
         key = (replica.topic_id.int, replica.core.partition)
         following = FetchedPartition(replica, replica.core.state.epoch)
         self._followed.add(key, following)
-        # Records appended for another leader or fetcher may not be acknowledged before they are on
-        # disk.
+        # Records that were appended for another leader or fetcher must not be acknowledged before
+        # they are written.
         self._appended[key] = following
         replica.on_copied = self._changed.set
         self._changed.set()
@@ -189,7 +193,8 @@ class ReplicaFetcher:
 
     def _interrupt_soon(self) -> None:
         if self._pending_replicas:
-            self._pending_replicas.afterwards(self._interrupt_soon)  # they are sent in one request
+            # All new partitions go in one request.
+            self._pending_replicas.afterwards(self._interrupt_soon)
         elif self._interrupt_timer is None and not self._task.done():
             self._interrupt_timer = self._loop.call_later(
                 INTERRUPT_DELAY, self._interrupt_if_unsent
@@ -276,7 +281,7 @@ class ReplicaFetcher:
                 await self._rest(throttled)
 
     async def _wait_for_change(self) -> None:
-        """There is no partition to fetch, or appended records are not on disk yet."""
+        """Wait while there is no partition to fetch, or appended records are not written yet."""
         self._asks_since = None
         self._changed.clear()
         keep_alive = self._loop.call_later(KEEP_ALIVE_INTERVAL, self._keep_alive)
@@ -299,9 +304,9 @@ class ReplicaFetcher:
             self._changed.set()  # check again
 
     def _unstable(self) -> list[Key]:
-        """Partitions with appends that are not on disk yet.
+        """Return the partitions whose appended records are not written yet.
 
-        The next fetch would acknowledge them.
+        The next fetch would acknowledge those records.
         """
         waiting = []
         for key, following in self._appended.items():
@@ -319,7 +324,7 @@ class ReplicaFetcher:
         return waiting
 
     async def _rest(self, throttled: ThrottledFetchers) -> None:
-        """After a round of a fetcher that reassignments throttle: pause to make room for clients.
+        """Pause after a round of a throttled reassignment, to make room for clients.
 
         Replication quotas (KIP-73) are separate.
         """
@@ -336,13 +341,13 @@ class ReplicaFetcher:
             rest = pace.rest(took, appending, busy=busy, clients=clients)
             if rest > 0:
                 await asyncio.sleep(rest)
-        # Otherwise it got everything there was, and has to stay close to the log end to join the
-        # ISR.
+        # After a round that was not full, the fetcher has all there is. It must not pause then,
+        # because it has to stay close to the log end to join the ISR.
 
     async def _pay_off(self, limit: RateLimit) -> None:
         """Wait until the KIP-73 quota allows more, whichever fetcher exceeded it.
 
-        Batches are fetched whole, so one round may exceed it by minutes.
+        Batches are fetched whole, so one round may exceed the quota by minutes.
         """
         while self._followed.partitions:
             rest = limit.wait(self._clock.monotonic())
@@ -351,7 +356,9 @@ class ReplicaFetcher:
             await asyncio.sleep(min(max(rest, REST_MIN), REST_MAX))
 
     def copy_progress(self) -> tuple[int, int]:
-        """The sum of the log end offsets of its partitions, and their total lag."""
+        """Return the sum of the log end offsets of this fetcher's partitions, and their
+        total lag.
+        """
         logs = [(f.replica.log.log_end_offset, f) for f in self._followed.partitions.values()]
         lag = sum(max(0, f.leader_high_watermark - end) for end, f in logs)
         return sum(end for end, _ in logs), lag
@@ -412,7 +419,7 @@ class ReplicaFetcher:
             was_incremental = self._followed.session_id != 0
             self._hurried = None
             self._followed.reset()
-            if not was_incremental:  # a new session did not help, so the next one may not either
+            if not was_incremental:  # a new session has failed, so the next may too
                 await asyncio.sleep(BACK_OFF_MAX)
             return
         self._followed.on_answered(response.session_id)
@@ -459,8 +466,9 @@ class ReplicaFetcher:
     def _hurry(self) -> None:
         """Make the leader respond to the request in flight now, with what it has.
 
-        A session has one request at a time: the next one ends the wait of the previous. This one
-        names no partitions, so both responses are for what was requested before.
+        A session has one request at a time: the next one ends the wait of the previous. The
+        interrupting request names no partitions, so both responses are for what was requested
+        before.
         """
         connection, followed = self._connection, self._followed
         if self._answer is None or connection is None or connection.closed:
@@ -595,7 +603,7 @@ class ReplicaFetcher:
         if replica.core.on_leader_high_watermark(data.high_watermark, log.log_end_offset):
             replica.on_high_watermark()
         if self._throttled is not None and log.log_end_offset >= data.high_watermark:
-            # It joins the ISR with its next fetch, and from then on writes wait for it.
+            # The replica joins the ISR with its next fetch, and from then on writes wait for it.
             self._throttled.on_caught_up(replica)
         if data.log_start_offset > log.log_start_offset:
             start = min(data.log_start_offset, replica.core.high_watermark)
@@ -650,7 +658,7 @@ class ReplicaFetcher:
             self._truncate(key, following, offset, restart=False)
 
     def _truncation_offset(self, replica: LocalReplica, data: PartitionData) -> int:
-        """Where the logs diverge, as far as one response tells.
+        """Return where the logs diverge, as far as one response tells.
 
         The next round may truncate further.
         """
@@ -711,7 +719,7 @@ class ReplicaFetcher:
 
 
 def _is_refusal(data: PartitionData) -> bool:
-    """Whether this is an error, or says that the logs diverge before the fetch offset."""
+    """Whether the response is an error, or says that the logs diverge before the fetch offset."""
     return data.error_code != 0 or data.diverging_epoch.epoch >= 0
 
 

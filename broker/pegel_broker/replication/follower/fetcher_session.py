@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
 # Topic id and partition. The id is a number here, which is quicker to hash than a UUID.
 Key = tuple[int, int]
-NAMED_MAX = 500  # the leader reads all of them in one turn of its event loop
+NAMED_MAX = 500  # the leader reads all named partitions in one turn of its event loop
 FORGOTTEN_MAX = FORGOTTEN_AT_ONCE
 _LAST_EPOCH = 0x7FFFFFFF
 _MAY_FETCH = attrgetter("may_fetch")
@@ -44,7 +44,7 @@ class FetchedPartition:
     truncating: bool = False
     delayed: bool = False
     lacks_room: bool = False
-    back_off: float = 0.0  # seconds, after the next error
+    back_off: float = 0.0  # seconds to wait after the next error
 
     @property
     def may_fetch(self) -> bool:
@@ -88,7 +88,7 @@ class FetcherSession:
     def may_fetch(self) -> bool:
         """Whether any partition is neither being truncated nor delayed.
 
-        A leader answers a request for none at once.
+        A leader answers at once if a request has no partitions.
         """
         return any(map(_MAY_FETCH, self.partitions.values()))
 
@@ -105,7 +105,7 @@ class FetcherSession:
         self.dirty[key] = None
 
     def remove(self, key: Key) -> bool:
-        """Returns whether the partition was being replicated."""
+        """Stop replicating the partition; return whether it was being replicated."""
         if self.partitions.pop(key, None) is None:
             return False
         self.dirty.pop(key, None)
@@ -129,7 +129,7 @@ class FetcherSession:
         self.session_id = self.session_epoch = 0
 
     def on_answered(self, session_id: int) -> None:
-        """The leader accepted the last request."""
+        """Note that the leader has accepted the last request."""
         self._refused = session_id == 0
         if session_id and not self.session_id:
             self.session_id = session_id
@@ -137,7 +137,7 @@ class FetcherSession:
             self.session_epoch = self.next_epoch
 
     def next_request(self) -> tuple[list[FetchTopic], list[ForgottenTopic]]:
-        """What the next request includes, and what it removes from the session.
+        """Return what the next request includes, and what it removes from the session.
 
         A new session includes all partitions, later requests only what changed. More than
         ``NAMED_MAX`` are spread over several requests. If the leader does not create a session, the
@@ -151,7 +151,7 @@ class FetcherSession:
             self.dirty = dict.fromkeys(self.partitions)
         keys = list(islice(self.dirty, NAMED_MAX))
         if self.session_id == 0 and len(keys) < len(self.partitions):
-            for key in keys:  # the next request starts with the others
+            for key in keys:  # the next request starts with the other partitions
                 self.partitions[key] = self.partitions.pop(key)
         if len(keys) == len(self.dirty):
             self.dirty.clear()
@@ -162,7 +162,7 @@ class FetcherSession:
             if following is None:
                 continue
             if not following.may_fetch:
-                self.leave_out(key)  # until it is ready again
+                self.leave_out(key)  # until the partition is ready again
                 continue
             log, epoch = following.replica.log.state, following.epoch
             offset, log_start = log.log_end_offset, log.log_start_offset

@@ -22,7 +22,8 @@ from pegel_broker.replication.partition.throttle import ClientActivity, RateLimi
 
 # Leader id, and whether the fetcher is throttled.
 _Key = tuple[int, bool]
-# In addition to the time that a leader may delay an empty response, in seconds.
+# Seconds that a leader gets to respond, in addition to the time for which it may delay an empty
+# response.
 SILENCE_MARGIN = 0.5
 
 
@@ -58,7 +59,7 @@ class ReplicaFetchers:
         self._closing: dict[asyncio.Task[None], None] = {}
 
     def unanswered(self, now: float) -> set[int]:
-        """Leaders that do not respond. (One that has no new records responds in time.)"""
+        """Return the leaders that do not respond. An idle leader still responds in time."""
         silence_max = self._options.fetch_wait_max_ms / 1000 + SILENCE_MARGIN
         return {
             leader
@@ -86,12 +87,12 @@ class ReplicaFetchers:
         fetcher.add(replica)
 
     def change_throttling(self, replica: LocalReplica) -> None:
-        """Throttling of the replica has changed: if it is a follower, use the right fetcher."""
+        """Move a follower to the right fetcher, after its throttling has changed."""
         if isinstance(replica.core.state, Follower) and replica.log.offline is None:
             self.follow(replica)
 
     def _on_caught_up(self, replica: LocalReplica) -> None:
-        """From now on it is replicated like the others."""
+        """Move a replica that has caught up to the regular fetcher."""
         replica.caught_up = True
         self.change_throttling(replica)
 
@@ -100,7 +101,7 @@ class ReplicaFetchers:
             fetcher.remove(replica)
 
     def on_no_room(self) -> None:
-        """This broker's disk has rejected a write: its leaders need not wait for it."""
+        """Tell the leaders that this broker's disk is full, so that they do not wait for it."""
         for fetcher in self._fetchers.values():
             fetcher.on_no_room()
 

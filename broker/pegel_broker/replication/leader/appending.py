@@ -52,7 +52,7 @@ class Appender:
         self._stats = stats
 
     def check_for(self, config: LogConfig) -> AppendCheck[Any] | None:
-        """The add-on's rule for batches of clients, if it covers a topic with this config."""
+        """Return the add-on's rule for client batches, if it covers a topic with this config."""
         check = self._check
         return check if check is not None and check.covers(config) else None
 
@@ -61,7 +61,7 @@ class Appender:
         return self._refusal(replica, ACKS_LEADER, now) is None
 
     def acks_instead_of_one(self, now: float) -> int:
-        """What a write with acks=1 has to wait for: without a lease, all in-sync replicas.
+        """Return the acks that a write with acks=1 waits for: all, if there is no lease.
 
         A leader that has been replaced then acknowledges nothing, because its successor is one of
         those replicas.
@@ -71,7 +71,7 @@ class Appender:
     def append(
         self, replica: LocalReplica, records: memoryview | CheckedBatch, acks: int, now: float
     ) -> AppendResult | PartitionProduceResult:
-        """Append if this broker may.
+        """Append the batch if this broker may, or else return the error.
 
         There is no ``await`` between the checks and the append, nor between reading ``now`` and
         this call.
@@ -105,7 +105,7 @@ class Appender:
     ) -> PartitionProduceResult:
         """Count a batch that the log has refused, and return the producer's result.
 
-        ``records`` may be invalid: their header can state anything.
+        ``records`` may be invalid: do not trust the header.
         """
         replica.stats.too_large += error.code == ErrorCode.MESSAGE_TOO_LARGE
         if isinstance(error, MissingKeyError):
@@ -191,14 +191,17 @@ class Appender:
         return None
 
     def _may_append_without_lease(self, replica: LocalReplica) -> bool:
-        """An add-on's rule for batches needs current metadata, and so a lease."""
+        """Whether a lease can be done without.
+
+        An add-on's rule for batches always needs one, because it depends on current metadata.
+        """
         has_rule = self.check_for(replica.log.config) is not None
         return not has_rule and self._without_lease.may_go_on(replica)
 
     def _too_early(
         self, replica: LocalReplica, records: memoryview | CheckedBatch, now: float
     ) -> PartitionProduceResult | None:
-        """Reject a batch if the producer has to retry an earlier one first, or may have to."""
+        """Reject a batch if its producer may have to retry an earlier one first."""
         header = idempotent_header(records)
         if header is None:
             return None

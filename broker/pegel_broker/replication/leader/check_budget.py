@@ -8,9 +8,11 @@ from __future__ import annotations
 
 import asyncio
 
-# Far more than ordinary requests need, because a check costs more on the worker thread.
+# Seconds of checking per turn. This is far more than ordinary requests need, because a check costs
+# more on the worker thread.
 TURN_SECONDS = 0.02
-# The end of a turn is awaited only from here on, so that a small request schedules no callback.
+# The budget schedules its reset only after this many seconds of checking, so that a small request
+# schedules no callback.
 _NOTICEABLE_SECONDS = 0.002
 
 

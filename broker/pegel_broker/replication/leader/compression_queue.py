@@ -36,11 +36,11 @@ from pegel_broker.replication.results import (
 
 _log = logging.getLogger("pegel.broker")
 
-# For all partitions together. Beyond this, producers get a retriable error, as when the disk falls
-# behind.
+# The limit for the batches of all partitions together. Beyond it, producers get a retriable error,
+# as when the disk falls behind.
 WAITING_BYTES_MAX = 64 << 20
-# From here on, the broker stops reading from producers, until half of it is left. Those with acks=0
-# would never learn of an error.
+# When this many bytes wait, the broker stops reading from producers until half of them are left.
+# Producers with acks=0 would never learn of an error.
 CROWDED_BYTES = 16 << 20
 # Batches of one connection that the thread has at a time. With only one, the thread would wait for
 # the event loop after each batch.
@@ -62,7 +62,7 @@ class _Waiting(NamedTuple):
 
 
 class CompressionQueue:
-    """Has batches checked on a thread, and appends them in order.
+    """Checks batches on a thread, and appends them in order.
 
     Attributes:
         lines: the queue of each partition that has one; empty unless an expensive batch is being
@@ -81,8 +81,8 @@ class CompressionQueue:
         self._appender = appender
         self._retried_batches = retried_batches
         self.lines: dict[LocalReplica, deque[_Waiting]] = {}
-        # By sender, the partitions whose first batch needs the thread. The thread has been given
-        # the first ``BATCHES_PER_TURN`` of them.
+        # For each sender, the partitions whose first batch has to be checked on the thread. The
+        # thread has been given the first ``BATCHES_PER_TURN`` of these batches.
         self._unchecked: dict[str | int, deque[LocalReplica]] = {}
         self._bytes = 0
         self._awaiting_room: list[Callable[[], None]] = []
@@ -163,7 +163,9 @@ class CompressionQueue:
         )
 
     def _pass_turn(self, replica: LocalReplica) -> None:
-        """The partition's first batch is checked: its sender may give the thread another one."""
+        """Let the sender give the thread another batch, now that this partition's first one is
+        checked.
+        """
         sender = self.lines[replica][0].sender
         unchecked = self._unchecked[sender]
         unchecked.remove(replica)
@@ -232,7 +234,7 @@ class CompressionQueue:
                 self._purgatory.finished()
 
     def close(self) -> None:
-        """Queued batches time out or are never answered: the listener is already closed."""
+        """Stop checking. Queued batches get no response, because the listener is closed already."""
         self._closed = True
         if self._queue is not None:
             self._queue.close()

@@ -110,12 +110,14 @@ class DelayedFetch(FetchWaiter):
         self._respond = respond
         self._results = results
         self._changed: set[int] = set()
-        # Size of the results that need not be read again; counts towards min_bytes and max_bytes.
+        # The size of the results that need not be read again. It counts towards min_bytes and
+        # max_bytes.
         self._kept_bytes = sum(map(_SIZE, results))
         self._scheduled = False
         self._at_once = False
         self._replicas: list[LocalReplica] = []
-        # Dropped once it is complete: the purgatory keeps this object until the deadline.
+        # The response is dropped once it is complete, because the purgatory keeps this object until
+        # the deadline.
         self._response: PromptFuture | None = None
 
     def watch(self, replicas: list[LocalReplica | None]) -> asyncio.Future[Any]:
@@ -128,8 +130,8 @@ class DelayedFetch(FetchWaiter):
             self._replicas.append(replica)
             offset = self._plan.items[number].fetch_offset
             if self.waits_for_appends and replica.log.state.log_end_offset > offset:
-                # Appended during the read. The fetch itself can cause this, by acknowledging
-                # earlier records.
+                # Records were appended during the read. The fetch itself can cause this, by
+                # acknowledging earlier records.
                 self.signal(number, WakeUrgency.NOW)
         self._purgatory.add(self)
         return response

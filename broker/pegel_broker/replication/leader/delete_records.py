@@ -29,14 +29,14 @@ class RecordDeletion:
         self._metadata = metadata
         self._partitions = partitions
         self._lease = lease
-        self._waited_for: dict[LocalReplica, None] = {}  # with a waiting request
+        self._waited_for: dict[LocalReplica, None] = {}  # replicas with a waiting request
 
     def delete_records(
         self, topic: str, partition: int, offset: int, timeout_ms: int
     ) -> DeleteRecordsResult | asyncio.Future[DeleteRecordsResult]:
         """Delete records below ``offset``; -1 means the high watermark.
 
-        Returns a future if some replicas have yet to follow. Replicas on dead brokers are not
+        Returns a future if some replicas have yet to delete them. Replicas on dead brokers are not
         waited for: they adopt the leader's log start offset when they return. Whole segments are
         deleted at once; the start of a segment is only hidden, as in Kafka.
         """
@@ -72,11 +72,11 @@ class RecordDeletion:
         return operation.future
 
     def on_progress(self, replica: LocalReplica) -> None:
-        """A follower of this leader has deleted more records, or is no longer waited for."""
+        """Check a waiting request again, after a follower has deleted records or has gone."""
         replica.on_low_watermark(self._low_watermark(replica))
 
     def on_brokers_changed(self) -> None:
-        """Replicas on dead brokers are no longer waited for."""
+        """Stop waiting for replicas on dead brokers."""
         for replica in list(self._waited_for):
             if replica.delayed_delete_records and isinstance(replica.core.state, Leader):
                 self.on_progress(replica)

@@ -1,7 +1,7 @@
 """Incremental fetch sessions (KIP-227): the leader remembers what each fetcher asked for.
 
-Pure. A session has each partition's last request and response. Later requests contain only what
-changed, and so do responses.
+This module is pure. A session has each partition's last request and response. Later requests
+contain only what changed, and so do responses.
 """
 
 from __future__ import annotations
@@ -57,7 +57,7 @@ class SessionPartition:
             or result.log_start_offset != self.log_start_offset
         )
         if result.error:
-            self.high_watermark = -2  # repeat it once the error is gone
+            self.high_watermark = -2  # send it again once the error is gone
         else:
             self.high_watermark = result.high_watermark
             self.log_start_offset = result.log_start_offset
@@ -135,7 +135,9 @@ class SessionRequest(NamedTuple):
         return self.session.session_id if self.session is not None else NO_SESSION
 
     def visible(self, items: Iterable[FetchItem], results: Iterable[PartitionFetchResult]) -> Found:
-        """The results to include in the response: all, or in an incremental one what changed."""
+        """Return the results for the response: all, or only the changed ones if it is
+        incremental.
+        """
         pairs = zip(items, results, strict=True)
         if self.session is None:
             return list(pairs)
@@ -207,7 +209,7 @@ class FetchSessionCache:
     def _open(
         self, items: Sequence[FetchItem], follower: bool, by_id: bool, now: float
     ) -> FetchSession | None:
-        """A new session, or None if there is no room for one. The fetch works without it."""
+        """Create a session, or return None if there is no room. A fetch also works without one."""
         if len(self._sessions) >= self._max_sessions and not self._evict(follower, now):
             return None
         session_id = self._random.randint(1, MAX_SESSION_ID)

@@ -48,7 +48,8 @@ _log = logging.getLogger("pegel.broker")
 FULL_ROUND_SECONDS = 20.0
 # Kafka's replica.fetch.wait.max.ms.
 NEWS_WAIT_SECONDS = 0.5
-# Sessions per follower: one for each of its fetchers, and one from before it reconnected.
+# The most sessions that a follower can have: one for each of its fetchers, and one from before it
+# reconnected.
 MAX_PER_FOLLOWER = 4
 # Partitions read in one turn of the event loop, which takes about ten milliseconds.
 READ_AT_ONCE = 1_000
@@ -59,8 +60,8 @@ T = TypeVar("T")
 class FollowerFetches:
     """The watched sessions of all followers. A follower's new session replaces its oldest.
 
-    Only brokers of the cluster have them. Anybody else who claims to be a follower is served
-    without one, so a client cannot use up memory by inventing replica ids.
+    Only brokers of the cluster get such a session. Anybody else who claims to be a follower is
+    served without one, so a client cannot use up memory by inventing replica ids.
     """
 
     def __init__(self, source: ReadContext, purgatory: Purgatory, stats: ReplicationStats) -> None:
@@ -83,13 +84,13 @@ class FollowerFetches:
         self._heard_at = {f: at for f, at in self._heard_at.items() if self.knows(f)}
 
     def on_heard(self, follower: int) -> None:
-        """A follower has sent a fetch outside of these sessions."""
+        """Note that a follower has sent a fetch outside of these sessions."""
         self._heard_at[follower] = self._source.clock.monotonic()
 
     def heard_at(self) -> dict[int, float]:
-        """When each broker last fetched; infinity if a fetch of it is waiting here.
+        """Return when each broker last fetched; infinity if one of its fetches is waiting here.
 
-        Brokers that have not fetched yet count from the start of this one.
+        Brokers that have not fetched yet count from the start of this broker.
         """
         metadata = self._source.metadata
         found = dict.fromkeys(metadata.image.brokers, self._began) | self._heard_at
@@ -146,7 +147,9 @@ class _Wait(DelayedOperation):
 
 
 class FollowerFetch(FetchWaiter):
-    """Watches the partitions of one session, which it knows by their numbers there."""
+    """Watches the partitions of one session, and identifies them by their numbers in
+    that session.
+    """
 
     __slots__ = (
         "_at_once",
@@ -184,24 +187,24 @@ class FollowerFetch(FetchWaiter):
         self._session = session
         self._stats = stats
         self._replicas: dict[int, LocalReplica] = {}
-        # To be read for the next response, in the order in which they changed.
+        # The partitions to read for the next response, in the order in which they changed.
         self._changed = {known.number: None for known in session.partitions.values()}
-        # Marked only by the periodic full read: nothing about them should be new.
+        # The partitions that only the periodic full read has marked. They should have nothing new.
         self._unmarked: set[int] = set()
-        # Sent with records and not named by the follower since. Thousands are named over several
-        # requests.
+        # The partitions whose records were sent, and which the follower has not named since. Naming
+        # thousands of them takes several requests.
         self._sent: dict[int, None] = {}
-        # Read since the last response, and without records.
+        # The results without records that were read since the last response.
         self._results: dict[int, PartitionFetchResult] = {}
         self._wait: _Wait | None = None
-        # Of the waiting request. It is sent the moment it is complete, so that one follower can
-        # work on it while the leader reads for the next.
+        # The response to the waiting request. It is sent the moment it is complete, so that one
+        # follower can work on it while the leader reads for the next.
         self._response: PromptFuture | None = None
         self.heard_at = float("-inf")  # infinity until the last request has its response
-        self.round_trip = float("inf")  # the shortest so far
+        self.round_trip = float("inf")  # the shortest one so far, in seconds
         self._scheduled = False
         self._at_once = False
-        self._woken = False  # by a change that came while no request was waiting
+        self._woken = False  # whether something changed while no request was waiting
         self._quiet = False  # whether the last response was empty
         self._batching = FetchBatching(source.clock, purgatory.loop)
         self._full_round_at = source.clock.monotonic() + FULL_ROUND_SECONDS
@@ -284,7 +287,7 @@ class FollowerFetch(FetchWaiter):
             longest = min(longest, NEWS_WAIT_SECONDS)
         self._wait, self._response = _Wait(last_tick(now, longest), self, plan, respond), response
         self._purgatory.add(self._wait)
-        if self._woken:  # caused by this fetch itself
+        if self._woken:  # this fetch itself has caused a change
             self._wake()
         return response
 
@@ -311,13 +314,13 @@ class FollowerFetch(FetchWaiter):
             self._end_wait(found)
 
     def expire(self, wait: _Wait) -> None:
-        """The request has timed out: respond with what there is."""
+        """Respond with whatever there is, because the request has timed out."""
         if wait is self._wait:
             self._at_once = True
             self._try()
 
     def _attempt(self, plan: FetchPlan) -> Found | asyncio.Future[Found] | None:
-        """What the response contains, if there is enough data or the time is up."""
+        """Return the content of the response, if there is enough data or the time is up."""
         reader = FollowerReader(self._source, plan)
         at_once, results = self._at_once, self._results
         # Keep the marks that are set from now on. Reading can cause some: a fetch that acknowledges
@@ -335,7 +338,7 @@ class FollowerFetch(FetchWaiter):
                 continue
             replica = self._replicas.get(number)
             if replica is None or not isinstance(replica.core.state, Leader):
-                replica = self._watch(number, known.item)  # it may have been replaced
+                replica = self._watch(number, known.item)  # the replica may have been replaced
             if number in self._unmarked:
                 result = self._read_unmarked(reader, known, replica)
             else:
@@ -349,7 +352,8 @@ class FollowerFetch(FetchWaiter):
         if not goes:
             # Records are read again for the response; results without records are kept.
             self._changed = dict.fromkeys(with_records) | self._changed
-            if has_rest:  # it is read for the same response, in the next turn of the event loop
+            # The rest is read for the same response, in the next turn of the event loop.
+            if has_rest:
                 self._wake()
             return None
         results |= with_records
@@ -372,7 +376,7 @@ class FollowerFetch(FetchWaiter):
         return result
 
     def _on_missed(self, replica: LocalReplica | None, item: FetchItem) -> None:
-        """The full read found a change that should have been marked."""
+        """Count and log a change that only the full read has found."""
         self._stats.missed_wakeups += 1
         name = f"{item.topic or item.topic_id}-{item.partition}"
         _log.warning(
@@ -385,7 +389,9 @@ class FollowerFetch(FetchWaiter):
         )
 
     def _hold(self, size: int, results: dict[int, PartitionFetchResult]) -> bool:
-        """Hold these records back for later ones, if they may wait and are all there are."""
+        """Hold these records back to send them with later ones, if nobody waits for them and no
+        more are available.
+        """
         return (
             size < ENOUGH_BYTES
             and all(
@@ -397,9 +403,9 @@ class FollowerFetch(FetchWaiter):
         )
 
     def _may_wait(self, number: int) -> bool:
-        """Whether nobody waits for this follower.
+        """Whether records may be held back, because nobody waits for this follower.
 
-        One that is outside the ISR must not wait: to join, it needs all records at some moment.
+        A follower outside the ISR gets them at once: to join, it needs all records at some moment.
         """
         replica = self._replicas[number]
         return not (replica.is_awaited or replica.core.is_outside(self.follower))
@@ -414,7 +420,10 @@ class FollowerFetch(FetchWaiter):
         return self._answer(results)
 
     def _answer(self, results: dict[int, PartitionFetchResult]) -> Found:
-        """The results that are new to the follower. Partitions with more to send stay marked."""
+        """Return the results that are new to the follower.
+
+        Partitions with more to send stay marked.
+        """
         found: Found = []
         self._quiet, sent = True, False
         for number, result in results.items():
@@ -428,7 +437,7 @@ class FollowerFetch(FetchWaiter):
                 self._sent[number] = None
                 sent = True
             elif self._has_more(number, result):
-                self._changed[number] = None  # behind those that are already waiting
+                self._changed[number] = None  # queue it behind those already waiting
         if sent:
             self._batching.on_sent()
         self.heard_at = self._source.clock.monotonic()
@@ -457,7 +466,7 @@ class FollowerFetch(FetchWaiter):
             response.set_from(wait.respond, found)
 
     def _give_up(self, response: PromptFuture) -> None:
-        """The connection was closed before there was data."""
+        """End a wait whose connection was closed before there was data."""
         self.heard_at = self._source.clock.monotonic()
         if response is self._response:
             self._response = None

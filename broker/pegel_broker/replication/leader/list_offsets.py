@@ -29,7 +29,7 @@ def list_offset(
     debugging: bool,
     read_committed: bool,
 ) -> OffsetResult | asyncio.Future[OffsetResult]:
-    """The offset for ``timestamp``, as far as the client may read.
+    """Return the offset for ``timestamp``, among the records that the client may read.
 
     ``debugging``: any replica responds, up to its log end. ``read_committed``: up to the last
     stable offset.
@@ -77,7 +77,7 @@ def _below(
     *,
     settled: bool,
 ) -> asyncio.Future[OffsetResult]:
-    """The offset that was found, unless consumers cannot read it yet."""
+    """Return the offset that was found, unless consumers cannot read it yet."""
 
     async def wait() -> OffsetResult:
         try:

@@ -133,7 +133,9 @@ class ProduceRequests:
     def _check_if_quick(
         self, replica: LocalReplica, records: memoryview
     ) -> CheckedBatch | memoryview | None:
-        """Run ``check_if_quick``; None if this turn of the event loop has checked enough."""
+        """Run ``check_if_quick``, or return None if this turn of the event loop has used up its
+        budget.
+        """
         if self._budget.is_spent:
             return None
         clock, config = self._clock, replica.log.config

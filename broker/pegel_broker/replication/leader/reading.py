@@ -25,7 +25,8 @@ from pegel_broker.replication.send_memory import SendMemory
 from pegel_controller.metadata import MetadataImage
 
 _ALL = 2**31
-# How long a consumer that waits at the log end keeps followers up to date, in seconds.
+# A consumer that waits at the log end makes the leader send each record to followers at once, for
+# at most this many seconds.
 LONGEST_LOOK = 60.0
 # Reads from disk in progress, by the index of their result.
 Pending = dict[int, asyncio.Future[ReadResult]]
@@ -68,24 +69,24 @@ class FetchReader:
         self.plan = plan
         self.size = size
         self._in_memory = 0  # bytes that were read into the response, not left in their files
-        self.urgent = False  # an error or a divergence: respond without waiting
-        # Read to the end by a consumer, while the latest records are only now being sent to
-        # followers.
+        self.urgent = False  # set by an error or a divergence: respond without waiting
+        # The replicas that a consumer has read to the high watermark, while their latest records
+        # are only now being sent to followers.
         self.held: list[LocalReplica] = []
-        # Where this follower had already acknowledged more than this fetch says.
+        # The replicas for which this follower had already acknowledged more than this fetch says.
         self.contradicted: list[LocalReplica] = []
         self.pending: Pending = {}
 
     def read(
         self, number: int, item: FetchItem, replica: LocalReplica | None
     ) -> PartitionFetchResult:
-        """``replica`` is the one that the item names, or None if this broker does not have it."""
+        """Read one item. ``replica`` is the one that it names, or None if this broker lacks it."""
         raise NotImplementedError
 
     def _refuse(
         self, item: FetchItem, replica: LocalReplica | None, error: ErrorCode = ErrorCode.NONE
     ) -> PartitionFetchResult:
-        """The partition cannot be read here: say why, and who leads it (KIP-951)."""
+        """Return why the partition cannot be read here, and who leads it (KIP-951)."""
         self.urgent = True
         if replica is None:
             return _not_found(self._source.metadata.image, item)
@@ -137,7 +138,7 @@ class FetchReader:
             result.find_aborted = log.aborted_from(item.fetch_offset)
         if isinstance(read, asyncio.Future):
             self.pending[number] = read
-            self.size += max(room, 1)  # what it may return; later items get the rest
+            self.size += max(room, 1)  # reserve the most that this read may return
             return
         result.take(read)
         self.size += read.size
@@ -215,8 +216,8 @@ class FollowerReader(FetchReader):
                 # The follower could not store records, but has to learn if its offset was deleted.
                 self._add_records(number, item, replica.log, result, limit=item.fetch_offset)
             elif in_sync or not replica.throttled_as_leader:
-                # Acknowledgements wait for in-sync followers, so those always get the newest
-                # batches from memory and do not pay for slow consumers.
+                # Acknowledgements wait for in-sync followers. So these always get the newest
+                # batches from memory, however much of it slow consumers use.
                 self._add_records(
                     number,
                     item,
@@ -234,7 +235,7 @@ class FollowerReader(FetchReader):
         self._acknowledge(item, replica, in_sync=in_sync)
         if core.high_watermark > committed:
             result.high_watermark = result.last_stable_offset = core.high_watermark
-            # Consumers that read from this follower are waiting for it.
+            # Consumers that read from this follower are waiting for the new high watermark.
             self.urgent |= replica.is_read_elsewhere()
         return result
 
@@ -249,7 +250,9 @@ class FollowerReader(FetchReader):
                 quota.take(now, self.size - before)
 
     def _acknowledge(self, item: FetchItem, replica: LocalReplica, *, in_sync: bool) -> None:
-        """The follower has everything from its log start offset up to its fetch offset."""
+        """Record that the follower has everything from its log start offset up to its
+        fetch offset.
+        """
         source, plan, core = self._source, self.plan, replica.core
         if core.on_fetch(
             source.clock.monotonic(),
@@ -269,7 +272,7 @@ class FollowerReader(FetchReader):
 
 
 def _not_found(image: MetadataImage, item: FetchItem) -> PartitionFetchResult:
-    """Why this broker does not have the partition, and who leads it (KIP-951)."""
+    """Return why this broker does not have the partition, and who leads it (KIP-951)."""
     name = item.topic
     if not name:
         topic = image.topics_by_id.get(item.topic_id)

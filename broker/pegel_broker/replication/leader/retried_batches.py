@@ -28,8 +28,8 @@ from pegel_broker.replication.results import PartitionProduceResult
 
 # Clients have at most five batches in flight. If more follow, the gap has another cause.
 BEHIND_MAX = 4
-# For all partitions together; the oldest is forgotten first. Producers that moved to another leader
-# do not come back.
+# The most rejected batches that are remembered for all partitions together. The oldest is forgotten
+# first, because producers that moved to another leader do not come back.
 REMEMBERED_MAX = 10_000
 
 Place = tuple[str, int]  # topic and partition
@@ -54,7 +54,7 @@ class _RejectedBatch:
 
 
 class RetriedBatches:
-    """Rejected batches by partition and producer id. Usually empty, and then false."""
+    """Rejected batches by partition and producer id. The object is false while it is empty."""
 
     __slots__ = ("_first",)
 
@@ -83,7 +83,9 @@ class RetriedBatches:
         return result
 
     def refusal(self, place: Place, header: BatchHeader) -> PartitionProduceResult | None:
-        """The response to a batch that would leave a gap; None if the gap has another cause."""
+        """Return the response to a batch that would leave a gap; None if the gap has
+        another cause.
+        """
         key = place, header.producer_id
         first = self._first.get(key)
         if first is None:
@@ -97,7 +99,7 @@ class RetriedBatches:
         )
 
     def forget(self, place: Place, producer_id: int) -> None:
-        """The producer continues where it left off."""
+        """Forget the rejected batch, because its producer has continued where it left off."""
         self._first.pop((place, producer_id), None)
 
 
@@ -113,6 +115,9 @@ def idempotent_header(records: memoryview | CheckedBatch) -> BatchHeader | None:
 
 
 def _is_behind(header: BatchHeader, first: _RejectedBatch) -> bool:
-    """Sequence numbers wrap around: a distance of more than half their range means earlier."""
+    """Whether the batch follows the rejected one.
+
+    Sequence numbers wrap around, so a distance of more than half their range means "earlier".
+    """
     distance = (header.base_sequence - first.sequence) & MAX_SEQUENCE
     return header.producer_epoch == first.epoch and 0 < distance <= MAX_SEQUENCE // 2

@@ -80,7 +80,8 @@ class WithoutLease:
         self.begin_asking()
         if self._witnesses.doubt(state.maximal_isr):
             return False
-        # Below the minimum, replicas outside the ISR are eligible, and they confirm nothing.
+        # While the ISR is below the minimum, replicas outside it can be elected, and those confirm
+        # nothing.
         if not replica.core.has_enough_in_sync(replica.min_insync_replicas):
             return False
         return len(state.isr) == len(state.replicas) or not self._allows_unclean(replica)
@@ -104,9 +105,9 @@ class WithoutLease:
         )
 
     def confirmation(self) -> asyncio.Future[bool] | None:
-        """Find out whether the leaders that may go on had no successor when this was called.
+        """Find out whether this broker's leaders had no successor at the time of this call.
 
-        None if no leader may go on anyway.
+        Returns None if no leader may go on anyway.
         """
         if self._is_replaced() or self._witnesses.objecting:
             return None
@@ -122,12 +123,12 @@ class WithoutLease:
     # -- asking
 
     def begin_asking(self) -> None:
-        """The lease has expired, or will soon because no controller answers."""
+        """Begin to ask the other brokers, because the lease has expired or soon will."""
         if self._rounds is None and not self._is_replaced():
             self._rounds = self._spawn(self._run_rounds(), "witnesses")
 
     def stop_asking(self, *, has_lease: bool) -> None:
-        """The lease was renewed, which proves that there is no successor, or it was revoked."""
+        """Stop asking, because the lease was revoked, or renewed, which rules out a successor."""
         if self._rounds is None:
             return
         for task in self._tasks:
@@ -139,7 +140,9 @@ class WithoutLease:
             _settle(self._waiting.popleft(), is_confirmed=has_lease)
 
     def on_brokers_changed(self) -> None:
-        """If this broker was fenced, a later lease says nothing about the time before."""
+        """Notice whether this broker was fenced: then a later lease says nothing about the time
+        before.
+        """
         if self._is_replaced():
             self.stop_asking(has_lease=False)
 

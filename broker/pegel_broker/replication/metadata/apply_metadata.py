@@ -66,8 +66,8 @@ class MetadataApplier:
         self._clock = clock
         self._on_offline = on_offline
         self._closed = False
-        self._made = self._changed = 0  # counts for the log, since the last batch of changes began
-        self._strays: deque[PartitionLog] | None = None  # still to be deleted
+        self._made = self._changed = 0  # for the log message about this batch of changes
+        self._strays: deque[PartitionLog] | None = None  # logs that are still to be deleted
         self._next_slice: asyncio.Handle | None = None
         self._next_strays: asyncio.Handle | None = None
 
@@ -89,8 +89,8 @@ class MetadataApplier:
             for number in range(len(gone.partitions)):
                 replica = partitions.get_by_id(topic_id, number)
                 if replica is not None:
-                    # Its files may be deleted later, but writes to a new topic of the same name
-                    # must not end up there.
+                    # The replica's files may be deleted later, but writes to a new topic of the
+                    # same name must not end up in them.
                     replica.core.on_dropped()
                     (now if at_once else later)[topic_id, number] = replica
         for topic_id, topic in delta.topics_changed.items():
@@ -170,7 +170,7 @@ class MetadataApplier:
         state = topic.partitions[number]
         replica = self._partitions.get(topic.name, number)
         if replica is not None and replica.topic_id != topic_id:
-            self._drop(replica)  # deleted and recreated under the same name
+            self._drop(replica)  # the topic was recreated under the same name
             replica = None
         if self._metadata.node_id not in state.replicas:
             if replica is not None:
@@ -238,7 +238,7 @@ class MetadataApplier:
         self._on_offline()
 
     def _drop(self, replica: LocalReplica) -> None:
-        """This broker no longer has the replica."""
+        """Remove a replica that the metadata no longer assigns to this broker."""
         self._partitions.remove(replica)
         replica.log.on_stable = replica.log.on_log_start = None
         self._roles.end(replica)
@@ -258,7 +258,7 @@ class MetadataApplier:
             self._drop_strays()
 
     def _drop_strays(self) -> None:
-        """One slice per turn of the event loop."""
+        """Delete stray logs, one slice per turn of the event loop."""
         assert self._strays is not None
         for _ in range(min(SLICE, len(self._strays))):
             log = self._strays.popleft()

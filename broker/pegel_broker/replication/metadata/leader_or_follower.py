@@ -88,12 +88,12 @@ class ReplicaRoles:
         return Event("leaderless", partition=replica.name, epoch=state.epoch, at_ms=at_ms)
 
     def on_offline(self, replica: LocalReplica) -> None:
-        """The log has failed. The replica keeps its role until the metadata changes."""
+        """Stop using a failed log. The replica keeps its role until the metadata changes."""
         self._fetchers.forget(replica)
         replica.fail_waiting(ErrorCode.KAFKA_STORAGE_ERROR)
 
     def end(self, replica: LocalReplica) -> None:
-        """This broker no longer has the replica."""
+        """End the role of a replica that this broker no longer has."""
         self._fetchers.forget(replica)
         self._isr.forget(replica)
         replica.core.on_dropped()

@@ -14,7 +14,7 @@ def log_ends(partitions: LocalReplicas, wanted: Iterable[Wanted]) -> tuple[LogEn
     """The ends of logs that can no longer change.
 
     That means: there is no leader in the requested epoch, and everything appended or truncated in
-    earlier epochs is on disk. The controller asks again for the others. A failed log has no end,
+    earlier epochs is written. The controller asks again for the others. A failed log has no end,
     because what it still holds cannot be served.
     """
     found = []

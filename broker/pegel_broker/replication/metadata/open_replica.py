@@ -27,7 +27,8 @@ def drop_log(
 ) -> None:
     """Remove a log that the metadata does not assign to this broker.
 
-    ``was_in_sync``: it was in the ISR until now, so the other replicas have all of its records.
+    ``was_in_sync``: the replica was in the ISR until now, so the other replicas have all of its
+    records.
     """
     topic = image.topics_by_id.get(log.topic_id)
     if topic is None or log.partition >= len(topic.partitions):
@@ -38,7 +39,7 @@ def drop_log(
         may_be_last_copy = not was_in_sync and predates_recovery(last_epoch, leader_epoch)
         keeps_files = may_be_last_copy or log.latest_epoch > leader_epoch
     if log.offline is None and log.log_start_offset == log.log_end_offset:
-        keeps_files = False  # it is empty
+        keeps_files = False  # the log is empty
     if keeps_files:
         _log.error(
             "%s is set aside as %s-%d.ID-stray: the metadata may be older than these files. "

@@ -32,11 +32,12 @@ from pegel_controller.rpc.messages import (
 _log = logging.getLogger("pegel.broker")
 
 RETRY_DELAY = 0.050
-# After an unexpected error, caused neither by the controller nor by the network.
+# Seconds to pause after an unexpected error, which neither the controller nor the network has
+# caused.
 FAILURE_DELAY = 1.0
 # Partitions checked in one turn of the event loop, and sent in one request.
 CONSIDERED_AT_ONCE = 500
-# ISR changes logged individually per request.
+# The most ISR changes of one request that get a log line of their own.
 TOLD_MAX = 50
 # Errors that mean the change was certainly not made, even if no metadata update follows.
 _DEFINITE = {ErrorCode.INELIGIBLE_REPLICA, ErrorCode.INVALID_REQUEST}
@@ -48,10 +49,10 @@ Alter = Callable[[AlterPartitionRequest], Awaitable[AlterPartitionResponse]]
 class AlterPartitionManager:
     """Proposes ISR changes for the partitions that this broker leads.
 
-    An unexpected error is logged, costs a pause, and costs one partition its turn. That is safe: a
-    proposed replica counts as in sync until it is certain that it is not, so a proposal may be
-    repeated or get lost. If this task died instead, no ISR would change for as long as the node
-    runs, and acks=all would wait for a follower that is gone.
+    After an unexpected error, the manager logs it, pauses, and skips that partition for one round.
+    That is safe: a proposed replica counts as in sync until it is certain that it is not, so a
+    proposal may be repeated or get lost. If this task died instead, no ISR would change for as long
+    as the node runs, and acks=all would wait for a follower that is gone.
     """
 
     def __init__(
@@ -82,11 +83,12 @@ class AlterPartitionManager:
         self._gone: set[int] = set()  # ineligible brokers: none of their replicas may be in an ISR
         self._considered: dict[LocalReplica, None] = {}
         self._wake = asyncio.Event()
-        # Partitions with a follower that is behind. No others are checked.
+        # The partitions with a follower that is behind. Only these are checked for lag.
         self._lagging: dict[LocalReplica, None] = {}
         self._timer: asyncio.TimerHandle | None = None
-        # Partitions with a live follower that may not rejoin yet: silent, slow, or back for too
-        # short a time. If nobody writes, none of its requests says when that is over.
+        # The partitions with a live follower that may not rejoin yet, because it is silent, slow,
+        # or has been back for too short a time. They are checked regularly: if nobody writes, no
+        # fetch prompts a check.
         self._unsteady: dict[LocalReplica, None] = {}
         self._rejoin_timer: asyncio.TimerHandle | None = None
         self._failed = False  # whether an error occurred in this round
@@ -121,7 +123,7 @@ class AlterPartitionManager:
             self.consider(replica)
 
     def on_room(self, follower: int, *, has_room: bool) -> None:
-        """A follower has told whether it can write. If not, producers must not wait for it."""
+        """Note whether a follower's disk has room. If not, producers must not wait for it."""
         full = self._links.full
         if has_room:
             full.discard(follower)
@@ -131,7 +133,7 @@ class AlterPartitionManager:
                 self._consider_if_waiting(replica, full)
 
     def on_slow_follower(self) -> None:
-        """A follower was found to be slow: producers must not wait for it."""
+        """Check the ISRs after a follower was found to be slow: producers must not wait for it."""
         for replica in self._lagging:
             self._consider_if_waiting(replica, self._links.slow)
 
@@ -160,7 +162,9 @@ class AlterPartitionManager:
             self._look_soon()
 
     def on_broker_eligible(self, broker_id: int) -> None:
-        """A broker is back: add it to the ISRs of partitions where it has already caught up."""
+        """Add a broker that is back to the ISRs of the partitions where it has already
+        caught up.
+        """
         for replica in self._partitions.sorted():
             state = replica.core.state
             if isinstance(state, Leader) and broker_id in state.followers:
@@ -206,7 +210,7 @@ class AlterPartitionManager:
             self._look_soon()
 
     def _look_at_links(self) -> list[int]:
-        """Returns the silent followers."""
+        """Update the state of the links, and return the silent followers."""
         now = self._clock.monotonic()
         if self._look_timer is not None and now > self._look_at + TICK:
             self._links.on_standstill(now)

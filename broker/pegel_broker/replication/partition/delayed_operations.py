@@ -15,7 +15,7 @@ from pegel_broker.replication.results import DeleteRecordsResult, PartitionProdu
 class WakeUrgency(IntEnum):
     """How urgently a waiting fetch should respond to a change in one of its partitions."""
 
-    NO = 0  # the next response includes it
+    NO = 0  # the change can wait for the next response
     SOON = 1  # small records: they may wait for more, unless a client is waiting for them
     NOW = 2  # there may be enough data to respond
     ANYWAY = 3  # respond even without records

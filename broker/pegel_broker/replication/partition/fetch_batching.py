@@ -13,7 +13,7 @@ from collections.abc import Callable
 from pegel.runtime import Clock
 
 BATCHING_SECONDS = 0.010
-# Larger amounts are sent at once: grouping would not make them cheaper.
+# This many bytes or more are sent at once, because grouping would not make them cheaper.
 ENOUGH_BYTES = 64 * 1024
 
 
@@ -32,7 +32,7 @@ class FetchBatching:
     def hold(self, on_over: Callable[[], None]) -> bool:
         """Hold records back until ``on_over`` is called.
 
-        False if the last ones left long enough ago.
+        Returns False, and holds nothing back, if the previous records were sent long enough ago.
         """
         if self._timer is None:
             left = self._over_at - self._clock.monotonic()
@@ -43,7 +43,7 @@ class FetchBatching:
         return True
 
     def on_sent(self) -> None:
-        """Records were sent, including any that were held back."""
+        """Note that records were sent, including any that were held back."""
         self._held = False
         self._over_at = self._clock.monotonic() + BATCHING_SECONDS
 

@@ -6,7 +6,7 @@ than one that lags. If this process itself was paused, the silence of its follow
 A follower whose disk is full says so itself, and gets no time at all. Nor does a slow follower,
 which has held up writes again and again (``HoldUps``).
 
-Pure; times are in seconds of the leader's monotonic clock.
+This module is pure. Times are in seconds of the leader's monotonic clock.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ class _Link:
     """What the leader knows about its link to one follower."""
 
     silent: bool = False
-    given_up: bool = False  # a partition has removed it from the ISR since it fell silent
+    given_up: bool = False  # whether its silence has cost it a place in an ISR
     failures: int = 0
     failed_at: float = float("-inf")
     rejoins_at: float = float("-inf")
@@ -49,7 +49,7 @@ class FollowerLinks:
         self.slow: dict[int, str] = {}  # the slow followers, each with the evidence in words
 
     def on_standstill(self, now: float) -> None:
-        """This process was paused: requests that followers sent meanwhile have yet to be read."""
+        """Forget the silence so far: this process was paused, and fetches have yet to be read."""
         self._awake_since = now
 
     def look(self, now: float, heard_at: Mapping[int, float]) -> None:
@@ -74,10 +74,12 @@ class FollowerLinks:
         return link is not None and link.silent
 
     def is_unsteady(self, follower: int, now: float) -> bool:
-        """Whether it failed repeatedly and has to stay connected before it may rejoin."""
+        """Whether the follower has failed repeatedly, and has to stay connected before it may
+        rejoin.
+        """
         link = self._links.get(follower)
         return link is not None and (link.silent or now < link.rejoins_at)
 
     def on_given_up(self, follower: int) -> None:
-        """A partition removed this follower from its ISR because of its silence."""
+        """Note that a partition has removed this follower from its ISR because of its silence."""
         self._links[follower].given_up = True

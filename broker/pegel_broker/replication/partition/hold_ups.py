@@ -4,7 +4,7 @@ A *hold-up* is a wait for one replica that lasted longer than ``replica.slow.thr
 broker is slow if it causes hold-ups again and again, for a large share of the time, and the other
 replicas do not. So neither a single pause nor a machine on which everything is slow counts.
 
-Pure; times are in seconds of the leader's monotonic clock.
+This module is pure. Times are in seconds of the leader's monotonic clock.
 """
 
 from __future__ import annotations
@@ -20,14 +20,14 @@ WINDOW = 30.0
 # A slow broker has caused at least this many hold-ups, spread over at least this many seconds.
 HOLD_UPS_MIN = 6
 SPAN_MIN = 2.0
-# They make up at least this share of the time in which there were writes.
+# Its hold-ups make up at least this share of the time in which there were writes.
 SHARE_MIN = 0.25
-# The same for the leader itself. It cannot see whether its followers were stopped at the same time,
-# so only the controller can confirm this finding, and has less to go by.
+# A leader needs this larger share to find itself slow. It cannot see whether its followers were
+# stopped at the same time, so the controller has to confirm that finding, with less evidence.
 OWN_SHARE_MIN = 0.5
-# And they last this many times as long as those of a typical other replica.
+# A slow broker's hold-ups last this many times as long as those of a typical other replica.
 CONTRAST = 4.0
-# Seconds for which a slow broker has to be steady before it counts as well again. Each relapse
+# Seconds for which a slow broker has to be steady before it stops counting as slow. Each relapse
 # doubles the time, so that the ISR does not flap.
 STEADY_MIN = 10.0
 STEADY_MAX = 320.0
@@ -58,31 +58,35 @@ class _Record:
 class HoldUps:
     """The hold-ups that one leader has seen, by broker.
 
-    Waits for its own disk count as its own hold-ups, and so do times in which it was stopped.
+    The leader's own hold-ups are the waits for its disk, and the times in which it was stopped.
     """
 
     def __init__(self, node_id: int) -> None:
         self._node_id = node_id
         self._records: dict[int, _Record] = {}
         self._busy = 0.0
-        # End and length of the times in which this process had too much work to watch others.
+        # The end and the length of each period in which this process was too busy to watch others.
         self._overloads: deque[tuple[float, float]] = deque()
 
     def on_busy(self, seconds: float) -> None:
-        """There were writes for so many more seconds."""
+        """Add these seconds to the time in which there were writes."""
         self._busy += seconds
 
     def on_watched(self, now: float, broker: int) -> None:
-        """Producers wait for this broker, so it can be compared with others."""
+        """Note that producers wait for this broker, so that it can be compared with others."""
         self._records.setdefault(broker, _Record()).watched_at = now
 
     def on_overloaded(self, now: float, seconds: float) -> None:
-        """This process was held up by its own work, which another leader would have as well."""
+        """Note that this process was held up by its own work, which another leader
+        would have too.
+        """
         self._overloads.append((now, seconds))
         self._forget_old(now)
 
     def on_overdue(self, now: float, broker: int, since: float) -> None:
-        """The broker still lacks records for which producers have been waiting since then."""
+        """Note that the broker still lacks records for which producers have waited
+        since ``since``.
+        """
         record = self._records[broker]
         hold_ups, seconds = record.hold_ups, now - since
         if hold_ups and hold_ups[-1].began == since:
@@ -98,7 +102,7 @@ class HoldUps:
             record.slow_until, record.evidence = now + record.steady_for, evidence
 
     def on_gone(self, now: float, broker: int) -> None:
-        """The broker is fenced. If it returns, it is judged anew."""
+        """Forget a broker that is fenced. If it returns, it is judged anew."""
         if (record := self._records.get(broker)) is not None:
             record.hold_ups.clear()
             record.watched_at = float("-inf")
@@ -154,7 +158,9 @@ class HoldUps:
 
 
 def _latest_series(hold_ups: deque[_HoldUp], now: float) -> list[_HoldUp]:
-    """The fewest recent hold-ups that are numerous enough and span enough time, oldest first."""
+    """Return the shortest recent series of hold-ups with enough of them over enough time, oldest
+    first.
+    """
     series: list[_HoldUp] = []
     for hold_up in reversed(hold_ups):
         series.append(hold_up)

@@ -15,8 +15,8 @@ UNKNOWN_EPOCH = -1
 class ReplicaProgress:
     """One follower as the leader sees it. Times are in seconds of the leader's monotonic clock.
 
-    ``log_end_offset`` is the follower's last fetch offset: it only fetches past what is on its own
-    disk. ``caught_up_at`` is when it last had everything that the leader had.
+    ``log_end_offset`` is the follower's last fetch offset: a follower fetches only past what it has
+    written. ``caught_up_at`` is when it last had everything that the leader had.
     """
 
     caught_up_at: float
@@ -45,11 +45,13 @@ class ReplicaProgress:
         self.leader_end_at_fetch = leader_end
 
     def lags(self, now: float, leader_end: int, lag_max: float) -> bool:
-        """Whether it has to leave the ISR."""
+        """Whether the follower has lagged for so long that it has to leave the ISR."""
         return self.log_end_offset < leader_end and now - self.caught_up_at > lag_max
 
     def may_join(self, high_watermark: int, epoch_start_offset: int) -> bool:
-        """Whether it has reached the high watermark and the start of the current leader epoch."""
+        """Whether the follower has reached the high watermark and the start of this
+        leader epoch.
+        """
         return self.log_end_offset >= max(high_watermark, epoch_start_offset)
 
 

@@ -24,11 +24,12 @@ class Lease:
     def __init__(self) -> None:
         self._until = float("-inf")
         self._retired = False
-        # By topic id and partition, with the leader epoch that was given up.
+        # The partitions that were handed over, by topic id and number, each with the leader epoch
+        # that was given up.
         self._handed_over: dict[tuple[UUID, int], tuple[Partition, int]] = {}
 
     def renew(self, valid_until: float) -> None:
-        """The controller acknowledged a heartbeat."""
+        """Extend the lease, because the controller has acknowledged a heartbeat."""
         if not self._retired:
             self._until = max(self._until, valid_until)
 
@@ -57,7 +58,7 @@ class Lease:
     def lapsed_for(self, now: float) -> float:
         """Seconds since the last lease expired.
 
-        0 if it was resigned instead: then this broker knows that others lead.
+        Returns 0 if this broker has resigned instead, and so knows that others lead.
         """
         return 0.0 if self.is_revoked else max(0.0, now - self._until)
 

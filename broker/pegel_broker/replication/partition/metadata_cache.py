@@ -30,13 +30,15 @@ class MetadataCache:
         self.broker_epoch = broker_epoch
         self.image = MetadataImage()
         self._static = static_configs
-        # Computed once for all topics with the same overrides, and valid while ``image.configs`` is
-        # ``_known``.
+        # Topics with the same overrides share one computed config, which is valid while
+        # ``image.configs`` is ``_known``.
         self._known = self.image.configs
         self._found: dict[frozenset[tuple[str, str]], tuple[Mapping[str, Value], LogConfig]] = {}
 
     def topic_config(self, topic: str) -> tuple[Mapping[str, Value], LogConfig]:
-        """The effective topic config: typed values by Kafka's names, and those that a log needs."""
+        """Return the topic's effective config: as typed values by Kafka's names, and as a log's
+        config.
+        """
         image = self.image
         if image.configs is not self._known:  # images share this dict until a config changes
             self._known = image.configs

@@ -1,7 +1,8 @@
 """Measures how long producers wait for each replica, and reports the hold-ups to ``HoldUps``.
 
 Timing each write would lengthen the path of every record. So a timer takes samples while producers
-are waiting: it notes a log end that a broker has yet to reach, and looks again until it has.
+are waiting: it notes a log end that a broker has yet to reach, and looks again until the broker has
+reached it.
 """
 
 from __future__ import annotations
@@ -28,7 +29,7 @@ SAMPLED_MAX = 100
 
 
 class _Sample(NamedTuple):
-    """Since ``at``, a producer has been waiting for a broker to reach ``offset``."""
+    """A producer has been waiting since ``at`` for a broker to reach ``offset``."""
 
     replica: LocalReplica
     leader: Leader
@@ -96,7 +97,7 @@ class ReplicaPace:
         return self._found
 
     def on_reported(self, slow: dict[int, str]) -> None:
-        """The controller has passed on the findings of all leaders.
+        """Take over the findings of all leaders, which the controller has passed on.
 
         A broker that takes over from a slow leader thus need not find out for itself.
         """
@@ -104,12 +105,12 @@ class ReplicaPace:
         self._update()
 
     def on_gone(self, broker: int) -> None:
-        """The broker is fenced or shutting down, which explains any delay."""
+        """Forget a broker that is fenced or shutting down, which explains any delay."""
         self._samples.pop(broker, None)
         self._hold_ups.on_gone(self._clock.monotonic(), broker)
 
     def _threshold(self) -> float:
-        """In seconds; 0 if no broker is ever to count as slow."""
+        """Return the threshold in seconds; 0 if no broker is ever to count as slow."""
         return self._metadata.number_now(THRESHOLD_KEY) / 1000
 
     def _update(self) -> None:
@@ -139,7 +140,8 @@ class ReplicaPace:
             self._hold_ups.on_busy(now - began)
         late = now - began - interval
         if late > threshold:
-            # What followers have sent meanwhile has yet to be read.
+            # The samples mean nothing now: the fetches that followers have sent meanwhile have yet
+            # to be read.
             self._samples.clear()
             self._on_late(now, late, worked=self._process_time() - process_time_before)
         else:
@@ -150,7 +152,10 @@ class ReplicaPace:
             self.begin()
 
     def _on_late(self, now: float, seconds: float, *, worked: float) -> None:
-        """This process did not get to its timer. If it was not working, it was stopped."""
+        """Account for a timer that fired late.
+
+        If the process was not working then, it was stopped.
+        """
         if worked > seconds / 2:
             self._hold_ups.on_overloaded(now, seconds)
         else:
@@ -184,7 +189,9 @@ class ReplicaPace:
                 self._samples[broker] = _Sample(replica, leader, end, now)
 
     def _watched(self, replica: LocalReplica, leader: Leader) -> Iterator[int]:
-        """The in-sync replicas, and the slow ones, which have to show that they are steady."""
+        """Yield the in-sync replicas, and the slow ones, which have to show that they
+        are steady.
+        """
         yield from leader.isr
         for broker in self._links.slow:
             if broker in leader.followers and broker not in leader.isr:

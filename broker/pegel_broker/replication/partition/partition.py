@@ -17,9 +17,11 @@ from pegel_broker.replication.partition.isr import UNKNOWN_END, UNKNOWN_EPOCH, R
 from pegel_controller.metadata.image import PartitionState
 
 _ALL_HEARD = FollowerLinks(float("inf"), 0.0)
-# How long Java clients wait for a response; librdkafka may wait twice as long.
+# Seconds for which a leader counts as new. Java clients wait this long for a response, and
+# librdkafka may wait twice as long.
 NEW_SECONDS = 30.0
-# Speed is never worth the last copy beside the leader's, whatever min.insync.replicas allows.
+# A slow follower stays in the ISR if fewer replicas than this would remain, whatever
+# min.insync.replicas allows.
 COPIES_MIN = 2
 
 
@@ -49,7 +51,7 @@ class Leader:
     # When each replica last left the ISR: a request that waited at that time had been waiting for
     # it.
     left_isr_at: dict[int, float] = field(default_factory=dict)
-    # Until then, clients may still be waiting for a response from the previous leader.
+    # Until this time, clients may still be waiting for a response from the previous leader.
     new_until: float = float("-inf")
 
     @property
@@ -111,7 +113,7 @@ class Partition:
         """
         state, epoch = self.state, metadata.leader_epoch
         if epoch < state.epoch:
-            return False  # older than a response from the controller that was already applied
+            return False  # the controller has already sent a newer state
         if metadata.leader == self.node_id:
             if isinstance(state, Leader) and state.epoch == epoch:
                 reported = metadata.partition_epoch
@@ -152,9 +154,9 @@ class Partition:
         return changed
 
     def on_dropped(self) -> None:
-        """This broker no longer has the replica.
+        """Give up any role, because this broker no longer has the replica.
 
-        Code that still refers to it must not see a leader.
+        Code that still refers to the replica must not see a leader.
         """
         self.state = Idle(self.state.epoch)
 
@@ -199,7 +201,7 @@ class Partition:
     def has_enough_in_sync(self, min_insync_replicas: int) -> bool:
         """Whether this replica leads, with enough replicas in sync for acks=all.
 
-        Checked before an append and again after it.
+        This is checked before an append and again after it.
         """
         state = self.state
         if not isinstance(state, Leader):
@@ -215,7 +217,8 @@ class Partition:
         log_start_offset: int,
         leader_end: int,
     ) -> ErrorCode:
-        """A follower fetches from ``offset``: everything before it is on its disk.
+        """Record a follower's fetch from ``offset``, which says that it has written everything
+        before.
 
         Returns UNKNOWN_LEADER_EPOCH if the partition has no such replica, because the metadata of
         one side is stale. Returns NOT_LEADER_OR_FOLLOWER if the network delayed a request from
@@ -239,7 +242,7 @@ class Partition:
         return UNKNOWN_END if progress is None else progress.log_end_offset
 
     def on_append(self, now: float, end_before: int) -> None:
-        """The log has grown. Followers that had everything were caught up until now.
+        """Note that the log has grown. Followers that had everything were caught up until now.
 
         So a follower with nothing to fetch need not keep asking for the partition to prove it.
         """
@@ -252,10 +255,10 @@ class Partition:
     def advance(self, stable_offset: int, min_insync_replicas: int) -> bool:
         """Advance the high watermark as far as possible. Returns whether it moved.
 
-        That is the smallest log end offset of the leader's disk (``stable_offset``) and of the
-        followers in the *maximal* ISR. A replica whose addition is still in flight counts, because
-        the controller may already have committed it and may elect that replica. A replica that has
-        not fetched from this leader yet has the end -1 and holds the high watermark back.
+        That is the smallest log end offset that the leader has written (``stable_offset``) and of
+        the followers in the *maximal* ISR. A replica whose addition is still in flight counts,
+        because the controller may already have committed it and may elect that replica. A replica
+        that has not fetched from this leader yet has the end -1 and holds the high watermark back.
 
         It does not advance while fewer than ``min.insync.replicas`` are in sync, so that the
         replicas that left the ISR last can be elected again without loss (KIP-966).
@@ -287,7 +290,9 @@ class Partition:
         return True
 
     def on_truncated(self, log_end_offset: int, *, restarted: bool) -> None:
-        """The log was truncated for an earlier leader, possibly after this replica was elected."""
+        """Note a truncation that an earlier leader caused; this replica may have been elected
+        since.
+        """
         end = log_end_offset
         self.high_watermark = end if restarted else min(self.high_watermark, end)
         if isinstance(self.state, Leader):
@@ -312,7 +317,7 @@ class Partition:
         min_insync_replicas: int = 1,
         is_awaited: bool = False,
     ) -> tuple[int, ...] | None:
-        """The ISR to request from the controller.
+        """Return the ISR to request from the controller.
 
         It excludes replicas on ineligible brokers, because the controller rejects those. But their
         removal alone is a reason for a request only with ``without_gone``: the controller removes
@@ -323,9 +328,9 @@ class Partition:
         each only if ``min_insync_replicas`` are in sync without them. A slow follower leaves when
         a producer waits for it (``is_awaited``) and stays out, if another follower remains too.
 
-        None if the ISR is correct, a request is in flight, or the metadata is older than the last
-        response: the replicas that leave might be eligible under a ``min.insync.replicas`` that
-        this leader does not know yet.
+        Returns None if the ISR is correct, a request is in flight, or the metadata is older than
+        the last response: the replicas that leave might be eligible under a ``min.insync.replicas``
+        that this leader does not know yet.
         """
         state = self.state
         if not isinstance(state, Leader) or state.proposed is not None:
@@ -412,7 +417,7 @@ class Partition:
         return progress is not None and progress.log_end_offset < leader_end
 
     def next_lag_deadline(self, leader_end: int, lag_max: float) -> float | None:
-        """When an in-sync follower that is behind now will exceed the maximum lag."""
+        """Return when an in-sync follower that is behind now will exceed the maximum lag."""
         state = self.state
         if not isinstance(state, Leader):
             return None
@@ -438,7 +443,7 @@ class Partition:
     def on_isr_accepted(
         self, now: float, leader_epoch: int, partition_epoch: int, isr: tuple[int, ...]
     ) -> None:
-        """The controller's response: the current ISR.
+        """Apply the controller's response, which has the current ISR.
 
         The metadata may already have said the same, and another change may be in flight since.
         """
@@ -450,7 +455,7 @@ class Partition:
             self._commit_isr(now, state, isr, partition_epoch)
 
     def on_isr_refused(self, leader_epoch: int, *, definite: bool) -> None:
-        """The request failed.
+        """Note that the request for a new ISR has failed.
 
         ``definite``: the change was certainly not made. Otherwise the proposal has to count until
         the metadata shows the outcome: without it the high watermark could pass a replica that has

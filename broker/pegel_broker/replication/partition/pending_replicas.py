@@ -17,7 +17,8 @@ FEW = 32
 # takes about a millisecond. (A heartbeat needs several turns at both ends.)
 SLICE = 8
 # Changing the role or ISR of an existing replica is this many times cheaper. Thousands change when
-# a broker is gone, just when all clients need the event loop, so it gets a rest after each slice.
+# a broker is gone, just when all clients need the event loop, so the broker pauses after each
+# slice.
 ROLES_FOR_ONE = 8
 REST = 0.005
 
@@ -58,28 +59,28 @@ class PendingReplicas:
         return len(self._waiting)
 
     def add(self, key: tuple[UUID, int], *, in_use: bool = False) -> None:
-        """Add a replica; those ``in_use`` go before all others."""
+        """Add a replica. Replicas that are ``in_use`` go before all others."""
         self._waiting[key] = None
         if in_use:
             self._waiting.move_to_end(key, last=False)
 
     def take(self) -> tuple[UUID, int]:
-        """Remove and return the next one."""
+        """Remove and return the next replica."""
         return self._waiting.popitem(last=False)[0]
 
     def take_all(self, wanted: Callable[[tuple[UUID, int]], bool]) -> list[tuple[UUID, int]]:
-        """Remove and return those that match; the others stay pending."""
+        """Remove and return the replicas that match; the others stay pending."""
         found = [key for key in self._waiting if wanted(key)]
         for key in found:
             del self._waiting[key]
         return found
 
     def afterwards(self, call: Callable[[], None]) -> None:
-        """Call this once when nothing is pending any more, however often it was passed."""
+        """Call ``call`` once when nothing is pending any more, however often it was passed."""
         self._afterwards[call] = None
 
     def all_here(self) -> None:
-        """Nothing is pending any more."""
+        """Notify those who wait until no replica is pending any more."""
         self._on_all_here()
         calls, self._afterwards = self._afterwards, {}
         for call in calls:

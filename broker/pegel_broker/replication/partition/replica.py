@@ -101,7 +101,7 @@ class LocalReplica:
         self.acks_leader: deque[DelayedProduce] = deque()
         # Set by a coordinator, which replays committed records.
         self.on_committed: Callable[[], None] | None = None
-        # Set by the fetcher of a follower, which waits until all that it appended is on disk.
+        # Set by the fetcher of a follower, which waits until all that it appended is written.
         self.on_copied: Callable[[], None] | None = None
         # Called for each transaction marker that this leader appends, with the offset after it.
         self.on_marker: Callable[[EndMarker, int], None] | None = None
@@ -109,15 +109,15 @@ class LocalReplica:
         self.watchers: dict[FetchWaiter, int] = {}
         # DeleteRecords requests waiting for every live replica.
         self.delayed_delete_records: list[DelayedDeleteRecords] = []
-        # Until then, consumers may be reading from a follower, and followers learn of a new high
-        # watermark immediately. Without such consumers that would only cost an extra fetch for each
-        # batch.
+        # Until this time, consumers may be reading from a follower, and followers learn of a new
+        # high watermark immediately. Without such consumers that would only cost an extra fetch for
+        # each batch.
         self.read_elsewhere_until = float("-inf")
         # End offset of the records that are acknowledged before followers have them (acks=0 and 1).
         self.alone_until = 0
         # Requests for the log end, waiting for the high watermark.
         self.delayed_list_offsets: list[DelayedListOffsets] = []
-        # Until then, somebody needs an up-to-date high watermark.
+        # Until this time, somebody needs an up-to-date high watermark.
         self._awaited_until = float("-inf")
 
     @property
@@ -126,7 +126,7 @@ class LocalReplica:
 
     @property
     def name(self) -> str:
-        """As in log messages and on disk: topic-partition."""
+        """Return topic-partition, as in log messages and folder names."""
         return f"{self.core.topic}-{self.core.partition}"
 
     def is_in_use(self, now_ms: int) -> bool:
@@ -148,7 +148,7 @@ class LocalReplica:
         """Update whether this replica is being added and whether it is in the ISR."""
         in_sync = node_id in state.isr
         if self.in_sync and not in_sync:
-            self.caught_up = False  # it fell behind: throttle it again
+            self.caught_up = False  # the replica fell behind: throttle it again
         self.adding, self.in_sync = node_id in state.adding, in_sync
 
     def set_throttled(self, node_id: int, values: Mapping[str, Value]) -> None:
@@ -176,14 +176,14 @@ class LocalReplica:
         return self.purgatory.loop.time() < self.read_elsewhere_until
 
     def send_readers_elsewhere(self) -> None:
-        """A consumer was redirected to a follower."""
+        """Note that a consumer was redirected to a follower."""
         self.read_elsewhere_until = self.purgatory.loop.time() + READ_ELSEWHERE_TIME
         self.hurry(READ_ELSEWHERE_TIME)
 
     def await_offset(self, operation: DelayedProduce, *, all_replicas: bool) -> bool:
-        """Complete the operation once this replica, or all in sync, have its records on disk.
+        """Complete the operation once this replica, or all in sync, have written its records.
 
-        False if they have them already: then the operation is left to the caller.
+        Returns False if they have written them already. Then the operation is left to the caller.
         """
         reached = self.core.high_watermark if all_replicas else self.log.state.stable_offset
         if reached >= operation.required_offset:
@@ -207,11 +207,11 @@ class LocalReplica:
         return self.alone_until != self.log.state.log_end_offset
 
     def hurry(self, seconds: float = 0.0) -> bool:
-        """A consumer needs the high watermark now, for the next ``seconds``, and shortly after.
+        """Stop holding records back from followers, because a consumer needs the high watermark.
 
-        Followers get the records they lack, and until then each new one immediately. Returns True
-        if records that were acknowledged before followers had them may have been held back until
-        now.
+        Followers get the records that they lack now, and each new one at once for the next
+        ``seconds`` and shortly after. Returns True if records that were acknowledged before
+        followers had them may have been held back until now.
         """
         now, high_watermark = self.purgatory.loop.time(), self.core.high_watermark
         is_first = now >= self._awaited_until
@@ -221,9 +221,10 @@ class LocalReplica:
         return is_first and high_watermark < self.alone_until
 
     def catch_up(self, deadline: float, end: int) -> asyncio.Future[None] | None:
-        """Completes when all in-sync replicas have everything below ``end``, or at the deadline.
+        """Return a future that completes when all in-sync replicas have everything below ``end``,
+        or at the deadline.
 
-        None if they already have it, or cannot get it.
+        Returns None if they have those records already, or cannot get them.
         """
         log = self.log.state
         end = min(end, log.log_end_offset)  # the log may have been truncated since
@@ -246,9 +247,9 @@ class LocalReplica:
                 waiter.signal(item, wake)
 
     def on_appended(self, size: int, *, awaited: bool) -> None:
-        """The leader's log has grown.
+        """Wake the followers after the leader's log has grown.
 
-        Followers may read the new records before they are on its disk.
+        Followers may read the new records before the leader has written them.
 
         ``awaited``: the producer waits until followers have them.
         """
@@ -259,7 +260,9 @@ class LocalReplica:
         )
 
     def on_stable(self, _log: PartitionLog) -> None:
-        """More of the log is on disk. A leader completes acks=1, a follower may fetch again."""
+        """React to newly written records: a leader completes acks=1, and a follower may fetch
+        again.
+        """
         log = self.log.state
         if isinstance(self.core.state, Leader):
             if self.acks_leader:
@@ -269,7 +272,7 @@ class LocalReplica:
             self.on_copied()
 
     def on_truncated(self, before: int, *, restarted: bool) -> None:
-        """The log, which ended at ``before``, was truncated where it diverged from its leader's.
+        """React to a truncation where the log diverged from its leader's; ``before`` was its end.
 
         ``restarted``: it was emptied and starts again at its current end.
         """
@@ -286,7 +289,7 @@ class LocalReplica:
             )
         core.on_truncated(log.log_end_offset, restarted=restarted)
         log.high_watermark = core.high_watermark
-        if isinstance(core.state, Leader):  # elected in the meantime
+        if isinstance(core.state, Leader):  # this replica was elected meanwhile
             log.assign_epoch(core.state.epoch)
             self.advance()
             self.on_high_watermark()
@@ -317,7 +320,9 @@ class LocalReplica:
             self.on_high_watermark()
 
     def on_high_watermark(self) -> None:
-        """The high watermark has moved: update the log, complete acks=all, wake consumers."""
+        """Update the log, complete acks=all and wake consumers, after the high
+        watermark has moved.
+        """
         high_watermark = self.core.high_watermark
         self.log.high_watermark = high_watermark
         if self.acks_all and self.acks_all[0].required_offset <= high_watermark:
@@ -341,7 +346,7 @@ class LocalReplica:
             self.purgatory.finished()
 
     def fail_waiting(self, error: ErrorCode) -> None:
-        """Leadership ended or the log failed: fail every waiting operation."""
+        """Fail every waiting operation, because the leadership has ended or the log has failed."""
         for waiting in (self.acks_all, self.acks_leader):
             while waiting:
                 operation = waiting.popleft()
@@ -357,7 +362,7 @@ class LocalReplica:
         self.wake_readers()
 
     def ask_again(self, follower: int, but_for: FetchWaiter | None = None) -> None:
-        """Read this follower's other waiting fetches again: one of them contradicts the rest.
+        """Read this follower's other waiting fetches again, because one fetch contradicts them.
 
         The network may have delayed a fetch beyond the life of its connection, and delivered it
         after the fetches of the next connection. A follower reports each offset only once, so
@@ -368,7 +373,7 @@ class LocalReplica:
                 waiter.signal(item, WakeUrgency.NOW)
 
     def wake_readers(self) -> None:
-        """The leader or the epoch is new: every waiting fetch has to check again."""
+        """Make every waiting fetch check again, because the leader or the epoch is new."""
         for waiter, item in list(self.watchers.items()):
             waiter.signal(item, WakeUrgency.NOW)
 
@@ -380,15 +385,19 @@ class LocalReplica:
         self.purgatory.add(operation)
 
     def on_log_start(self) -> None:
-        """The log start offset has moved: followers learn it with the next response."""
+        """Let followers learn of a new log start offset with their next response."""
         self._tell_followers(WakeUrgency.NO)
 
     def hurry_log_start(self) -> None:
-        """A client waits for followers to delete records too: tell them immediately."""
+        """Tell followers of the log start offset at once, because a client waits for them to
+        delete.
+        """
         self._tell_followers(WakeUrgency.ANYWAY)
 
     def on_low_watermark(self, low_watermark: int) -> None:
-        """No live replica has records below ``low_watermark``: complete the waiting requests."""
+        """Complete the waiting requests, now that no live replica has records below
+        ``low_watermark``.
+        """
         waiting, self.delayed_delete_records = self.delayed_delete_records, []
         for trim in waiting:
             if trim.done:

@@ -24,9 +24,10 @@ class LocalReplicas:
     def __init__(self, metadata: MetadataCache) -> None:
         self._metadata = metadata
         self._by_name: dict[tuple[str, int], LocalReplica] = {}
-        # By the topic id as a number: hashing a UUID takes longer than the rest of a lookup.
+        # The key has the topic id as a number, because hashing a UUID takes longer than the rest of
+        # a lookup.
         self._by_id: dict[tuple[int, int], LocalReplica] = {}
-        self._count: dict[str, int] = {}  # by topic
+        self._count: dict[str, int] = {}  # the number of replicas of each topic
         self.offline: dict[tuple[UUID, int], str] = {}
         self.topic_stats: dict[str, TopicStats] = {}
 
@@ -46,7 +47,7 @@ class LocalReplicas:
         return self._by_name.get(replica.key) is replica
 
     def sorted(self) -> list[LocalReplica]:
-        """Sorted by topic and partition."""
+        """Return all replicas, sorted by topic and partition."""
         return [self._by_name[key] for key in sorted(self._by_name)]
 
     def unsorted(self) -> list[LocalReplica]:

@@ -14,14 +14,14 @@ UNLIMITED = 2**63 - 1
 BURST_SECONDS = 1.0
 # Clients count as present for this long after a request that wrote or read records.
 PRESENCE_SECONDS = 1.0
-# While clients are present, reassignments work at most, and at least, this share of the time.
-# Brokers that receive replicas at the same time divide it.
+# While clients are present, the share of the time in which reassignments work is between these
+# limits. Brokers that receive replicas at the same time divide that share.
 SHARE_MAX = 1 / 2
 SHARE_MIN = 1 / 8
 SHARE_STEP = 1 / 64
 FLOOR_MIN = 1 / 64
-# The leader counts as busy if this many responses in a row take this many times as long as the
-# fastest. A single slow one can have any cause.
+# The leader counts as busy if ``BUSY_ANSWERS`` responses in a row take ``BUSY_FACTOR`` times as
+# long as the fastest. A single slow response can have any cause.
 BUSY_FACTOR = 2.0
 BUSY_ANSWERS = 4
 QUICKEST_WINDOW_SECONDS = 30.0
@@ -37,7 +37,10 @@ REVIEW_SECONDS = 2.0
 
 
 class RateLimit:
-    """Bytes per second. ``take`` may exceed what is available; ``wait`` then covers the debt."""
+    """A limit in bytes per second.
+
+    ``take`` may exceed what is available; ``wait`` then covers the debt.
+    """
 
     __slots__ = ("_balance", "_updated_at", "rate")
 
@@ -57,7 +60,7 @@ class RateLimit:
             self._balance = min(self._balance, rate * BURST_SECONDS)
 
     def take(self, now: float, size: int) -> None:
-        """``size`` bytes were sent or received at ``now`` (seconds)."""
+        """Count ``size`` bytes that were sent or received at ``now`` (seconds)."""
         if self.limited:
             self._fill(now)
             self._balance -= size
@@ -86,11 +89,11 @@ class ClientActivity:
         self._present_until = float("-inf")
 
     def on_records(self) -> None:
-        """A client has sent or is being sent records."""
+        """Note that a client has sent records, or is being sent some."""
         self._present_until = self._clock.monotonic() + PRESENCE_SECONDS
 
     def on_leader_has_clients(self, seconds: float) -> None:
-        """The leader being copied from has clients, who count as present for ``seconds``."""
+        """Count the clients of the leader that is being copied from as present for ``seconds``."""
         if seconds > 0:
             self._present_until = max(
                 self._present_until, self._clock.monotonic() + min(seconds, PRESENCE_SECONDS)
@@ -120,12 +123,12 @@ class ReassignmentPace:
         self.slice_bytes = SLICE_BYTES_MIN
         self._share = SHARE_MAX / 2
         self._receivers = 1
-        self._floor = FLOOR_MIN  # the share that it needs to complete at all
+        self._floor = FLOOR_MIN  # the share that the reassignment needs to complete at all
         self._reviewed: tuple[int, int] | None = None
         self._reviewed_at = float("-inf")
 
     def on_change(self) -> None:
-        """Other partitions are being copied now: the last review is no longer comparable."""
+        """Discard the last review, because other partitions are being copied now."""
         self._reviewed = None
 
     def rest(self, took: float, appending: float, *, busy: bool, clients: bool) -> float:

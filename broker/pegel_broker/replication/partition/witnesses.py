@@ -3,7 +3,7 @@
 A live leader is replaced only by fencing its broker, and its successor is in its maximal ISR. So
 if each member of that ISR still lists the broker as live, no successor has begun to lead.
 
-Pure; times are in seconds of the leader's monotonic clock.
+This module is pure. Times are in seconds of the leader's monotonic clock.
 """
 
 from __future__ import annotations
@@ -49,7 +49,10 @@ class Witnesses:
         self._confirmed_at[self._node_id], self._last_round_at = self._last_round_at, now
 
     def on_answer(self, broker: int, question: int, asked_at: float, *, is_live: bool) -> None:
-        """``is_live``: the metadata of ``broker`` lists this broker as registered and unfenced."""
+        """Record an answer.
+
+        ``is_live``: that broker's metadata lists this one as registered and unfenced.
+        """
         self._missed_rounds[broker] = -1
         self.silent.discard(broker)
         if is_live:
