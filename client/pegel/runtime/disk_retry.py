@@ -150,13 +150,13 @@ class RetryingDiskQueue:
             self._waiting.appendleft(job)
             return error
 
-    def hurry(self) -> None:
+    def stop_retrying(self) -> None:
         """Stop retrying, and report every failure: this process is about to exit."""
         self._hurried = True
         self._retry()
 
     def close(self) -> None:
-        self.hurry()
+        self.stop_retrying()
         self._closed = True
         self._queue.close()
 

@@ -73,7 +73,7 @@ class Snapshots:
     def take_if_due(self, node: RaftNode) -> None:
         """Begin a snapshot if one is due. The state machine must be at ``node``'s applied index."""
         if self._task is None and self._is_due(node):
-            self._task = self._loop.create_task(self._take(node, *self._begin(node)))
+            self._task = self._loop.create_task(self._build_and_save(node, *self._begin(node)))
 
     def _begin(self, node: RaftNode) -> tuple[Iterable[bytes], Callable[[bytes], Snapshot]]:
         index = node.applied_index
@@ -98,7 +98,7 @@ class Snapshots:
             and self._loop.time() >= self._not_before
         )
 
-    async def _take(
+    async def _build_and_save(
         self, node: RaftNode, pieces: Iterable[bytes], snapshot_of: Callable[[bytes], Snapshot]
     ) -> None:
         try:

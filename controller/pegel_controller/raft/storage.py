@@ -97,7 +97,7 @@ class RaftStorage:
                 self._wal.append(None, (), commit, sync=True)
             self._wal.close()
 
-        self._queue.hurry()
+        self._queue.stop_retrying()
         if recovered:
             # A full or broken disk must not keep a node from stopping. The node will learn the
             # commit index again.

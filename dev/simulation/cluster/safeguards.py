@@ -185,7 +185,7 @@ _TABLE: list[tuple[str, str, str, str]] = [
     ),
     (
         "a follower acknowledges only records that are on its disk",
-        "pegel_broker.replication.follower.fetcher:ReplicaFetcher._unstable",
+        "pegel_broker.replication.follower.fetcher:ReplicaFetcher._unwritten",
         "log.stable_offset < log.log_end_offset",
         "False",
     ),
@@ -320,7 +320,7 @@ _TABLE: list[tuple[str, str, str, str]] = [
     ),
     (
         "a follower replaces a connection without responses",
-        "pegel_broker.replication.follower.fetcher:ReplicaFetcher._give_up",
+        "pegel_broker.replication.follower.fetcher:ReplicaFetcher._abandon_request",
         "_settle(self._answer, None)",
         "pass",
     ),

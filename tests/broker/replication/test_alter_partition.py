@@ -48,7 +48,7 @@ def test_after_an_invalid_response_the_leader_pauses_and_retries(
     assert [r.exc_info is not None for r in failed] == [True, True]
 
 
-@pytest.mark.parametrize("step", ["_propose", "_take"])
+@pytest.mark.parametrize("step", ["_propose", "_apply_result"])
 def test_an_error_of_one_partition_does_not_stop_the_others(
     step: str, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:

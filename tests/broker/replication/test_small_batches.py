@@ -89,10 +89,10 @@ def test_a_follower_confirms_a_small_batch_in_the_iteration_that_receives_it(
     monkeypatch.setattr(MemoryDisk, "at_once", True)
     monkeypatch.setattr(log_directory, "LONG_WRITE", float("inf"))  # however busy this machine is
     unstable = []
-    find_unstable = fetcher.ReplicaFetcher._unstable
+    find_unwritten = fetcher.ReplicaFetcher._unwritten
 
     def watched(self: fetcher.ReplicaFetcher) -> list[fetcher.Key]:
-        unstable.append(find_unstable(self))
+        unstable.append(find_unwritten(self))
         return unstable[-1]
 
     async def main() -> None:
@@ -101,7 +101,7 @@ def test_a_follower_confirms_a_small_batch_in_the_iteration_that_receives_it(
             replicas.tell(1)
             replicas.tell(2)
             await replicas.produce(1, b"first", acks=-1)  # its file is made by the disk's queue
-            monkeypatch.setattr(fetcher.ReplicaFetcher, "_unstable", watched)
+            monkeypatch.setattr(fetcher.ReplicaFetcher, "_unwritten", watched)
             for number in range(20):
                 await replicas.produce(1, b"%d" % number, acks=-1)
 
@@ -117,7 +117,7 @@ def test_a_leader_responds_to_followers_before_it_writes_itself(
     monkeypatch.setattr(MemoryDisk, "at_once", True)
     monkeypatch.setattr(log_directory, "LONG_WRITE", float("inf"))  # however busy this machine is
     order = []
-    write, attempt = LogDirectory._write, FollowerFetch._try
+    write, attempt = LogDirectory._write, FollowerFetch._respond_if_ready
 
     async def main() -> None:
         async with Replicas(2) as replicas:
@@ -137,7 +137,7 @@ def test_a_leader_responds_to_followers_before_it_writes_itself(
                 attempt(self)
 
             monkeypatch.setattr(LogDirectory, "_write", watched)
-            monkeypatch.setattr(FollowerFetch, "_try", told)
+            monkeypatch.setattr(FollowerFetch, "_respond_if_ready", told)
             await replicas.produce(1, b"second", acks=-1)
 
     run(main)

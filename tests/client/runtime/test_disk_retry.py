@@ -105,7 +105,7 @@ def test_urgent_calls_learn_what_is_missing() -> None:
         calls.queue.insist(calls.needy("write"), calls.note("write"))
         while not calls.shortages:
             await asyncio.sleep(0)
-        calls.queue.hurry()
+        calls.queue.stop_retrying()
         while "write" not in calls.errors:
             await asyncio.sleep(0)
         assert lacks_room(calls.errors["write"])

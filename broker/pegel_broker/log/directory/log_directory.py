@@ -598,7 +598,7 @@ class LogDirectory:
         else:
             self.reads.submit(file.close)
 
-    async def hurry(self) -> None:
+    async def stop_retrying(self) -> None:
         """Stop waiting for disk space or file handles and fail instead, because the node is
         shutting down.
 
@@ -611,7 +611,7 @@ class LogDirectory:
             )
             await asyncio.wait([given])
         for queue in (self.writes, self.background, self.reads):
-            queue.hurry()
+            queue.stop_retrying()
 
     def close(self) -> None:
         """Stop the queues after they have finished their work."""

@@ -31,7 +31,7 @@ async def close_directory(
     If the disk has no space for it, the file is missing and the next start has to read more.
     """
     checkpoints.saves.stop()
-    await checkpoints.directory.hurry()
+    await checkpoints.directory.stop_retrying()
     logs = [log for log in logs if log.offline is None]
     waiting = [log.truncation.done for log in logs if log.truncation is not None]
     await asyncio.gather(*waiting, return_exceptions=True)

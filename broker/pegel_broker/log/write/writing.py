@@ -295,17 +295,17 @@ class LogWriter:
         self._state.offline = reason
         if self._directory.offline is None:  # the disk works, but this log's content is damaged
             self._directory.stats.corrupt += 1
-        self._let_go()
+        self._stop_writing()
         self._on_offline(reason)
 
     def release(self) -> None:
         """Drop the batches of a deleted log, and fail whoever waits for it."""
         self.saver.unwritten.clear()
-        self._let_go()
+        self._stop_writing()
         self._checkpoints.syncs.forget(self._sync_soon)
         self._directory.forget(self)
 
-    def _let_go(self) -> None:
+    def _stop_writing(self) -> None:
         """Stop writing, and fail whoever waits."""
         size, self._pending_bytes = self._pending_bytes, 0
         self._pending.clear()

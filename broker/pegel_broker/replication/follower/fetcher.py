@@ -154,7 +154,7 @@ class ReplicaFetcher:
         # The response to the request in flight.
         self._answer: asyncio.Future[_Answer] | None = None
         # The response to the request that interrupts the one in flight.
-        self._hurried: asyncio.Future[_Answer] | None = None
+        self._interrupting_answer: asyncio.Future[_Answer] | None = None
         self._may_wait = True  # whether the leader may delay the response to the request in flight
         self._longest_wait = 0.0  # seconds for which the leader may delay it
         self._silence: asyncio.TimerHandle | None = None  # times out the request in flight
@@ -205,7 +205,7 @@ class ReplicaFetcher:
         if self._pending_replicas:
             self._interrupt_soon()
         elif self._followed.dirty and self._may_wait:
-            self._hurry()
+            self._interrupt_request()
 
     def remove(self, replica: LocalReplica) -> None:
         key = (replica.topic_id.int, replica.core.partition)
@@ -238,7 +238,7 @@ class ReplicaFetcher:
     async def _run(self) -> None:
         back_off = BACK_OFF_MIN
         while True:
-            if not self._followed.may_fetch or self._unstable():
+            if not self._followed.may_fetch or self._unwritten():
                 await self._wait_for_change()
                 continue
             if self._asks_since is None:
@@ -274,11 +274,11 @@ class ReplicaFetcher:
 
     async def _throttled_round(self, connection: Connection, throttled: ThrottledFetchers) -> None:
         async with throttled.turn:
-            await self._pay_off(throttled.limit)
+            await self._wait_for_quota(throttled.limit)
             # A partition may have been removed or added during the wait.
-            if self._followed.partitions and not self._unstable():
+            if self._followed.partitions and not self._unwritten():
                 await self._round(connection)
-                await self._rest(throttled)
+                await self._pause_for_clients(throttled)
 
     async def _wait_for_change(self) -> None:
         """Wait while there is no partition to fetch, or appended records are not written yet."""
@@ -303,7 +303,7 @@ class ReplicaFetcher:
             connection.send_to(lambda _answer: None, request)
             self._changed.set()  # check again
 
-    def _unstable(self) -> list[Key]:
+    def _unwritten(self) -> list[Key]:
         """Return the partitions whose appended records are not written yet.
 
         The next fetch would acknowledge those records.
@@ -323,7 +323,7 @@ class ReplicaFetcher:
             self._appended.clear()
         return waiting
 
-    async def _rest(self, throttled: ThrottledFetchers) -> None:
+    async def _pause_for_clients(self, throttled: ThrottledFetchers) -> None:
         """Pause after a round of a throttled reassignment, to make room for clients.
 
         Replication quotas (KIP-73) are separate.
@@ -344,7 +344,7 @@ class ReplicaFetcher:
         # After a round that was not full, the fetcher has all there is. It must not pause then,
         # because it has to stay close to the log end to join the ISR.
 
-    async def _pay_off(self, limit: RateLimit) -> None:
+    async def _wait_for_quota(self, limit: RateLimit) -> None:
         """Wait until the KIP-73 quota allows more, whichever fetcher exceeded it.
 
         Batches are fetched whole, so one round may exceed the quota by minutes.
@@ -385,7 +385,7 @@ class ReplicaFetcher:
         if self._connection is not None:
             self._connection.close()
             self._connection = None
-        self._hurried = None
+        self._interrupting_answer = None
         self._followed.reset()
 
     async def _round(self, connection: Connection) -> None:
@@ -393,7 +393,7 @@ class ReplicaFetcher:
         self._round_began = self._clock.monotonic()
         # One future for the response, a failure, the timeout and an interruption. A task that waits
         # for several would be the most expensive part of a round.
-        answer, self._hurried = self._hurried, None
+        answer, self._interrupting_answer = self._interrupting_answer, None
         if answer is None:
             answer = self._loop.create_future()
             connection.send_to(partial(_settle, answer), self._build())
@@ -417,7 +417,7 @@ class ReplicaFetcher:
         if response.error_code:
             _log.debug("fetch session of broker %d: error %d", self.leader_id, response.error_code)
             was_incremental = self._followed.session_id != 0
-            self._hurried = None
+            self._interrupting_answer = None
             self._followed.reset()
             if not was_incremental:  # a new session has failed, so the next may too
                 await asyncio.sleep(BACK_OFF_MAX)
@@ -436,7 +436,7 @@ class ReplicaFetcher:
                 if following is None or following.asked is None:
                     continue
                 end = following.asked[0]
-                while self._take(key, following, data, end):
+                while self._process_partition(key, following, data, end):
                     end = following.replica.log.log_end_offset
                     await asyncio.sleep(0)
         for following in self._appended.values():
@@ -451,19 +451,19 @@ class ReplicaFetcher:
                 self._wait_for_answer(connection, partial_bytes)
             else:
                 self._answer_timeout.on_timeout()
-                self._give_up()
+                self._abandon_request()
 
         seconds = self._longest_wait + self._answer_timeout.seconds
         if self._throttled is not None:
             seconds = THROTTLED_REQUEST_TIMEOUT
         self._silence = self._loop.call_later(seconds, over)
 
-    def _give_up(self) -> None:
+    def _abandon_request(self) -> None:
         """Abandon the request in flight."""
         if self._answer is not None:
             _settle(self._answer, None)
 
-    def _hurry(self) -> None:
+    def _interrupt_request(self) -> None:
         """Make the leader respond to the request in flight now, with what it has.
 
         A session has one request at a time: the next one ends the wait of the previous. The
@@ -474,12 +474,12 @@ class ReplicaFetcher:
         if self._answer is None or connection is None or connection.closed:
             return
         if not followed.session_id:
-            self._give_up()
+            self._abandon_request()
             return
         self._may_wait = False
-        hurried = self._loop.create_future()
-        connection.send_to(partial(_settle, hurried), self._request(followed.next_epoch, 0))
-        self._hurried = hurried
+        interrupting = self._loop.create_future()
+        connection.send_to(partial(_settle, interrupting), self._request(followed.next_epoch, 0))
+        self._interrupting_answer = interrupting
 
     def _build(self) -> FetchRequest:
         followed = self._followed
@@ -517,7 +517,9 @@ class ReplicaFetcher:
 
     # -- one partition of a response
 
-    def _take(self, key: Key, following: FetchedPartition, data: PartitionData, end: int) -> bool:
+    def _process_partition(
+        self, key: Key, following: FetchedPartition, data: PartitionData, end: int
+    ) -> bool:
         """Process one partition of a response. Returns whether more of it is left for a later turn.
 
         Args:

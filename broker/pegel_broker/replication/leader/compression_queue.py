@@ -117,7 +117,7 @@ class CompressionQueue:
         line = self.lines.setdefault(replica, deque())
         line.append(_Waiting(records, checked, acks, operation, sender))
         if len(line) == 1:
-            self._go_on(replica)
+            self._append_checked(replica)
         return operation
 
     def await_room(self, resume: Callable[[], None]) -> bool:
@@ -139,7 +139,7 @@ class CompressionQueue:
             self._queue = self._world.new_disk_queue("log-codec")
         return self._queue
 
-    def _go_on(self, replica: LocalReplica) -> None:
+    def _append_checked(self, replica: LocalReplica) -> None:
         """Append from the front of the queue, up to the next expensive batch."""
         line = self.lines[replica]
         while line:
@@ -183,10 +183,10 @@ class CompressionQueue:
             waiting = self._leave(replica)
             self._answer(waiting, self._appender.refuse(replica, waiting.records, error))
         elif error is not None:
-            self._answer(self._leave(replica), _our_fault(replica, error))
+            self._answer(self._leave(replica), _internal_error(replica, error))
         else:
             self._append(replica, outcome.result())
-        self._go_on(replica)
+        self._append_checked(replica)
         if self._bytes <= CROWDED_BYTES // 2:
             waiting_for_room, self._awaiting_room = self._awaiting_room, []
             for resume in waiting_for_room:
@@ -212,7 +212,7 @@ class CompressionQueue:
         try:
             appended = self._appender.append(replica, records, acks, now)
         except Exception as error:
-            appended = _our_fault(replica, error)
+            appended = _internal_error(replica, error)
         if isinstance(appended, PartitionProduceResult):
             self._answer(waiting, appended)
             return
@@ -244,7 +244,7 @@ def _is_idempotent(records: memoryview) -> bool:
     return len(records) >= HEADER_SIZE and read_header(records).has_producer_id
 
 
-def _our_fault(replica: LocalReplica, error: BaseException) -> PartitionProduceResult:
+def _internal_error(replica: LocalReplica, error: BaseException) -> PartitionProduceResult:
     """Report an internal error to the client; the batches behind this one must go on."""
     _log.error("processing a batch for %s failed", replica.name, exc_info=error)
     return PartitionProduceResult(ErrorCode.UNKNOWN_SERVER_ERROR, message=str(error))

@@ -145,13 +145,13 @@ class DelayedFetch(FetchWaiter):
             # Respond after this turn of the event loop, so that one response covers all of its
             # changes.
             self._scheduled = True
-            self._purgatory.loop.call_soon(self._try)
+            self._purgatory.loop.call_soon(self._respond_if_ready)
 
     def on_timeout(self) -> None:
         self._at_once = True
-        self._try()
+        self._respond_if_ready()
 
-    def _try(self) -> None:
+    def _respond_if_ready(self) -> None:
         """Read the changed items. Respond if there is enough data or the time is up."""
         self._scheduled = False
         response, source, plan = self._response, self._source, self._plan

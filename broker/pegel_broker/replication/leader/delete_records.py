@@ -62,7 +62,7 @@ class RecordDeletion:
         except LogError as error:
             return DeleteRecordsResult(error.code)
         if log.log_start_offset > before:
-            replica.hurry_log_start()
+            replica.announce_log_start()
         reached = self._low_watermark(replica)
         if reached >= offset:
             return DeleteRecordsResult(ErrorCode.NONE, reached)

@@ -278,7 +278,7 @@ class FollowerFetch(FetchWaiter):
         if isinstance(found, list):
             return respond(found)
         response = PromptFuture(loop=self._purgatory.loop)
-        response.on_cancel = self._give_up
+        response.on_cancel = self._on_cancelled
         if found is not None:
             response.set_from(respond, found)
             return response
@@ -296,7 +296,11 @@ class FollowerFetch(FetchWaiter):
         if self._unmarked:
             self._unmarked.discard(item)
         self._at_once |= wake is WakeUrgency.ANYWAY
-        if wake is WakeUrgency.SOON and self._may_wait(item) and self._batching.hold(self._try):
+        if (
+            wake is WakeUrgency.SOON
+            and self._may_wait(item)
+            and self._batching.hold(self._respond_if_ready)
+        ):
             return
         if wake:
             self._wake()
@@ -306,9 +310,9 @@ class FollowerFetch(FetchWaiter):
         self._woken = True
         if self._wait is not None and not self._scheduled:
             self._scheduled = True
-            self._purgatory.loop.call_soon(self._try)
+            self._purgatory.loop.call_soon(self._respond_if_ready)
 
-    def _try(self) -> None:
+    def _respond_if_ready(self) -> None:
         self._scheduled = False
         if self._wait is not None and (found := self._attempt(self._wait.plan)) is not None:
             self._end_wait(found)
@@ -317,7 +321,7 @@ class FollowerFetch(FetchWaiter):
         """Respond with whatever there is, because the request has timed out."""
         if wait is self._wait:
             self._at_once = True
-            self._try()
+            self._respond_if_ready()
 
     def _attempt(self, plan: FetchPlan) -> Found | asyncio.Future[Found] | None:
         """Return the content of the response, if there is enough data or the time is up."""
@@ -399,7 +403,7 @@ class FollowerFetch(FetchWaiter):
                 and result.next_offset >= self._replicas[number].log.state.log_end_offset
                 for number, result in results.items()
             )
-            and self._batching.hold(self._try)
+            and self._batching.hold(self._respond_if_ready)
         )
 
     def _may_wait(self, number: int) -> bool:
@@ -465,7 +469,7 @@ class FollowerFetch(FetchWaiter):
         if wait is not None and response is not None:
             response.set_from(wait.respond, found)
 
-    def _give_up(self, response: PromptFuture) -> None:
+    def _on_cancelled(self, response: PromptFuture) -> None:
         """End a wait whose connection was closed before there was data."""
         self.heard_at = self._source.clock.monotonic()
         if response is self._response:

@@ -172,7 +172,7 @@ class ConsumerReader(FetchReader):
             # The fetch waits for that.
             result.error = ErrorCode.OFFSET_NOT_AVAILABLE
             return result
-        held = replica.hurry(min(plan.max_wait_ms / 1000, LONGEST_LOOK))
+        held = replica.expedite_followers(min(plan.max_wait_ms / 1000, LONGEST_LOOK))
         if self._diverges(item, log.state, result):
             return result
         if plan.rack and leads:

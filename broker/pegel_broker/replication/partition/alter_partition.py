@@ -197,9 +197,9 @@ class AlterPartitionManager:
         now = self._clock.monotonic()
         self._look_at = next_tick(now, TICK)
         loop = asyncio.get_running_loop()
-        self._look_timer = loop.call_later(self._look_at - now, self._look)
+        self._look_timer = loop.call_later(self._look_at - now, self._check_silent_followers)
 
-    def _look(self) -> None:
+    def _check_silent_followers(self) -> None:
         """Check for silent followers that a producer may be waiting for."""
         silent = self._look_at_links()
         self._look_timer = None
@@ -268,7 +268,7 @@ class AlterPartitionManager:
                 for result in response.partitions:
                     replica = by_key.get((result.topic_id, result.partition))
                     if replica is not None:
-                        self._guard(replica, partial(self._take, result=result))
+                        self._guard(replica, partial(self._apply_result, result=result))
             if self._failed:
                 await asyncio.sleep(FAILURE_DELAY)
 
@@ -320,7 +320,7 @@ class AlterPartitionManager:
             detail=detail,
         )
 
-    def _take(self, replica: LocalReplica, result: AlterPartitionResult) -> None:
+    def _apply_result(self, replica: LocalReplica, result: AlterPartitionResult) -> None:
         core = replica.core
         if not result.error:
             now = self._clock.monotonic()

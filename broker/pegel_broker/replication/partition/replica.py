@@ -178,7 +178,7 @@ class LocalReplica:
     def send_readers_elsewhere(self) -> None:
         """Note that a consumer was redirected to a follower."""
         self.read_elsewhere_until = self.purgatory.loop.time() + READ_ELSEWHERE_TIME
-        self.hurry(READ_ELSEWHERE_TIME)
+        self.expedite_followers(READ_ELSEWHERE_TIME)
 
     def await_offset(self, operation: DelayedProduce, *, all_replicas: bool) -> bool:
         """Complete the operation once this replica, or all in sync, have written its records.
@@ -206,7 +206,7 @@ class LocalReplica:
         """Whether the last append has to reach all in-sync replicas before it is acknowledged."""
         return self.alone_until != self.log.state.log_end_offset
 
-    def hurry(self, seconds: float = 0.0) -> bool:
+    def expedite_followers(self, seconds: float = 0.0) -> bool:
         """Stop holding records back from followers, because a consumer needs the high watermark.
 
         Followers get the records that they lack now, and each new one at once for the next
@@ -233,7 +233,7 @@ class LocalReplica:
         if log.offline is not None or log.truncation is not None:
             return None
         if not self.core.has_enough_in_sync(self.min_insync_replicas):
-            self.hurry()  # the high watermark cannot advance
+            self.expedite_followers()  # the high watermark cannot advance
             return None
         waiting = DelayedListOffsets(deadline, end, self.delayed_list_offsets)
         self.delayed_list_offsets.append(waiting)
@@ -388,7 +388,7 @@ class LocalReplica:
         """Let followers learn of a new log start offset with their next response."""
         self._tell_followers(WakeUrgency.NO)
 
-    def hurry_log_start(self) -> None:
+    def announce_log_start(self) -> None:
         """Tell followers of the log start offset at once, because a client waits for them to
         delete.
         """

@@ -232,7 +232,7 @@ class ShareLeader:
         """Deliver to this member now, or when it is its turn."""
         self._queue[fetch] = None
         fetch.join(self)
-        self._replica.hurry(min(max(fetch.deadline - self._now(), 0.0), LONGEST_LOOK))
+        self._replica.expedite_followers(min(max(fetch.deadline - self._now(), 0.0), LONGEST_LOOK))
         self.serve()
 
     def leave(self, fetch: ShareFetch) -> None:
