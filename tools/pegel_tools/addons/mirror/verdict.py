@@ -7,6 +7,7 @@
 from __future__ import annotations
 
 import math
+from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
@@ -322,17 +323,21 @@ def _of_topic(route: Route, seen: Seen, topic: TopicStatus) -> Iterator[tuple[Ki
     copy = (seen.copies or {}).get(topic.copy)
     if copy is not None and not topic.problems:
         yield from _of_shape(route, seen, topic, copy)
-    for tp in (TopicPartition(name, number) for number in range(topic.partitions)):
-        if copy is not None and tp in seen.deleted_heads:
-            yield _of_deleted_head(seen, tp, copy)
-        if (bounds := seen.bounds.get(tp)) is None or seen.copies is None:
-            continue
+    if seen.copies is None:
+        return  # the rest needs the destination, or is recorded by the mirror as an incident
+    partitions = (TopicPartition(name, number) for number in range(topic.partitions))
+    bounds = {tp: seen.bounds[tp] for tp in partitions if tp in seen.bounds}
+    for tp, (start, _, _) in bounds.items():
         position = seen.position(route, tp)
-        if position is not None and WHEREVER_IT_BEGINS < position.offset < bounds.start:
-            yield Kind.LOSS, f"{tp}: {deleted_text(position.offset, bounds.start)}"
-        if waiting := bounds.end - bounds.stable:
-            text = f"{counted(waiting, 'offset')} cannot be copied until an open transaction ends"
-            yield Kind.WAITING, f"{tp}: {text}"
+        if position is not None and WHEREVER_IT_BEGINS < position.offset < start:
+            yield Kind.LOSS, f"{tp}: {deleted_text(position.offset, start)}"
+    if copy is not None:  # one line for a topic, however many partitions it has
+        heads = (_of_deleted_head(seen, tp, copy) for tp in bounds if tp in seen.deleted_heads)
+        for (kind, text), count in Counter(heads).items():
+            yield kind, f"{name}: {text} ({counted(count, 'partition')})"
+    if waiting := sum(end - stable for _, stable, end in bounds.values()):
+        text = f"{counted(waiting, 'offset')} cannot be copied until an open transaction ends"
+        yield Kind.WAITING, f"{name}: {text}"
 
 
 def _of_shape(
@@ -356,14 +361,14 @@ def _of_deleted_head(seen: Seen, tp: TopicPartition, copy: CopyTopic) -> tuple[K
     """Each cluster deletes at its own time, so expired records may be missing in the copy."""
     first_ms, original = seen.deleted_heads[tp], seen.source.topics[tp.topic].settings
     if first_ms is None:
-        return Kind.NOTE, f"{tp}: not compared: its oldest records are older than the offset map"
+        return Kind.NOTE, "not compared: its oldest records are older than the offset map"
     in_effect = copy.settings.in_effect
     is_expected = (
         any(key in copy.settings.own for key in keeps_less(in_effect, original))
         or retention_limit(in_effect, RETENTION_BYTES) < math.inf
         or seen.now_ms - first_ms > retention_limit(original, RETENTION_MS)
     )
-    text = f"{tp}: the copy has deleted old records that the source still has"
+    text = "the copy has deleted old records that the source still has"
     return Kind.NOTE if is_expected else Kind.LOSS, text
 
 
