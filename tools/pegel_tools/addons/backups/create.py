@@ -105,7 +105,7 @@ async def create(
 
     made = _Copying(topics, extents, began_ms)
     known = copies(last, newer)
-    await made.continue_from(client, store, known, is_first=last is None or not last.topics)
+    await made.continue_from(client, store, known, is_first=last is None)
     hidden = await hidden_topics(client, known.keys() - made.ids.keys())
     writer = DataWriter(store, number, file_bytes)
     await _copy(client, made, writer, Pace(limit), on_progress, timeout)
