@@ -4,10 +4,12 @@ from __future__ import annotations
 
 import asyncio
 import functools
+import gc
 import random
 import sys
 import threading
 import uuid
+import weakref
 from collections import Counter
 from collections.abc import AsyncIterator, Callable
 from concurrent.futures import ThreadPoolExecutor
@@ -17,8 +19,10 @@ from typing import Any
 import pytest
 
 import pegel
+from dev.support.processes import WAIT
 from pegel.addons.queues import supply, worker
 from pegel.addons.queues.calls import in_process
+from pegel.addons.queues.calls.handler import Handler
 from pegel.addons.queues.work_options import WorkOptions
 from pegel.runtime.timeouts import end_tasks
 from tests.client.addons.queues.real_queue import RealQueue, crash, with_real_queue
@@ -266,6 +270,41 @@ def test_a_coroutine_that_a_decorator_drops_has_not_done_its_job(decorator: str)
 
     done: list[bytes | None] = []
     with_real_queue(body)
+
+
+@pytest.mark.parametrize("kind", ["thread", "task"])
+def test_a_job_that_has_failed_is_freed_without_the_garbage_collector(kind: str) -> None:
+    """The collector counts objects and not bytes, so large jobs would pile up before it runs."""
+
+    class Value:
+        def __init__(self, _data: bytes) -> None:
+            values.add(self)
+
+    def fail(job: pegel.Job) -> None:
+        try:
+            raise OSError
+        except OSError as error:
+            raise ConnectionError from error
+
+    async def fail_in_a_task(job: pegel.Job) -> None:
+        fail(job)
+
+    async def main() -> None:
+        handler = Handler(fail if kind == "thread" else fail_in_a_task, Value)
+        caller = in_process.InProcess(handler, None)
+        failure = await caller.attempt(pegel.Job("t", uuid.UUID(int=1), 0, 0, 0, None, b"", (), 1))
+        assert (failure.text, len(values)) == ("ConnectionError", 1)
+        del failure
+        await caller.close()
+        async with asyncio.timeout(WAIT):
+            await until(lambda: not values)
+
+    values: weakref.WeakSet[Value] = weakref.WeakSet()
+    gc.disable()
+    try:
+        asyncio.run(main())
+    finally:
+        gc.enable()
 
 
 def test_the_id_of_a_job_differs_when_its_topic_is_created_again() -> None:

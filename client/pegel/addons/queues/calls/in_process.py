@@ -69,12 +69,16 @@ class _Call:
         self._job = job
 
     async def run(self) -> Failure | None:
+        # No variable holds the failure: its traceback refers to this frame, and such a cycle would
+        # keep the job in memory until the garbage collector runs.
         try:
-            failure = await self._deserialize() or await self._call()
+            return self._judged(await self._deserialize() or await self._call())
         except BaseException as error:
             if isinstance(error, KeyboardInterrupt) and _may_be_ctrl_c():
                 raise
-            failure = after_error(self._job, error)
+            return self._judged(after_error(self._job, error))
+
+    def _judged(self, failure: Failure | None) -> Failure | None:
         self._job.is_settled = True
         return Failure("CancelledError") if self.is_interrupted else failure
 

@@ -39,22 +39,34 @@ class Threads:
             threading.Thread(target=self._serve, name=name, daemon=True).start()
             self._started += 1
         self._busy += 1
-        self._calls.put(partial(copy_context().run, self._run, function, ended))
+        self._calls.put(partial(copy_context().run, self._run, function, [ended]))
         result, error = await ended
-        if error is not None:
-            raise error
+        try:
+            if error is not None:
+                raise error
+        finally:
+            del error, ended  # see ``_run``
         return cast(T, result)
 
     def _serve(self) -> None:
         while (call := self._calls.get()) is not None:
             call()
+            del call  # an idle thread must not keep its last job
 
-    def _run(self, function: Callable[[], object], ended: asyncio.Future[_Ending]) -> None:
-        ending: _Ending
+    def _run(self, function: Callable[[], object], waiting: list[asyncio.Future[_Ending]]) -> None:
+        """An error's traceback refers to this frame, so the frame must not refer to the error.
+
+        Such a cycle would keep the job in memory until the garbage collector runs. That is why the
+        future comes in a list, from which it can be removed.
+        """
         try:
-            ending = function(), None
+            result = function()
         except BaseException as error:
-            ending = None, error
+            self._report(waiting.pop(), (None, error))
+        else:
+            self._report(waiting.pop(), (result, None))
+
+    def _report(self, ended: asyncio.Future[_Ending], ending: _Ending) -> None:
         with suppress(RuntimeError):  # the event loop is closed
             ended.get_loop().call_soon_threadsafe(self._on_ended, ended, ending)
 
