@@ -198,8 +198,18 @@ def test_only_the_first_format_counts(
     assert "--cluster-id has no effect" in _script(f"{line} first", capsys)[1]
     assert "already formatted" in _script(f"{line} second", capsys)[1]
     formatted = read_format(settings.parent / "data")
-    assert formatted.additions({"cluster.id": CLUSTER_ID}) == {"cluster.id": "first"}
-    assert formatted.additions({"cluster.id": "given"}) == {}
+    assert formatted.additions(prepare({}, None, str)) == {"cluster.id": "first"}
+    for given in "given", CLUSTER_ID:
+        assert formatted.additions(prepare({"CLUSTER_ID": given}, None, str)) == {}
+
+
+def test_the_default_id_outranks_format_too_if_it_is_set(
+    settings: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Files copy that id from Kafka's examples, and format each node with a random one besides."""
+    monkeypatch.setenv("CLUSTER_ID", CLUSTER_ID)
+    line = f"kafka-storage format -c {settings} -t random"
+    assert "--cluster-id has no effect" in _script(line, capsys)[1]
 
 
 def test_format_leaves_the_id_of_an_earlier_release(
@@ -243,3 +253,13 @@ def test_the_start_command_refuses_arguments_that_are_no_variables() -> None:
     )
     assert done.returncode == 2
     assert b"--override is not a variable" in done.stderr
+
+
+@pytest.mark.process
+@pytest.mark.parametrize("mark", ["KAFKA_ZOOKEEPER_CONNECT", "KAFKA_PROCESS_ROLES"])
+def test_a_broker_may_share_its_variables_with_an_old_registry(mark: str, tmp_path: Path) -> None:
+    (tmp_path / "pegel").write_text('#!/bin/sh\necho "$@"\n')
+    (tmp_path / "pegel").chmod(0o755)
+    script = Path(__file__).parents[2] / "deploy/image/etc/kafka/docker/run"
+    variables = {"PATH": str(tmp_path), mark: "x", "SCHEMA_REGISTRY_KAFKASTORE_CONNECTION_URL": "x"}
+    assert subprocess.check_output(["/bin/sh", script], env=variables) == b"deploy container\n"

@@ -80,6 +80,7 @@ class Prepared:
         users: names with passwords, for a new cluster.
         ignored: unknown settings, and those without a meaning here.
         zookeeper: where the brokers of this cluster meet; empty if they know their controllers.
+        has_cluster_id: whether the id is set, and not just the image's default.
     """
 
     settings: dict[str, str] = field(repr=False)
@@ -87,6 +88,7 @@ class Prepared:
     ignored: tuple[str, ...] = ()
     zookeeper: str = field(default="", repr=False)
     convention: Convention = field(default=APACHE, repr=False)
+    has_cluster_id: bool = field(default=False, repr=False)
 
 
 def prepare(
@@ -113,7 +115,8 @@ def prepare(
     if mounted is None:
         mounted = next((read(path) for path in convention.files if exists(path)), None)
     found = properties_file.parse(mounted) if mounted else dict(convention.defaults)
-    cluster_id = environment.get("CLUSTER_ID") or found.get("cluster.id") or CLUSTER_ID
+    given_id = environment.get("CLUSTER_ID") or found.get("cluster.id")
+    cluster_id = given_id or CLUSTER_ID
     found |= {
         setting_name(name): _value(value)
         for name, value in environment.items()
@@ -137,7 +140,8 @@ def prepare(
     ignored = [name for name in found if broker_key(name) is None or name in _DISPENSABLE]
     for name in ignored:
         del found[name]
-    return Prepared(found, users, tuple(sorted(ignored + other_id)), zookeeper, convention)
+    without_effect = tuple(sorted(ignored + other_id))
+    return Prepared(found, users, without_effect, zookeeper, convention, bool(given_id))
 
 
 def _run(command: str) -> str:

@@ -79,7 +79,7 @@ def run_container(environment: Mapping[str, str], mounted: str | None) -> int:
     if found.convention is BITNAMI and earlier == volumes.EarlierRun():
         _run_init_scripts(Path(bitnami.INIT_SCRIPTS))
     formatted = storage.read_format(directory)
-    settings |= formatted.additions(settings)
+    settings |= formatted.additions(found)
     controller = _ControllerAddress()
     with ExitStack() as stack:
         if found.zookeeper:

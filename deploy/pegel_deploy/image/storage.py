@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Mapping
 from dataclasses import asdict, dataclass, field
 from pathlib import Path
 
@@ -11,7 +10,7 @@ from pegel_broker.config.server_properties import CONTROLLERS
 from pegel_deploy.files import SECRET, read, save
 from pegel_deploy.image import volumes
 from pegel_deploy.image.conventions import ContainerError
-from pegel_deploy.image.environment import CLUSTER_ID, Prepared
+from pegel_deploy.image.environment import Prepared
 from pegel_deploy.image.forming import FIRST_GENERATED_ID
 
 _FORMAT_FILE = "formatted.json"
@@ -30,10 +29,10 @@ class Format:
     voters: str = ""
     users: dict[str, str] = field(default_factory=dict, repr=False)
 
-    def additions(self, settings: Mapping[str, str]) -> dict[str, str]:
+    def additions(self, prepared: Prepared) -> dict[str, str]:
         """The settings that follow from these options. A node's own settings take precedence."""
-        found = {}
-        if self.cluster_id and settings["cluster.id"] == CLUSTER_ID:
+        found, settings = {}, prepared.settings
+        if self.cluster_id and not prepared.has_cluster_id:
             found["cluster.id"] = self.cluster_id
         if self.voters and not (settings.get("controllers") or settings.get(CONTROLLERS)):
             found[CONTROLLERS] = self.voters

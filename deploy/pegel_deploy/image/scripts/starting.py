@@ -110,7 +110,7 @@ def _format(chosen: argparse.Namespace, found: Prepared, directory: Path, say: S
     volumes.require_writable(directory)
     storage.save_format(directory, options)
     say(f"Formatting {directory}")
-    for sentence in _without_effect(chosen, options, credentials, found.settings):
+    for sentence in _without_effect(chosen, options, credentials, found):
         say(sentence)
 
 
@@ -131,9 +131,9 @@ def _without_effect(
     chosen: argparse.Namespace,
     options: storage.Format,
     credentials: list[dict[str, str]],
-    settings: dict[str, str],
+    found: Prepared,
 ) -> Iterator[str]:
-    effective = settings | options.additions(settings)
+    effective = found.settings | options.additions(found)
     if options.cluster_id not in ("", effective["cluster.id"]):
         yield f"--cluster-id has no effect: CLUSTER_ID or cluster.id is {effective['cluster.id']}"
     if options.voters and options.voters not in effective.values():
@@ -142,5 +142,5 @@ def _without_effect(
         yield "--release-version and --feature have no effect: a new cluster has Pegel's features"
     if any(key in one for one in credentials for key in _SCRAM_WITHOUT_EFFECT):
         yield "--add-scram: salt and iterations have no effect: the node chooses both"
-    if credentials and settings.get("process.roles", "").strip() == "controller":
+    if credentials and effective.get("process.roles", "").strip() == "controller":
         yield "--add-scram has no effect on a controller: give it to the brokers, which add users"
