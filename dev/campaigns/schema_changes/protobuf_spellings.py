@@ -109,7 +109,10 @@ def check(seeds: Iterable[int]) -> Tally:
             _text(each, random, normalize) for each in (file, file, _changed(file, random))
         )
         if random.random() < 0.3:
-            again = parse(PROTOBUF, again, {}).formatted("serialized")
+            compiled = parse(PROTOBUF, again, {})
+            # A descriptor is the same schema only if its messages keep their positions.
+            if not normalize or compiled.positions == parse(PROTOBUF, text, {}).positions:
+                again = compiled.formatted("serialized")
         first = subjects.register("s", Schema(PROTOBUF, text), normalize=normalize)
         for sent, is_same in (again, True), (other, False):
             is_found = subjects.register("s", Schema(PROTOBUF, sent), normalize=normalize) == first

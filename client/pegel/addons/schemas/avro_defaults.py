@@ -11,6 +11,12 @@ _INTEGER_BITS = {"int": 32, "long": 64}
 _NUMBER_IN_TEXT = re.compile(r"[-+]?(NaN|Infinity|(\d++\.?\d*+|\.\d++)([eE][-+]?\d++)?)")
 # The result for a default that is not of its field's type.
 MISFIT = object()
+# In all defaults of a schema. Each ``{}`` stands for the defaults of all fields of its record.
+DEFAULT_VALUES_MAX = 200_000
+
+
+class DefaultsTooLargeError(ValueError):
+    """The defaults of a schema exceed ``DEFAULT_VALUES_MAX``."""
 
 
 class Defaults:
@@ -18,6 +24,7 @@ class Defaults:
 
     def __init__(self, types: Mapping[str, Any]) -> None:
         self._types = types
+        self._left = DEFAULT_VALUES_MAX
         # Without it, unions of records inside each other would take exponential time.
         self._records: dict[tuple[str, int], tuple[object, object]] = {}
 
@@ -25,7 +32,15 @@ class Defaults:
         """What ``default`` means for the type ``part``, or ``MISFIT``.
 
         Any branch of a union may fit, as in Avro 1.12. The characters of a string stand for bytes.
+
+        Raises:
+            DefaultsTooLargeError: counted over all calls.
         """
+        self._left -= 1
+        if self._left < 0:
+            raise DefaultsTooLargeError(
+                f"the defaults stand for more than {DEFAULT_VALUES_MAX:,} values. Shorten them"
+            )
         if isinstance(part, list):
             values = (self.value(branch, default) for branch in part)
             return next((value for value in values if value is not MISFIT), MISFIT)

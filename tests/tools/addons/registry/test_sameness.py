@@ -12,6 +12,7 @@ from dev.support.registry_client import RegistryClient, record
 from dev.support.registry_core import confluents, serving
 from dev.support.seeds import quick_first
 from pegel_tools.addons.registry.formats import protoc
+from pegel_tools.addons.registry.formats.schemas import parse
 
 INNER = json.loads(record("R", "a"))
 TO_INNER = [{"name": "R", "subject": "inner", "version": 1}]
@@ -79,6 +80,20 @@ def test_a_default_that_confluent_has_normalized_is_found():
 
     with serving([confluents("s", 1, 7, price(0.0))]) as api:
         assert api.ok("POST /subjects/s?normalize=true", {"schema": price(0)})["id"] == 7
+
+
+@pytest.mark.process
+def test_a_descriptor_gets_no_id_under_which_its_messages_have_other_positions(schema_registry):
+    """With the first id, records of ``A`` at position 1 would be read as ``B``."""
+    api, nested, tags = RegistryClient(schema_registry), "message A {} message B {}", "t = 1;"
+    api.ok("PUT /config", {"normalize": True})
+    assert api.register("s", **proto(f"{nested} map<string, string> {tags}")) == 1
+    for body, expected in (
+        (f"{nested} map<string, string> {tags}", 1),
+        (f"map<string, string> {tags} {nested}", 2),
+    ):
+        descriptor = parse("PROTOBUF", proto(body)["schema"], {}).formatted("serialized")
+        assert api.register("s", descriptor, schemaType="PROTOBUF") == expected
 
 
 @pytest.mark.process

@@ -64,6 +64,13 @@ def test_rules_stay_with_their_subject_and_their_guid():
             assert ("ruleSet" in by_id) == (number == 1)
 
 
+def test_the_guid_that_0_2_0_gave_to_a_version_with_rules_keeps_these_rules():
+    handed_out = Schema("AVRO", ONE).guid
+    with serving([confluents("s", 1, 1, ONE, ruleSet=RULES)]) as api:
+        assert api.register("t", ONE) == api.register("u", ONE) == 2
+        assert api.ok(f"GET /schemas/guids/{handed_out}").get("ruleSet") == RULES
+
+
 def test_an_import_keeps_the_guid_of_the_text_as_it_was(schema_registry):
     api, text = RegistryClient(schema_registry), '{"type":"int"}'
     api.ok("PUT /mode", {"mode": "IMPORT"})
@@ -136,6 +143,7 @@ def differences(records, policy=Policy()):  # noqa: B008
     return [f"{where}: {text}" for where, text in found]
 
 
+TO_S = [{"name": "R", "subject": "s", "version": 1}]
 ELSEWHERE = confluents(":.eu:s", 1, 1, ONE)
 OPENED = [confluents("j", n, n, open_model(*"ab"[:n]), schemaType="JSON") for n in (1, 2)]
 
@@ -157,6 +165,10 @@ OPENED = [confluents("j", n, n, open_model(*"ab"[:n]), schemaType="JSON") for n 
         ([confluents("s", 1, 1, ONE, ruleSet=RULES)], "Its rules are served"),
         ([confluents("s", 1, 1, ONE, future=1)], "field future"),
         ([confluents("s", 1, 1, ONE), confluents("t", 1, 1, TWO)], "same id and another schema"),
+        (
+            [confluents("s", 1, 1, ONE), confluents("t", 1, 1, ONE, references=TO_S)],
+            "same id and another schema",
+        ),
         ([confluents("s" * 1025, 1, 1, ONE)], "only by id"),
         (OPENED, "would refuse a change like"),
         ([*OPENED, setting("CONFIG", "j", compatibilityPolicy="LENIENT")], ""),

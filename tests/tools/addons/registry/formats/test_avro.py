@@ -194,3 +194,16 @@ def test_java_comes_to_the_same_verdicts() -> None:
     tally = avro_changes.check(range(450))
     assert tally.wrong == []
     assert min(tally.counts.values()) > 50
+
+
+def test_fields_of_an_enum_are_only_an_attribute():
+    enum = parse("AVRO", '{"type":"enum","name":"E","symbols":["A"],"fields":1}', {})
+    assert incompatibilities("FULL", enum, [enum]) == []
+
+
+def test_defaults_are_not_expanded_without_limit():
+    fields = [{"name": f"f{n}", "type": "int", "default": 0} for n in range(1000)]
+    rows = {"type": "array", "items": {"type": "record", "name": "Row", "fields": fields}}
+    field = {"name": "rows", "type": rows, "default": [{}] * 1000}
+    text = json.dumps({"type": "record", "name": "Table", "fields": [field]})
+    assert "more than 200,000 values" in parse("AVRO", text, {}).flaw

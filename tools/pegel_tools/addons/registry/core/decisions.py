@@ -11,7 +11,7 @@ from typing import Any, Generic, TypeVar
 
 from pegel_tools.addons.registry.core.config import RULE_SETS, effective, has_content
 from pegel_tools.addons.registry.core.errors import Code, RegistryError
-from pegel_tools.addons.registry.core.guids import confluent_guid
+from pegel_tools.addons.registry.core.guids import confluent_guid, with_second_guid
 from pegel_tools.addons.registry.core.inquiry import Finding, Inquiry, Rules, inquire
 from pegel_tools.addons.registry.core.model import (
     IMPORT,
@@ -147,6 +147,8 @@ def register(
     version = Version(subject, number, schema_id, schema, schema.guid, source_guid=source_guid)
     if others := state.with_id(schema_id):  # an id has one text and one GUID
         version = others[0]._replace(subject=subject, number=number, deleted=False)
+    elif any(other.contract for other in state.with_guid(version.guid)):
+        version = with_second_guid(version)
     return Decision(version, [*removals, version])
 
 

@@ -10,7 +10,7 @@ from __future__ import annotations
 import hashlib
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
-from uuid import UUID
+from uuid import UUID, uuid5
 
 from pegel_tools.addons.registry.core.model import Schema, Version
 
@@ -32,6 +32,16 @@ def guid_for_clients(version: Version) -> str:
     if not version.contract or "md5" in fields:
         return version.guid
     return confluent_guid(version.schema, fields) or version.guid
+
+
+def with_second_guid(version: Version) -> Version:
+    """For a plain version whose text another version has with metadata or rules.
+
+    Release 0.2.0 gave producers the GUID of the text for that other version, so their records need
+    it to keep its meaning. Every release takes a GUID in the record as it is.
+    """
+    guid = str(uuid5(UUID(version.guid), "plain"))
+    return version._replace(guid=guid, foreign={"guid": guid})
 
 
 def confluent_guid(schema: Schema, fields: Mapping[str, Any]) -> str:

@@ -175,7 +175,11 @@ def _same(
         if found == wanted:
             equal.append(version)
         elif found is not None and found.identity == wanted.identity:
-            equivalent.append(version)
+            # Normalizing lets maps change places with nested messages, so a record would name
+            # another message. Confluent's registry allows that, and its producers must go on.
+            has_moved = parsed.relies_on_positions and found.positions != wanted.positions
+            if not has_moved or version.foreign is not None:
+                equivalent.append(version)
     return (*equivalent, *equal)
 
 

@@ -25,7 +25,7 @@ def without_common_fields(reader: Types, writer: Types, budget: Budget) -> tuple
     reading, writing = dict(reader), dict(writer)
     for name, one in readers.items():
         other = writers.get(name, {})
-        if "fields" not in one or "fields" not in other:
+        if not {one["type"], other.get("type")} <= {"record", "error"}:
             continue
         budget.spend((len(one["fields"]) + len(other["fields"])) // 10)
         written = {field["name"]: field["type"] for field in other["fields"]}

@@ -12,7 +12,7 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import Any, Self
 
-from pegel.addons.schemas.avro_defaults import MISFIT, Defaults
+from pegel.addons.schemas.avro_defaults import MISFIT, Defaults, DefaultsTooLargeError
 from pegel.addons.schemas.schema_text import avro_json
 from pegel_tools.addons.registry.formats.avro_columns import without_common_fields
 from pegel_tools.addons.registry.formats.avro_identity import field_names, identity
@@ -63,7 +63,10 @@ class AvroSchema(ParsedSchema):
         # Records, enums and fixed types by full name. Inside them, and in ``_root``, every such
         # type is replaced by its full name.
         self._types = known | parser.defined
-        self.flaw = next(self._flaws(), "")
+        try:
+            self.flaw = next(self._flaws(), "")
+        except DefaultsTooLargeError as error:
+            self.flaw = str(error)
         stored = self._text(self._own_types, sort=False)
         check_nesting(stored)  # which grows where definitions move
         super().__init__(stored, references)

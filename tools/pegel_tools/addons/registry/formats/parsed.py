@@ -19,10 +19,11 @@ class Roles(NamedTuple):
 
 
 class Fingerprint(NamedTuple):
-    """Digests of a schema's ``identity``, and of the text that would be stored for it."""
+    """Digests of a schema's ``identity``, of the text to store, and of its ``positions``."""
 
     identity: bytes
     text: bytes
+    positions: bytes
 
 
 class ParsedSchema(ABC):
@@ -30,10 +31,12 @@ class ParsedSchema(ABC):
 
     Attributes:
         flaw: why it would be refused as a new schema, although it can be used; "" if it has none.
+        relies_on_positions: whether its sender is known to write records with its ``positions``.
     """
 
     schema_type: ClassVar[str]
     flaw = ""
+    relies_on_positions = False
 
     def __init__(self, text: str, references: Mapping[str, ParsedSchema]) -> None:
         # What to store and return; parsing this text gives it again. GUIDs are computed from it,
@@ -57,8 +60,14 @@ class ParsedSchema(ABC):
         It is found without parsing, which would take seconds for a subject with a long history.
         """
 
+    @property
+    def positions(self) -> str:
+        """The positions by which records name their type, if the format has such."""
+        return ""
+
     def fingerprint(self, *, normalize: bool) -> Fingerprint:
-        texts = self.identity(normalize=normalize), self.normalized_text if normalize else self.text
+        stored = self.normalized_text if normalize else self.text
+        texts = self.identity(normalize=normalize), stored, self.positions
         return Fingerprint(*(sha256(text.encode()).digest() for text in texts))
 
     def formatted(self, name: str | None) -> str:

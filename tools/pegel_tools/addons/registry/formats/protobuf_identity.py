@@ -29,6 +29,15 @@ def identity(file: FileDescriptorProto, pool: Any, *, normalize: bool) -> str:
     return to_text(file, pool)
 
 
+def positions(messages: Iterable[DescriptorProto]) -> str:
+    """Where each message stands. The entries of maps take up positions, but are never records."""
+    return ",".join(
+        f"{at}:{message.name}({positions(message.nested_type)})"
+        for at, message in enumerate(messages)
+        if not message.options.map_entry
+    )
+
+
 def _arrange(
     messages: Iterable[DescriptorProto], enums: Iterable[EnumDescriptorProto], normalize: bool
 ) -> None:

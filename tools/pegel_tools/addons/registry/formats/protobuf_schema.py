@@ -18,7 +18,7 @@ from google.protobuf.message import DecodeError
 from pegel.addons.schemas.protobuf_builtin import META_FILE, builtin_file
 from pegel_tools.addons.registry.formats.limits import Budget, InvalidSchemaError
 from pegel_tools.addons.registry.formats.parsed import ParsedSchema, Roles, all_references
-from pegel_tools.addons.registry.formats.protobuf_identity import identity
+from pegel_tools.addons.registry.formats.protobuf_identity import identity, positions
 from pegel_tools.addons.registry.formats.protobuf_rules import problems
 from pegel_tools.addons.registry.formats.protobuf_text import to_text
 from pegel_tools.addons.registry.formats.protoc import (
@@ -47,6 +47,7 @@ class ProtobufSchema(ParsedSchema):
         if _BASE64.fullmatch(text.strip()):
             # The descriptor is not trusted: protoc checks far more than a pool does.
             text = _text(_deserialized(text), references)
+            self.relies_on_positions = True
         if "\n" not in text:  # protoc would let the first comment extend to the end of the file
             text = text.replace("\r", "\n")
         file = _compiled(text, references)
@@ -60,6 +61,10 @@ class ProtobufSchema(ParsedSchema):
     def identity(self, *, normalize: bool) -> str:
         file = self._file(FILE_NAME)
         return identity(file, _pool(file, self.references), normalize=normalize)
+
+    @property
+    def positions(self) -> str:
+        return positions(self._file(FILE_NAME).message_type)
 
     def sketch(self, text: str) -> object:
         return None if _BASE64.fullmatch(text.strip()) else declared_names(text)

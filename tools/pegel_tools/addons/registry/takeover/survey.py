@@ -130,7 +130,7 @@ def of_subject(state: State, subject: str, policy: Policy, parser: Parser) -> It
 
 def _stored(state: State, version: Version) -> Iterator[str]:
     fields, first = version.foreign or {}, state.with_id(version.id)[0]
-    if first.schema.text != version.schema.text:
+    if first.schema != version.schema:
         yield (
             f"Version {first.number} of {first.subject} has the same id and another schema, which "
             "is the one that is served for this id. Delete the wrong one permanently."
