@@ -12,6 +12,7 @@ import pegel
 from dev.simulation.cluster.kernel import Scheduler, SimLoop, Trace, bury
 from dev.simulation.cluster.machine import Machine, NodeMachine
 from dev.simulation.cluster.network import Network
+from pegel.batches import BatchProducer
 from pegel.types import TopicPartition
 from pegel_broker.config.node_config import NodeConfig
 from pegel_tools.addons.mirror.mirror import Mirror
@@ -95,6 +96,8 @@ class Site:
     async def elect_uncleanly(self, topic: str, meanwhile: Callable[[], Awaitable[None]]) -> None:
         """Partition 0 of the topic loses what it gets ``meanwhile``."""
         tp, leader, follower = TopicPartition(topic, 0), self.nodes[2], self.nodes[3]
+        async with self.client() as client:  # so that the transaction log is created on node 1
+            await BatchProducer(client, "first").start()
         leader.start()
         follower.start()
         await self.until_led(brokers=3)
