@@ -28,7 +28,7 @@ def parse(source: Source, *, strict: bool = False) -> Parsed:
     defaults = Defaults(types)
     # The library would take a default as it is: a string, even if the field has bytes.
     fields = [f for each in types.values() for f in each.get("fields", ()) if "default" in f]
-    values = [defaults.value(field["type"], field["default"]) for field in fields]
+    values = [defaults.of_field(field) for field in fields]
     for field, value in zip(fields, values, strict=True):
         if value is MISFIT:
             del field["default"]

@@ -7,7 +7,8 @@ from collections.abc import Mapping
 from typing import Any
 
 _INTEGER_BITS = {"int": 32, "long": 64}
-# Java also reads a floating-point default from a string, as JSON has no NaN.
+# As JSON has no NaN, Java reads a floating-point field's default from a string too. It does not do
+# so inside a union or another type.
 _NUMBER_IN_TEXT = re.compile(r"[-+]?(NaN|Infinity|(\d++\.?\d*+|\.\d++)([eE][-+]?\d++)?)")
 # The result for a default that is not of its field's type.
 MISFIT = object()
@@ -28,21 +29,28 @@ class Defaults:
         # Without it, unions of records inside each other would take exponential time.
         self._records: dict[tuple[str, int], tuple[object, object]] = {}
 
-    def value(self, part: Any, default: Any) -> object:
-        """What ``default`` means for the type ``part``, or ``MISFIT``.
+    def of_field(self, field: Mapping[str, Any]) -> object:
+        """What the field's default means, or ``MISFIT``.
 
         Any branch of a union may fit, as in Avro 1.12. The characters of a string stand for bytes.
 
         Raises:
             DefaultsTooLargeError: counted over all calls.
         """
+        part, default = field["type"], field.get("default", MISFIT)
+        is_floating = (part["type"] if isinstance(part, dict) else part) in ("float", "double")
+        if is_floating and isinstance(default, str) and _NUMBER_IN_TEXT.fullmatch(default):
+            default = float(default)
+        return self._value(part, default)
+
+    def _value(self, part: Any, default: Any) -> object:
         self._left -= 1
         if self._left < 0:
             raise DefaultsTooLargeError(
                 f"the defaults stand for more than {DEFAULT_VALUES_MAX:,} values. Shorten them"
             )
         if isinstance(part, list):
-            values = (self.value(branch, default) for branch in part)
+            values = (self._value(branch, default) for branch in part)
             return next((value for value in values if value is not MISFIT), MISFIT)
         schema = self._types.get(part, {"type": part}) if isinstance(part, str) else part
         kind = schema["type"]
@@ -55,17 +63,17 @@ class Defaults:
                 return default
             case "float" | "double", int() | float():
                 return default
-            case "float" | "double", str() if _NUMBER_IN_TEXT.fullmatch(default):
-                return float(default)
             case "bytes" | "fixed", str():
                 return default.encode("latin-1", errors="replace")
             case "enum", str() if default in schema["symbols"]:
                 return default
             case "array", list():
-                items = [self.value(schema["items"], item) for item in default]
+                items = [self._value(schema["items"], item) for item in default]
                 return MISFIT if MISFIT in items else items
             case "map", dict():
-                entries = {key: self.value(schema["values"], each) for key, each in default.items()}
+                entries = {
+                    key: self._value(schema["values"], each) for key, each in default.items()
+                }
                 return MISFIT if MISFIT in entries.values() else entries
             case "record" | "error", dict():
                 place = schema["name"], id(default)
@@ -78,6 +86,9 @@ class Defaults:
     def _record(self, schema: Mapping[str, Any], default: Mapping[str, Any]) -> object:
         found = {}
         for field in schema["fields"]:
-            given = default.get(field["name"], field.get("default", MISFIT))
-            found[field["name"]] = self.value(field["type"], given)
+            name = field["name"]
+            is_given = name in default
+            found[name] = (
+                self._value(field["type"], default[name]) if is_given else self.of_field(field)
+            )
         return MISFIT if MISFIT in found.values() else found

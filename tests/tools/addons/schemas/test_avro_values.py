@@ -66,6 +66,7 @@ def test_what_is_shown_can_be_written_again(kind, given, shown):
         ({"type": "array", "items": "bytes"}, ["\xff"], ["/w=="]),
         (json.loads(row("bytes")) | {"name": "Inner"}, {"f": "\xff"}, {"f": "/w=="}),
         ("double", "NaN", "nan"),
+        (["double", "string"], "12", "12"),
     ],
 )
 def test_a_field_with_a_default_may_be_left_out(kind, default, shown):

@@ -108,6 +108,8 @@ def test_a_refusal_names_the_field_and_what_is_allowed(
         ("int", 2**31 - 1, 2**31),
         ("long", 0, False),
         ("double", "NaN", "many"),
+        (["double", "null"], 1.5, "NaN"),
+        ({"type": "array", "items": "double"}, [1.5], ["1.5"]),
         (["null", "long"], 1, "null"),
         (enum("A"), "A", "B"),
         ({"type": "map", "values": "int"}, {"a": 1}, {"a": "1"}),

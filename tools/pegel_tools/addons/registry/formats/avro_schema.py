@@ -100,7 +100,7 @@ class AvroSchema(ParsedSchema):
             if not all(map(_NAME.fullmatch, words)):
                 yield f"{where}: {excerpt('.'.join(words))} is not a valid namespace. {_NAME_RULE}"
             for field in defined["fields"] if CONTENT[defined["type"]] == "fields" else ():
-                if "default" in field and defaults.value(field["type"], field["default"]) is MISFIT:
+                if "default" in field and defaults.of_field(field) is MISFIT:
                     yield (
                         f"field {field['name']:.200} of {where}: the default "
                         f"{excerpt(field['default'])} is not of the type {excerpt(field['type'])}. "

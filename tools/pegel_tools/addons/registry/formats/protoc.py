@@ -89,8 +89,10 @@ class SourceText:
         return found
 
     def uses_confluent_options(self) -> bool:
-        """Whether an option such as ``(confluent.field_meta)`` appears."""
-        return _CONFLUENT_OPTION.search(" ".join(self._words)) is not None
+        """Whether an option such as ``(confluent.field_meta)`` is used but not declared."""
+        words = " ".join(self._words)
+        declares_them = "package confluent ;" in words and "extend" in self._words
+        return not declares_them and _CONFLUENT_OPTION.search(words) is not None
 
     def compile(self, imported: Iterable[FileDescriptorProto]) -> FileDescriptorProto:
         """``imported`` must contain all ``imports``, or protoc would look for them on the disk.
