@@ -249,6 +249,8 @@ class Installer:
     def install(self) -> None:
         stale = self._check()
         self._put_in_place()
+        if stale:
+            self._mark_services()
         absent = ""
         for node in self._nodes:
             if node in stale:
@@ -259,9 +261,8 @@ class Installer:
                 self._system.say(f"{node} is ready, and its replicas are in sync")
             else:
                 self._system.say(f"{node} runs, and waits for {absent}: install there next")
-        self._update_registry(is_stale=bool(stale), can_serve=not absent)
-        if stale and (self._etc / "mirror.toml").exists():  # it may still run the old release
-            self._restart_mirror()
+        self._update_registry(can_serve=not absent)
+        self._update_mirror()
         self._remove_old_releases()
 
     # -- checks, which change nothing that runs
@@ -411,10 +412,7 @@ class Installer:
         needed = {}
         if (self._folder / REGISTRY).exists():
             needed["registry"] = "plan again with --no-registry"
-        if (self._etc / "mirror.toml").exists() and any(
-            run("systemctl", question, "--quiet", MIRROR).returncode == 0
-            for question in ("is-active", "is-enabled")
-        ):
+        if self._mirror("is-active") or self._mirror("is-enabled"):
             needed["mirror"] = f"run it elsewhere, and `systemctl disable --now {MIRROR}` here"
         for command, advice in needed.items():
             if run(self._release / "bin/pegel", command, "--help").returncode:
@@ -594,7 +592,23 @@ class Installer:
         log = self._root / node.settings["data.dir"].lstrip("/") / "log"
         return (log / "metadata-log-id").exists() or any(p.is_dir() for p in log.glob("*-*"))
 
-    def _update_registry(self, *, is_stale: bool, can_serve: bool) -> None:
+    def _mark(self, service: str) -> Path:
+        """Exists until the service has been restarted, so that a second run goes on with that."""
+        return self._record / f"{service}.outdated"
+
+    def _mark_services(self) -> None:
+        if (self._folder / REGISTRY).exists():
+            self._mark(REGISTRY).touch()
+        if self._mirror("is-active"):
+            self._mark(MIRROR).touch()
+
+    def _mirror(self, question: str) -> bool:
+        """What systemd says; False if this host has no routes."""
+        command = "systemctl", question, "--quiet", MIRROR
+        has_routes = (self._etc / "mirror.toml").exists()
+        return has_routes and self._system.run(*command, check=False).returncode == 0
+
+    def _update_registry(self, *, can_serve: bool) -> None:
         """Starts or removes this host's copy of the schema registry, as the plan says."""
         run, unit = self._system.run, self._root / "etc/systemd/system" / REGISTRY
         if not (self._folder / REGISTRY).exists():
@@ -605,7 +619,8 @@ class Installer:
                 run("systemctl", "daemon-reload")
             return
         run("systemctl", "enable", "--quiet", REGISTRY)
-        run("systemctl", "restart" if is_stale else "start", REGISTRY)
+        run("systemctl", "restart" if self._mark(REGISTRY).exists() else "start", REGISTRY)
+        self._mark(REGISTRY).unlink(missing_ok=True)
         if not can_serve:
             return
         for _ in self._system.polls(REGISTRY_TIMEOUT):
@@ -614,18 +629,22 @@ class Installer:
                 return
         raise InstallError(f"the schema registry is not ready: see `journalctl --unit {REGISTRY}`")
 
-    def _restart_mirror(self) -> None:
-        """If it runs. Another release may refuse its routes, and then systemd leaves it stopped."""
+    def _update_mirror(self) -> None:
+        """Restarts a mirror that ran before. Another release may refuse its routes.
 
-        def is_active() -> bool:
-            asked = self._system.run("systemctl", "is-active", "--quiet", MIRROR, check=False)
-            return asked.returncode == 0
-
-        if not is_active():
-            return
-        self._system.run("systemctl", "try-restart", MIRROR)
-        if not all(is_active() for _ in self._system.polls(MIRROR_TRIAL)):
-            raise InstallError(f"the mirror has stopped: see `journalctl --unit {MIRROR}`")
+        A stopped mirror is never started: it would take over from one on another host.
+        """
+        mark = self._mark(MIRROR)
+        if mark.exists() and (self._mirror("is-active") or self._mirror("is-enabled")):
+            self._system.run("systemctl", "try-restart", MIRROR)
+            if not all(self._mirror("is-active") for _ in self._system.polls(MIRROR_TRIAL)):
+                raise InstallError(
+                    f"the mirror has stopped: see `journalctl --unit {MIRROR}`. Start it again, "
+                    f"or run `systemctl disable --now {MIRROR}`"
+                )
+        elif self._mirror("is-enabled") and not self._mirror("is-active"):
+            self._system.say("the mirror is enabled, but was not running, and stays stopped")
+        mark.unlink(missing_ok=True)
 
     def _remove_old_releases(self) -> None:
         """Keeps the one before the current one: commands may still be running from it."""

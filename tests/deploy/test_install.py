@@ -34,7 +34,8 @@ class FakeHost(System):
         self.listening = set(HOSTS)
         self.crashes = False
         self.lacking: set[str] = set()  # commands that the release does not have
-        self.mirror_runs = self.mirror_restarts = True
+        self.mirror_runs = self.mirror_restarts = self.mirror_is_enabled = True
+        self.registry_restarts = 0
         self.restarts: list[str] = []
         self.said = ""
 
@@ -76,10 +77,14 @@ class FakeHost(System):
                 output = json.dumps(self.health)
             case ["pegel", name, "--help"]:
                 return subprocess.CompletedProcess(command, 2 * (name in self.lacking), "", "")
-            case ["systemctl", "is-active" | "is-enabled", *_]:
+            case ["systemctl", "is-enabled", *_]:
+                return subprocess.CompletedProcess(command, int(not self.mirror_is_enabled), "", "")
+            case ["systemctl", "is-active", *_]:
                 return subprocess.CompletedProcess(command, int(not self.mirror_runs), "", "")
             case ["systemctl", "try-restart", _]:
-                self.mirror_runs = self.mirror_restarts
+                self.mirror_runs &= self.mirror_restarts
+            case ["systemctl", "restart", "pegel-registry.service"]:
+                self.registry_restarts += 1
             case ["systemctl", "restart", _, unit]:
                 self.restarts.append(unit)
             case ["systemctl", "show", _, unit]:
@@ -187,7 +192,7 @@ def test_a_release_without_the_command_of_a_service_is_refused(
 
 def test_a_mirror_that_is_turned_off_needs_no_command(host: FakeHost) -> None:
     (host.root / "etc/pegel/mirror.toml").touch()
-    host.lacking, host.mirror_runs = {"mirror"}, False
+    host.lacking, host.mirror_runs, host.mirror_is_enabled = {"mirror"}, False, False
     assert host.install() == ""
 
 
@@ -195,7 +200,29 @@ def test_a_mirror_that_does_not_come_back_fails_the_installation(host: FakeHost)
     (host.root / "etc/pegel/mirror.toml").touch()
     _plan(host, setting="log.retention.hours=48")
     host.mirror_restarts = False
-    assert "the mirror has stopped" in host.install()
+    for _ in range(2):
+        assert "the mirror has stopped" in host.install()
+    host.mirror_is_enabled = False
+    assert host.install() == ""
+
+
+def test_a_mirror_that_was_stopped_before_is_only_named(host: FakeHost) -> None:
+    (host.root / "etc/pegel/mirror.toml").touch()
+    _plan(host, setting="log.retention.hours=48")
+    host.mirror_runs = False
+    assert host.install() == ""
+    assert "stays stopped" in host.said
+
+
+def test_a_second_run_restarts_the_services_that_the_first_did_not_reach(host: FakeHost) -> None:
+    (host.root / "etc/pegel/mirror.toml").touch()
+    _plan(host, "--registry")
+    host.pages = ["1 replica not in sync"]
+    assert "no other host may stop" in host.install()
+    host.pages, host.mirror_restarts = [""], False
+    for _ in range(2):
+        assert "the mirror has stopped" in host.install()
+        assert host.registry_restarts == 1
 
 
 def test_a_second_run_restarts_nothing_and_goes_on_waiting(host: FakeHost) -> None:
