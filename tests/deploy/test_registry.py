@@ -190,6 +190,13 @@ def test_each_variable_is_followed_named_or_refused(variable: str, outcome: str 
     assert outcome in (shlex.join(found.arguments) if is_followed else treatment(name).why)
 
 
+def test_a_listener_takes_precedence_over_the_port() -> None:
+    given = variables(PORT="8085", LISTENERS="http://0.0.0.0:8085")
+    found = translate(given, lambda path, _password: path)
+    assert "0.0.0.0:8085" in found.arguments
+    assert found.ignored == ["SCHEMA_REGISTRY_PORT"]
+
+
 def test_a_registry_that_names_only_zookeeper_finds_a_broker_there(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:

@@ -113,7 +113,14 @@ def _connect(protocol: str, variables: _Variables, found: Translated) -> None:
 
 
 def _listen(variables: _Variables, found: Translated) -> None:
-    listeners = variables.take("LISTENERS", "http://0.0.0.0:8081")
+    listeners = variables.take("LISTENERS")
+    # Kubernetes sets PORT to tcp://…, if a service has the registry's name.
+    if not listeners and not re.fullmatch("|8081|tcp://.*", variables.left.get("PORT", "")):
+        raise ValueError(
+            f"{_PREFIX}PORT cannot be followed: name the port in {_PREFIX}LISTENERS, such as "
+            "http://0.0.0.0:8085"
+        )
+    listeners = listeners or "http://0.0.0.0:8081"
     listener = _LISTENER.fullmatch(listeners)
     if listener is None:
         raise ValueError(

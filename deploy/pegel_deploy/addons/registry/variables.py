@@ -57,8 +57,7 @@ _TABLE = (
         "a new topic gets three replicas, or the brokers' default if they are fewer",
         harmless="[123]",
     ),
-    # Kubernetes sets it to tcp://…, if a service has the registry's name.
-    Unfollowed("PORT", "the port is that of SCHEMA_REGISTRY_LISTENERS", harmless="8081|tcp://.*"),
+    Unfollowed("PORT", "the port is that of SCHEMA_REGISTRY_LISTENERS"),
     Unfollowed("PORT_.*|SERVICE_.*", "Kubernetes sets these for a service"),
     Unfollowed(
         "(LEADER|MASTER)_.*|(SCHEMA_REGISTRY_)?(INTER_INSTANCE_.*|GROUP_ID)|KAFKAGROUP_.*"
