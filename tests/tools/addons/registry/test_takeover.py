@@ -2,8 +2,11 @@
 
 from __future__ import annotations
 
+import asyncio
 import json
 from hashlib import md5
+from itertools import count
+from types import SimpleNamespace
 from uuid import UUID
 
 import pytest
@@ -14,8 +17,7 @@ from pegel_tools.addons.registry.core import decisions
 from pegel_tools.addons.registry.core.decisions import Policy
 from pegel_tools.addons.registry.core.model import Schema
 from pegel_tools.addons.registry.core.records import Record, encode
-from pegel_tools.addons.registry.examiner import CachingParser
-from pegel_tools.addons.registry.takeover import survey
+from pegel_tools.addons.registry.takeover import check, survey
 
 ONE, TWO = record("R", "a"), record("R", "a", b=0)
 HYPHEN = record("shop-db.Key", "id")
@@ -132,20 +134,31 @@ def test_settings_without_effect_are_not_shown_and_never_drop_protection():
         assert api.error("POST /subjects/forwarded/versions", {"schema": ONE}) == 42205
 
 
-def differences(records, policy=Policy()):  # noqa: B008
-    skipped, parser = survey.SkippedRecords(), CachingParser()
+def differences(records, policy=Policy(), seconds_per_step=0):  # noqa: B008
+    skipped = survey.SkippedRecords()
     for offset, each in enumerate(records):
         skipped.look_at(offset, *each)
     state = replay(each for each in records if each.key != b"?")
     found = [*skipped.differences(), *survey.of_settings(state, policy)]
-    for subject in state.subjects(deleted=True):
-        found += survey.of_subject(state, subject, policy, parser)
+    clock = SimpleNamespace(monotonic=count(step=seconds_per_step).__next__)
+    found += asyncio.run(check.check_subjects(state, policy, clock))
     return [f"{where}: {text}" for where, text in found]
 
 
 TO_S = [{"name": "R", "subject": "s", "version": 1}]
 ELSEWHERE = confluents(":.eu:s", 1, 1, ONE)
 OPENED = [confluents("j", n, n, open_model(*"ab"[:n]), schemaType="JSON") for n in (1, 2)]
+TITLED = confluents("j", 3, 3, open_model("a", "b", title="T"), schemaType="JSON")
+MAP, NESTED = "map<string, string> m = 1;", "message A {} message B {}"
+SPELLED_MAP = (
+    "repeated MEntry m = 1;"
+    "message MEntry { option map_entry = true; string key = 1; string value = 2; }"
+)
+
+
+def protobuf(body, version=1):
+    text = f'syntax = "proto3"; message O {{ {body} }}'
+    return confluents("p", version, version, text, schemaType="PROTOBUF")
 
 
 @pytest.mark.parametrize(
@@ -171,6 +184,13 @@ OPENED = [confluents("j", n, n, open_model(*"ab"[:n]), schemaType="JSON") for n 
         ),
         ([confluents("s" * 1025, 1, 1, ONE)], "only by id"),
         (OPENED, "would refuse a change like"),
+        ([*OPENED, TITLED], "version 2 (id 2): It keeps working"),
+        ([confluents("j", 1, 1, open_model("a"), schemaType="JSON", deleted=True), TITLED], ""),
+        ([confluents("s", 1, 1, '"int"'), confluents("s", 2, 2, '"string"')], ""),
+        ([protobuf("int32 a = 1;"), protobuf("repeated int32 a = 1;", 2)], "would refuse"),
+        ([protobuf(MAP + NESTED)], "another position: O.A, O.B."),
+        ([protobuf(NESTED + MAP)], ""),
+        ([protobuf(SPELLED_MAP + NESTED)], ""),
         ([*OPENED, setting("CONFIG", "j", compatibilityPolicy="LENIENT")], ""),
         ([ELSEWHERE], "Only the default context"),
         ([ELSEWHERE, Record(ELSEWHERE.key, None)], ""),
@@ -188,6 +208,16 @@ OPENED = [confluents("j", n, n, open_model(*"ab"[:n]), schemaType="JSON") for n 
 )
 def test_the_check_reports(records, expected):
     assert [expected in each for each in differences(records)] == [True] * bool(expected)
+
+
+def test_the_check_follows_a_transitive_level():
+    found = differences([*OPENED, TITLED], Policy(level="BACKWARD_TRANSITIVE"))
+    assert ["would refuse" in each for each in found] == [True, True]
+
+
+def test_changes_for_which_there_was_no_time_count_as_a_difference():
+    [found] = differences([*OPENED, TITLED], seconds_per_step=check.CHANGES_SECONDS_MAX)
+    assert found.endswith("which were not tried: 1.")
 
 
 def test_the_check_reports_limits():

@@ -32,11 +32,13 @@ class ParsedSchema(ABC):
     Attributes:
         flaw: why it would be refused as a new schema, although it can be used; "" if it has none.
         relies_on_positions: whether its sender is known to write records with its ``positions``.
+        shifted: types to which Confluent's registry gives other ``positions`` for the same text.
     """
 
     schema_type: ClassVar[str]
     flaw = ""
     relies_on_positions = False
+    shifted: tuple[str, ...] = ()
 
     def __init__(self, text: str, references: Mapping[str, ParsedSchema]) -> None:
         # What to store and return; parsing this text gives it again. GUIDs are computed from it,

@@ -6,7 +6,7 @@ count. The order of messages does: records identify their message by its positio
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from typing import Any
 
 from google.protobuf.descriptor_pb2 import DescriptorProto, EnumDescriptorProto, FileDescriptorProto
@@ -36,6 +36,21 @@ def positions(messages: Iterable[DescriptorProto]) -> str:
         for at, message in enumerate(messages)
         if not message.options.map_entry
     )
+
+
+def after_maps(messages: Iterable[DescriptorProto], scope: str = "") -> Iterator[str]:
+    """The names of the messages that follow the entry of a map.
+
+    protoc puts an entry where its map is declared, and Confluent's registry after all messages.
+    """
+    follows_map = False
+    for message in messages:
+        if message.options.map_entry:
+            follows_map = True
+            continue
+        if follows_map:
+            yield scope + message.name
+        yield from after_maps(message.nested_type, f"{scope}{message.name}.")
 
 
 def _arrange(

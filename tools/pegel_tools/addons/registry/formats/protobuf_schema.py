@@ -18,7 +18,7 @@ from google.protobuf.message import DecodeError
 from pegel.addons.schemas.protobuf_builtin import META_FILE, builtin_file
 from pegel_tools.addons.registry.formats.limits import Budget, InvalidSchemaError
 from pegel_tools.addons.registry.formats.parsed import ParsedSchema, Roles, all_references
-from pegel_tools.addons.registry.formats.protobuf_identity import identity, positions
+from pegel_tools.addons.registry.formats.protobuf_identity import after_maps, identity, positions
 from pegel_tools.addons.registry.formats.protobuf_rules import problems
 from pegel_tools.addons.registry.formats.protobuf_text import to_text
 from pegel_tools.addons.registry.formats.protoc import (
@@ -51,6 +51,9 @@ class ProtobufSchema(ParsedSchema):
         if "\n" not in text:  # protoc would let the first comment extend to the end of the file
             text = text.replace("\r", "\n")
         file = _compiled(text, references)
+        shifted = tuple(after_maps(file.message_type))
+        if shifted and SourceText(text).has_map_fields():
+            self.shifted = shifted
         self._serialized = file.SerializeToString()  # a tenth of the size of the objects
         super().__init__(_text(file, references), references)
 

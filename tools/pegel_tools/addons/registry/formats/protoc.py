@@ -12,6 +12,7 @@ import subprocess
 import sys
 from collections.abc import Iterable
 from importlib.util import find_spec
+from itertools import pairwise
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
@@ -87,6 +88,10 @@ class SourceText:
                 )
             found.append(name[1:-1])
         return found
+
+    def has_map_fields(self) -> bool:
+        """Whether a field is declared as ``map<K, V>``, so that protoc creates its entry."""
+        return ("map", "<") in pairwise(self._words)
 
     def uses_confluent_options(self) -> bool:
         """Whether an option such as ``(confluent.field_meta)`` is used but not declared."""

@@ -33,7 +33,7 @@ LEVELS = (
     "FULL_TRANSITIVE",
 )
 _MESSAGES_MAX = 20
-_TOO_COMPLEX = (
+TOO_COMPLEX = (
     f"the schemas are too complex to compare: a check may take {COMPARISON_STEPS_MAX:,} steps for "
     f"each version and {CHECK_STEPS_MAX:,} in all, and follow about 100 types inside each other. "
     "Simplify the schema, or set a level that compares less: one that is not transitive, or NONE"
@@ -131,7 +131,7 @@ def first_incompatibilities(
             if found := list(islice(problems, _MESSAGES_MAX)):
                 return list(dict.fromkeys(found))
     except (CheckTooLongError, RecursionError):
-        return [_TOO_COMPLEX]
+        return [TOO_COMPLEX]
     return []
 
 

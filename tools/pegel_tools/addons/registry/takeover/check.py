@@ -13,6 +13,7 @@ from typing import NamedTuple
 from pegel import AsyncClient
 from pegel.runtime import Clock
 from pegel_tools.addons.registry.core.decisions import Policy
+from pegel_tools.addons.registry.core.state import State
 from pegel_tools.addons.registry.examiner import CachingParser
 from pegel_tools.addons.registry.storage.reader import TopicReader
 from pegel_tools.addons.registry.storage.topic import UnsafeTopicError, check_topic
@@ -21,6 +22,8 @@ from pegel_tools.addons.registry.takeover.survey import Difference
 from pegel_tools.cli.output import echo, print_json, show_progress
 
 _WIDTH = 80
+# For trying the changes of one subject: at a transitive level, the work grows with their square.
+CHANGES_SECONDS_MAX = 120
 
 
 class Report(NamedTuple):
@@ -45,20 +48,40 @@ async def check_takeover(client: AsyncClient, topic: str, policy: Policy, clock:
         await reader.read_to_end()
     finally:
         await reader.close()
-    state, parser = reader.state, CachingParser()
+    state = reader.state
     subjects = state.subjects(deleted=True)
     if not subjects:
         text = "It has no schemas that Pegel can serve. Is --topic the old kafkastore.topic?"
         differences.append(Difference(f"topic {topic}", text))
     differences += [*skipped.differences(), *survey.of_settings(state, policy)]
-    for done, subject in enumerate(subjects):
-        _progress(f"checked {done:,} of {len(subjects):,} subjects")
-        # On a thread, so that Ctrl-C is noticed between subjects.
-        found = survey.of_subject(state, subject, policy, parser)
-        differences += await asyncio.to_thread(list, found)
-    _progress("")
+    differences += await check_subjects(state, policy, clock)
     notes = list(survey.notes(state, policy))
     return Report(topic, len(subjects), state.version_count, differences, notes)
+
+
+async def check_subjects(state: State, policy: Policy, clock: Clock) -> list[Difference]:
+    """Each step runs on a thread, so that Ctrl-C is noticed between steps."""
+    parser, done = CachingParser(), 0
+    found: list[Difference] = []
+    for subject in state.subjects(deleted=True):
+        found += survey.of_subject(state, subject, policy)
+        spent, untried = 0.0, 0
+        for version in reversed(state.versions(subject, deleted=True)):
+            _progress(f"checked {done:,} of {state.version_count:,} versions")
+            done += 1
+            found += await asyncio.to_thread(
+                list, survey.of_version(state, version, policy, parser)
+            )
+            if spent >= CHANGES_SECONDS_MAX:
+                untried += bool(survey.compared_with(state, version, policy))
+                continue
+            began = clock.monotonic()
+            found += await asyncio.to_thread(list, survey.of_change(state, version, policy, parser))
+            spent += clock.monotonic() - began
+        if untried:
+            found.append(survey.untried(subject, untried, CHANGES_SECONDS_MAX))
+    _progress("")
+    return found
 
 
 def _progress(text: str) -> None:

@@ -3,14 +3,15 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
+from contextlib import suppress
 from typing import Any, NamedTuple
 
 from pegel_tools.addons.registry.core import config as settings
 from pegel_tools.addons.registry.core.decisions import Policy
 from pegel_tools.addons.registry.core.errors import RegistryError
-from pegel_tools.addons.registry.core.inquiry import Parser, examine, inquire
-from pegel_tools.addons.registry.core.model import MODES, PROTOBUF, Version
+from pegel_tools.addons.registry.core.inquiry import Parser, inquire
+from pegel_tools.addons.registry.core.model import AVRO, MODES, Version
 from pegel_tools.addons.registry.core.records import (
     CONTEXT_PREFIX,
     UnreadableRecordError,
@@ -18,7 +19,8 @@ from pegel_tools.addons.registry.core.records import (
 )
 from pegel_tools.addons.registry.core.state import State
 from pegel_tools.addons.registry.formats.limits import InvalidSchemaError
-from pegel_tools.addons.registry.formats.schemas import LEVELS
+from pegel_tools.addons.registry.formats.parsed import ParsedSchema
+from pegel_tools.addons.registry.formats.schemas import LEVELS, TOO_COMPLEX, first_incompatibilities
 from pegel_tools.addons.registry.rest.call import checked_subject
 
 # A record of the type CONTEXT only names a context, whose subjects are reported.
@@ -110,22 +112,27 @@ def _config(config: Mapping[str, Any]) -> Iterator[str]:
             yield f"{name:.50}={value!s:.50} is ignored."
 
 
-def of_subject(state: State, subject: str, policy: Policy, parser: Parser) -> Iterator[Difference]:
-    """Parses every version, which takes a run of protoc for Protobuf."""
-    versions, live = state.versions(subject, deleted=True), state.versions(subject)
+def of_subject(state: State, subject: str, policy: Policy) -> Iterator[Difference]:
+    """Its name and its size."""
     try:
         checked_subject(subject)
     except RegistryError as error:
         yield Difference(_place(subject), f"Its schemas are served only by id. {error}")
-    if len(versions) >= policy.subject_versions_max:
-        text = f"It has {len(versions):,} versions, so no new one fits. Delete some permanently."
+    if (count := len(state.versions(subject, deleted=True))) >= policy.subject_versions_max:
+        text = f"It has {count:,} versions, so no new one fits. Delete some permanently."
         yield Difference(_place(subject), text)
-    for version in versions:
-        texts = [*_stored(state, version), *_unusable(state, version, parser)]
-        if live and version is live[-1]:
-            texts += _next_version(state, live, policy, parser)
-        where = f"subject {subject}, version {version.number} (id {version.id})"
-        yield from (Difference(where, text) for text in texts)
+
+
+def of_version(
+    state: State, version: Version, policy: Policy, parser: Parser
+) -> Iterator[Difference]:
+    """Parses the version, which takes a run of protoc for Protobuf."""
+    for text in *_stored(state, version), *_as_parsed(state, version, policy, parser):
+        yield Difference(_version_place(version), text)
+
+
+def _version_place(version: Version) -> str:
+    return f"subject {version.subject}, version {version.number} (id {version.id})"
 
 
 def _stored(state: State, version: Version) -> Iterator[str]:
@@ -152,44 +159,80 @@ def _stored(state: State, version: Version) -> Iterator[str]:
             yield f"Its field {name:.50} is kept, but not served."
 
 
-def _unusable(state: State, version: Version, parser: Parser) -> Iterator[str]:
+def _parsed(state: State, version: Version, parser: Parser) -> ParsedSchema:
+    """Raises InvalidSchemaError and RegistryError."""
+    return parser.parse(version.schema, inquire(state, version.schema, normalize=False).referenced)
+
+
+def _as_parsed(state: State, version: Version, policy: Policy, parser: Parser) -> Iterator[str]:
     try:
-        parser.parse(version.schema, inquire(state, version.schema, normalize=False).referenced)
+        parsed = _parsed(state, version, parser)
     except (InvalidSchemaError, RegistryError) as error:
         yield (
             f"Pegel cannot parse it: {str(error).removesuffix('.')}. It is served as text, and "
             "found by exactly that text, but new versions cannot be compared with it."
         )
+        return
+    if parsed.shifted and version.foreign is not None:
+        yield (
+            "Pegel gives messages that are declared after a map another position: "
+            f"{', '.join(parsed.shifted):.200}. If a whole record has such a type, clients that "
+            "ask for format=serialized, as Pegel's and confluent-kafka do, can read it as another "
+            "message. Fields of these types are not affected."
+        )
+    validates = policy.rules_of(state, version.subject).validates
+    if parsed.flaw and validates and state.versions(version.subject)[-1:] == [version]:
+        yield (
+            f"It keeps working, but a new version with the same flaw is refused: {parsed.flaw}, "
+            "or set validateNewSchemas to false."
+        )
 
 
-def _next_version(
-    state: State, live: list[Version], policy: Policy, parser: Parser
-) -> Iterator[str]:
-    """What would stop the next version, judged by the latest one and the change that led to it."""
-    latest = live[-1]
-    rules = policy.rules_of(state, latest.subject)
-    try:
-        inquiry = inquire(state, latest.schema, normalize=False, earlier=live[-2:-1], rules=rules)
-        for version in inquiry.earlier:
-            parser.parse(version.schema, inquiry.referenced)
-        flaw = parser.parse(latest.schema, inquiry.referenced).flaw
-    except (InvalidSchemaError, RegistryError):
-        return  # reported for that version
-    if flaw and rules.validates:
-        yield (
-            f"It keeps working, but a new version with the same flaw is refused: {flaw}, or set "
-            "validateNewSchemas to false."
-        )
-    # Only the rules for JSON Schema are stricter than Confluent's.
-    elif (
-        latest.schema.type == "JSON"
-        and rules.level in LEVELS
-        and (problems := examine(inquiry, parser).problems)
-    ):
-        yield (
-            f"It keeps working, but at the level {rules.level}, Pegel would refuse a change like "
-            f"the one that led to it: {problems[0]}."
-        )
+def compared_with(state: State, version: Version, policy: Policy) -> list[Version]:
+    """The versions against which this one would be checked at today's level, the newest first.
+
+    Deleted ones are left out: they may have been deleted before this version was registered.
+    """
+    level = policy.level_of(state, version.subject)
+    if level == "NONE" or level not in LEVELS:
+        return []
+    earlier = [each for each in state.versions(version.subject) if each.number < version.number]
+    if not level.endswith("_TRANSITIVE"):
+        earlier = earlier[-1:]
+    # No registry allows a change of the type, so the level was NONE at that time.
+    return [each for each in reversed(earlier) if each.schema.type == version.schema.type]
+
+
+def of_change(
+    state: State, version: Version, policy: Policy, parser: Parser
+) -> Iterator[Difference]:
+    """Whether Pegel would have refused the version. Takes as long as its registration would."""
+
+    def parsable(versions: Iterable[Version]) -> Iterator[tuple[str, ParsedSchema]]:
+        for each in versions:
+            with suppress(InvalidSchemaError, RegistryError):  # ``of_version`` reports these
+                yield f"version {each.number}", _parsed(state, each, parser)
+
+    level, _, lenient = policy.rules_of(state, version.subject)
+    earlier = compared_with(state, version, policy)
+    for _name, new in parsable([version] if earlier else []):
+        problems = first_incompatibilities(level, new, parsable(earlier), lenient=lenient)
+        # Both registries have Java's rules for Avro, so any other refusal means another level.
+        if problems and (version.schema.type != AVRO or problems == [TOO_COMPLEX]):
+            yield Difference(
+                _version_place(version),
+                f"It keeps working, but at the level {level}, Pegel would refuse a change like "
+                f"the one that led to it: {problems[0]}. The old registry may have had a weaker "
+                "level at that time.",
+            )
+
+
+def untried(subject: str, count: int, seconds: float) -> Difference:
+    return Difference(
+        _place(subject),
+        f"Its changes were tried for {seconds:.0f} seconds, the newest first. Pegel might refuse "
+        f"older ones, which were not tried: {count:,}.",
+    )
 
 
 def notes(state: State, policy: Policy) -> Iterator[str]:
@@ -203,8 +246,8 @@ def notes(state: State, policy: Policy) -> Iterator[str]:
         "Records with Confluent's GUIDs in their headers stay readable. Producers get Pegel's "
         "GUIDs, which Confluent's registry would not know if you went back to it."
     )
-    if any(state.versions(name)[-1].schema.type == PROTOBUF for name in state.subjects()):
-        yield (
-            "If records are of a nested Protobuf message that is declared after a map, "
-            "format=serialized gives that message another position than Confluent's registry."
-        )
+    yield (
+        "Stored changes were tried at today's level of their subject, except for changes from a "
+        "deleted version. The topic does not show which schemas the old registry has refused, nor "
+        "the settings in its configuration file."
+    )
