@@ -138,7 +138,7 @@ def differences(records, policy=Policy(), seconds_per_step=0):  # noqa: B008
     skipped = survey.SkippedRecords()
     for offset, each in enumerate(records):
         skipped.look_at(offset, *each)
-    state = replay(each for each in records if each.key != b"?")
+    state = replay(each for each in records if not each.key.startswith(b"?"))
     found = [*skipped.differences(), *survey.of_settings(state, policy)]
     clock = SimpleNamespace(monotonic=count(step=seconds_per_step).__next__)
     found += asyncio.run(check.check_subjects(state, policy, clock))
@@ -218,6 +218,11 @@ def test_the_check_follows_a_transitive_level():
 def test_changes_for_which_there_was_no_time_count_as_a_difference():
     [found] = differences([*OPENED, TITLED], seconds_per_step=check.CHANGES_SECONDS_MAX)
     assert found.endswith("which were not tried: 1.")
+
+
+def test_the_report_on_a_topic_of_other_records_is_short():
+    found = differences([Record(b"?%d" % number, b"{}") for number in range(1010)])
+    assert found[10:] == ["further offsets: Malformed records that are skipped as well: 1,000."]
 
 
 def test_the_check_reports_limits():

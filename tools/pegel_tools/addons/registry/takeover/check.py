@@ -22,6 +22,7 @@ from pegel_tools.addons.registry.takeover.survey import Difference
 from pegel_tools.cli.output import echo, print_json, show_progress
 
 _WIDTH = 80
+_PROGRESS_RECORDS = 1000
 # For trying the changes of one subject: at a transitive level, the work grows with their square.
 CHANGES_SECONDS_MAX = 120
 
@@ -42,7 +43,13 @@ async def check_takeover(client: AsyncClient, topic: str, policy: Policy, clock:
     except UnsafeTopicError as error:
         differences.append(Difference(f"topic {topic}", f"Pegel would not start: {error}."))
     skipped = survey.SkippedRecords()
-    reader = TopicReader(client, topic, clock, math.inf, on_record=skipped.look_at)
+
+    def on_record(offset: int, key: bytes | None, value: bytes | None) -> None:
+        skipped.look_at(offset, key, value)
+        if offset % _PROGRESS_RECORDS == 0:
+            _progress(f"reading {topic} at offset {offset:,}")
+
+    reader = TopicReader(client, topic, clock, math.inf, on_record=on_record)
     _progress(f"reading {topic}")
     try:
         await reader.read_to_end()

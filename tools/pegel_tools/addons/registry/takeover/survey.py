@@ -27,6 +27,8 @@ from pegel_tools.addons.registry.rest.call import checked_subject
 _KNOWN_TYPES = ("SCHEMA", "CONFIG", "MODE", "DELETE_SUBJECT", "CLEAR_SUBJECT", "NOOP", "CONTEXT")
 _KNOWN_FIELDS = ("guid", "md5", "metadata", "ruleSet")
 _WHOLE = "the whole registry"
+# Malformed records that are listed. A wrong topic has nothing else, and may be of any size.
+_MALFORMED_MAX = 10
 
 
 class Difference(NamedTuple):
@@ -41,22 +43,31 @@ class SkippedRecords:
 
     def __init__(self) -> None:
         self._found: dict[bytes | int, Difference] = {}
+        self._malformed: dict[bytes | int, Difference] = {}
+        self._unlisted = 0
 
     def look_at(self, offset: int, key: bytes | None, value: bytes | None) -> None:
         self._found.pop(key or offset, None)
-        if value is not None and (found := _skipped(offset, key, value)):
-            self._found[key or offset] = found
+        self._malformed.pop(key or offset, None)
+        try:
+            if value is not None and decode(key, value) is None and (found := _skipped(key)):
+                self._found[key or offset] = found
+        except UnreadableRecordError as error:
+            if len(self._malformed) >= _MALFORMED_MAX:
+                self._unlisted += 1
+                return
+            text = f"The record is malformed and is skipped: {error}."
+            self._malformed[key or offset] = Difference(f"offset {offset}", text)
 
     def differences(self) -> list[Difference]:
-        return list(dict.fromkeys(self._found.values()))
+        found = [*dict.fromkeys(self._found.values()), *self._malformed.values()]
+        if self._unlisted:
+            text = f"Malformed records that are skipped as well: {self._unlisted:,}."
+            found.append(Difference("further offsets", text))
+        return found
 
 
-def _skipped(offset: int, key: bytes | None, value: bytes) -> Difference | None:
-    try:
-        if decode(key, value) is not None:
-            return None
-    except UnreadableRecordError as error:
-        return Difference(f"offset {offset}", f"The record is malformed and is skipped: {error}.")
+def _skipped(key: bytes | None) -> Difference | None:
     fields = json.loads(key or b"")
     subject, kind = fields.get("subject") or "", fields.get("keytype")
     if subject.startswith(CONTEXT_PREFIX):
