@@ -234,6 +234,7 @@ class _Settings:
         yield from settings.exceptions({h.settings_path: self._own_settings(h) for h in self._own})
         before = [settings.parsed("", text) for text in self._before.values() if text]
         yield from planning.too_late(before, self.by_node.values())
+        yield from planning.demoted_admin(self.by_node.values())
         yield settings.power_failure(self.by_node.values())
 
 

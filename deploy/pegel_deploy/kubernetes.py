@@ -6,6 +6,7 @@ import json
 import re
 from collections.abc import Mapping
 from dataclasses import dataclass, replace
+from pathlib import PurePosixPath
 from string import Template
 from textwrap import indent
 
@@ -30,6 +31,8 @@ SECRETS = {
     "pegel-node": ("node.pem", "tokens", "users"),
 }
 # The variables in `kubernetes.yaml` take precedence over these settings.
+# Where pegel.yaml mounts a pod's persistent volume, and the one that ends with the pod.
+_VOLUME, _TEMPORARY = "/var/lib/kafka/data", "/tmp"
 OF_EACH_POD = frozenset(("advertised.listeners", "broker.id", "broker.rack", "node.id"))
 _LABEL = re.compile(r"[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?")
 _SUBDOMAIN = re.compile(rf"{_LABEL.pattern}(\.{_LABEL.pattern})*")
@@ -126,6 +129,23 @@ def certificate_names(namespace: str, *, registry: bool = False) -> list[str]:
     return [*names, f"pegel-registry.{namespace}.svc", "pegel-registry"] if registry else names
 
 
+def check_data_directory(directory: str) -> list[str]:
+    """What the operator should know. Raises PlanError if a pod would lose its records."""
+    path = PurePosixPath(directory)
+    if path.is_relative_to(_TEMPORARY):
+        raise PlanError(
+            f"the records would be in {directory}, which is emptied whenever a pod is replaced: "
+            f"delete log.dirs or data.dir from your settings, or choose a directory in {_VOLUME}"
+        )
+    if path.is_relative_to(_VOLUME):
+        return []
+    note = (
+        f"{directory} is not on the volume at {_VOLUME}, so pods cannot start unless a patch of "
+        "Kustomize mounts one there: otherwise, delete log.dirs or data.dir from your settings"
+    )
+    return [note]
+
+
 def server_properties(options: Options, own: str = "") -> str:
     """The settings that all pods share; ``own``: the operator's part of the file."""
     controllers = ",".join(
@@ -137,7 +157,7 @@ def server_properties(options: Options, own: str = "") -> str:
             "All nodes. pegel.yaml sets what differs between them.": {
                 "process.roles": "broker,controller",
                 "cluster.id": options.cluster_id,
-                "log.dirs": "/var/lib/kafka/data/pegel",
+                "log.dirs": f"{_VOLUME}/pegel",
                 "listeners": f"SASL_SSL://0.0.0.0:{CLIENTS}",
                 "controllers": controllers,
                 "controller.listener": f"0.0.0.0:{CONTROLLERS}",

@@ -52,6 +52,8 @@ def write_manifests(output: Path, given: Mapping[str, Any], sync: bool | None) -
             "that for each pod: delete the line, and use a patch of Kustomize if you need it"
         )
     notes += settings.without_effect(config, {SETTINGS_FILE: own})
+    notes += kube.check_data_directory(config.data_dir)
+    notes += planning.demoted_admin([found])
     if before:
         notes += planning.too_late([settings_before], [found])
 

@@ -232,6 +232,16 @@ def too_late(
             )
 
 
+def demoted_admin(nodes: Iterable[Mapping[str, str]]) -> Iterator[str]:
+    """A sentence if the operator's super users take the place of the planned one."""
+    listed = ({name.strip() for name in node["super.users"].split(";")} for node in nodes)
+    if any(f"User:{ADMIN}" not in names for names in listed):
+        yield (
+            f"your super.users lacks User:{ADMIN}, so ACLs apply to {ADMIN}, as whom health checks "
+            f"and the schema registry log in: add ;User:{ADMIN}"
+        )
+
+
 def requirements(
     package: str, nodes: Collection[Mapping[str, str]], *, registry: bool = False
 ) -> str:

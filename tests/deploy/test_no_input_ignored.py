@@ -42,6 +42,10 @@ NODE = {"node.id": "1", "data.dir": "/data", "controllers": "1@localhost:9093"}
         ({SHARED: "num.io.threads=4"}, 0, "num.io.threads has no effect: a node uses one"),
         ({OF_H1: "data.dir=/disk\nlog.dirs=/disk"}, 0, ""),
         ({OF_H1: "broker.id=1"}, 0, ""),
+        ({SHARED: "super.users=User:alice"}, 0, "lacks User:admin"),
+        ({OF_PODS: "super.users=User:alice"}, 0, "lacks User:admin"),
+        ({OF_PODS: "log.dirs=/tmp/kafka-logs"}, 1, "emptied whenever a pod is replaced"),
+        ({OF_PODS: "data.dir=/disk"}, 0, "/disk is not on the volume"),
         ({OF_PODS: "log.dir=/disk"}, 1, "write log.dirs instead"),
         ({OF_PODS: "controller.quorum.voters=1@a:1"}, 1, "write controllers instead"),
         ({OF_PODS: "advertised.listeners=SASL_SSL://a:1"}, 1, "pegel.yaml sets that"),
@@ -174,6 +178,8 @@ def settings(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
         ("-S PLAIN=[name=a,password=b]", None, "--add-scram: write"),
         (f"-S {ALICE} -S SCRAM-SHA-256=[name=alice,password=b]", None, "one password"),
         ("-I 1@a:1:first,2@b:1:second", Format(voters="1@a:1,2@b:1"), ""),
+        ("-I 1@a:9093", None, "ID@HOST:PORT:DIRECTORY"),
+        ("-t ''", Format(), "--cluster-id is missing or empty"),
         ("--standalone", Format(), ""),
         ("--release-version 3.9", Format(), "--release-version and --feature have no effect"),
         ("--feature share.version=1", Format(), "--release-version and --feature have no effect"),
@@ -186,7 +192,7 @@ def test_options_of_format(
 ) -> None:
     succeeded, output = _script(f"kafka-storage format -c {settings} {options}", capsys)
     assert said in output if said else "no effect" not in output
-    assert succeeded == _script(f"kafka-storage info -c {settings}", capsys)[0] == bool(left)
+    assert succeeded == _script(f"kafka-storage.sh info -c {settings}", capsys)[0] == bool(left)
     assert read_format(settings.parent / "data") == (left or Format())
 
 

@@ -17,6 +17,7 @@ from pegel_deploy.image.environment import Prepared, prepare, variable_name
 from pegel_deploy.image.scripts.connecting import Say, ScriptError, key_and_value
 
 _SCRAM = re.compile(r"SCRAM-SHA-(?:256|512)=\[(.*)\]", re.DOTALL)
+_CONTROLLER = re.compile(r"\d+@.+:\d+:[\w-]+")
 # Users get a random salt, and the number of iterations that Kafka has by default.
 _SCRAM_WITHOUT_EFFECT = ("salt", "iterations")
 
@@ -99,6 +100,9 @@ def _format(chosen: argparse.Namespace, found: Prepared, directory: Path, say: S
                 f"--feature {feature}=0: a new cluster has all features; leave this out, and run "
                 f"`pegel cluster features downgrade {feature} 0` when the cluster runs"
             )
+    for entry in filter(None, map(str.strip, chosen.initial_controllers.split(","))):
+        if not _CONTROLLER.fullmatch(entry):
+            raise ScriptError(f"--initial-controllers: write ID@HOST:PORT:DIRECTORY, not {entry}")
     credentials = [_credential(text) for text in chosen.add_scram]
     users = {one["name"]: one["password"] for one in credentials}
     if any(users[one["name"]] != one["password"] for one in credentials):
@@ -136,6 +140,8 @@ def _without_effect(
     effective = found.settings | options.additions(found)
     if options.cluster_id not in ("", effective["cluster.id"]):
         yield f"--cluster-id has no effect: CLUSTER_ID or cluster.id is {effective['cluster.id']}"
+    if not options.cluster_id and not found.has_cluster_id:
+        yield f"--cluster-id is missing or empty, so the id is {effective['cluster.id']}"
     if options.voters and options.voters not in effective.values():
         yield "--initial-controllers has no effect: the settings list the controllers"
     if chosen.release_version or chosen.feature:

@@ -24,6 +24,7 @@ def run_script(name: str, arguments: list[str], say: Say) -> None:
         ScriptError: there is no such script, or it failed.
         SystemExit: an argument is wrong.
     """
+    name = name.removesuffix(".sh")
     script = SCRIPTS.get(name)
     if script is None:
         command = INSTEAD.get(name)
