@@ -36,13 +36,13 @@ class CommittedOffset(NamedTuple):
     @classmethod
     def from_value(cls, value: OffsetCommitValue) -> CommittedOffset:
         return cls(
-            offset=value.offset,
-            leader_epoch=value.leader_epoch,
-            metadata=value.metadata,
-            commit_timestamp=value.commit_timestamp,
-            expire_timestamp=value.expire_timestamp,
-            topic_id=value.topic_id,
-            reached_timestamp=value.commit_timestamp,
+            value.offset,
+            value.leader_epoch,
+            value.metadata,
+            value.commit_timestamp,
+            value.expire_timestamp,
+            value.topic_id,
+            value.commit_timestamp,  # the offset is reached with this commit
         )
 
 

@@ -10,7 +10,9 @@ field instead, where Kafka and earlier releases do not look.
 
 from __future__ import annotations
 
+import struct
 import uuid
+from functools import lru_cache
 from typing import Any, NamedTuple
 
 from pegel.protocol.schema import Struct, StructType, array, bytes_, int32, int64, string, uuid_
@@ -18,6 +20,8 @@ from pegel_broker.coordinator.runtime.effects import Record
 from pegel_broker.coordinator.runtime.record_codec import RecordError, decode, encode, version_of
 
 OFFSET_COMMIT_KEYS = (0, 1)
+_OFFSET_PREFIXES = frozenset(kind.to_bytes(2, "big") for kind in OFFSET_COMMIT_KEYS)
+_PARTITION = struct.Struct(">i")
 GROUP_METADATA_KEY = 2
 _GROUP_METADATA_PREFIX = GROUP_METADATA_KEY.to_bytes(2, "big")
 # As written by Kafka 4.4. Version 1 of an offset has its own expiration time.
@@ -78,7 +82,9 @@ class GroupMetadataValue(Struct):
 class OffsetRecord(NamedTuple):
     """A committed offset, or its deletion if the value is None."""
 
-    key: OffsetCommitKey
+    group: str
+    topic: str
+    partition: int
     value: OffsetCommitValue | None
 
 
@@ -103,7 +109,7 @@ def offset_record(
         if expires and value.topic_id.int:
             encoded += value.topic_id.bytes
     encoded_key = encode(key, OFFSET_COMMIT_KEY_VERSION, flexible=False)
-    return Record(encoded_key, encoded, OffsetRecord(key, value))
+    return Record(encoded_key, encoded, OffsetRecord(group, topic, partition, value))
 
 
 def group_record(group: str, value: GroupMetadataValue | None) -> Record:
@@ -119,15 +125,15 @@ def read_record(record: Record) -> OffsetRecord | GroupRecord | None:
     Raises:
         RecordError: the data is invalid.
     """
-    if isinstance(record.decoded, OffsetRecord):
-        return record.decoded
-    kind = version_of(record.key)
-    value = record.value
-    if kind in OFFSET_COMMIT_KEYS:
-        key = _key(OffsetCommitKey, record.key)
-        return OffsetRecord(key, None if value is None else _read_offset(value))
-    if kind == GROUP_METADATA_KEY:
-        group_key = _key(GroupMetadataKey, record.key)
+    key, value, decoded = record
+    if isinstance(decoded, OffsetRecord):
+        return decoded
+    if key[:2] in _OFFSET_PREFIXES:
+        group, topic = _group_and_topic(key[: -_PARTITION.size])
+        (partition,) = _PARTITION.unpack(key[-_PARTITION.size :])
+        return OffsetRecord(group, topic, partition, None if value is None else _read_offset(value))
+    if version_of(key) == GROUP_METADATA_KEY:
+        group_key = _key(GroupMetadataKey, key)
         return GroupRecord(group_key, None if value is None else _read(GroupMetadataValue, value))
     return None
 
@@ -147,8 +153,19 @@ def group_id_of(record: Record) -> str | None:
     return key.group
 
 
+@lru_cache(maxsize=64)
+def _group_and_topic(names: bytes) -> tuple[str, str]:
+    """Decode an offset's key without its partition. All keys of a commit have the same names."""
+    key: OffsetCommitKey = _key(OffsetCommitKey, names + _PARTITION.pack(0))
+    if encode(key, version_of(names), flexible=False) != names + _PARTITION.pack(0):
+        raise RecordError("the key of an offset does not end with its partition")
+    return key.group, key.topic
+
+
 def _read_offset(data: bytes) -> OffsetCommitValue:
-    value: OffsetCommitValue = _read(OffsetCommitValue, data)
+    value: OffsetCommitValue = decode(
+        OffsetCommitValue, data, newest=NEWEST_READABLE_VERSION, flexible_from=FLEXIBLE_FROM
+    )
     if value.expire_timestamp != NO_EXPIRY:
         rest = data[_WITH_EXPIRY_BYTES + len(value.metadata.encode()) :]
         if len(rest) == _ID_BYTES:

@@ -44,6 +44,7 @@ from pegel_broker.coordinator.group.offsets import CommittedOffset
 from pegel_broker.coordinator.group.options import GroupOptions
 from pegel_broker.coordinator.group.records import (
     GroupMetadataValue,
+    GroupRecord,
     OffsetCommitValue,
     OffsetRecord,
     group_id_of,
@@ -226,16 +227,16 @@ class GroupShard:
             (group or self._make_classic(group_id)).persisted = value
 
     def _replay_offset(self, record: OffsetRecord) -> None:
-        key, value = record.key, record.value
+        group_id, topic, partition, value = record
         if value is not None:
             offset = CommittedOffset.from_value(value)
-            self._get_or_create(key.group).offsets.put(key.topic, key.partition, offset)
-            self._cleanup.on_offset_added(key.group, key.topic, offset.topic_id)
-        elif (group := self.groups.get(key.group)) is not None:
-            removed = group.offsets.all_of(key.topic, key.partition)
-            group.offsets.remove(key.topic, key.partition)
+            self._get_or_create(group_id).offsets.put(topic, partition, offset)
+            self._cleanup.on_offset_added(group_id, topic, value.topic_id)
+        elif (group := self.groups.get(group_id)) is not None:
+            removed = group.offsets.all_of(topic, partition)
+            group.offsets.remove(topic, partition)
             for offset in removed:
-                self._cleanup.on_offset_removed(group, key.topic, offset.topic_id)
+                self._cleanup.on_offset_removed(group, topic, offset.topic_id)
 
     # -- InTransactions
 
@@ -245,14 +246,12 @@ class GroupShard:
         if not isinstance(found, OffsetRecord) or found.value is None:
             self.replay(record)
             return
-        key = found.key
+        group_id, topic, partition, _ = found
         offset = CommittedOffset.from_value(found.value)
-        self._get_or_create(key.group).offsets.put_open(
-            producer_id, key.topic, key.partition, offset
-        )
+        self._get_or_create(group_id).offsets.put_open(producer_id, topic, partition, offset)
         self._cleanup.on_commit_ended(record)
-        self._cleanup.on_offset_added(key.group, key.topic, offset.topic_id)
-        self._open.setdefault(producer_id, {})[key.group] = None
+        self._cleanup.on_offset_added(group_id, topic, offset.topic_id)
+        self._open.setdefault(producer_id, {})[group_id] = None
 
     def replay_end(self, producer_id: int, *, committed: bool) -> None:
         for group_id in self._open.pop(producer_id, {}):
@@ -338,7 +337,7 @@ class GroupShard:
             for record in write.records
             if record.value is None
             and not is_offset(record)
-            and (found := read_record(record)) is not None
+            and isinstance(found := read_record(record), GroupRecord)
         )
         if isinstance(write.context, GroupWrite):
             names[write.context.group_id] = None

@@ -92,7 +92,7 @@ def test_a_group_has_the_same_bytes_as_in_kafka() -> None:
 def test_records_are_read_back() -> None:
     found = read_record(offset_record("g", "t", 1, VALUE)._replace(decoded=None))
     assert isinstance(found, OffsetRecord)
-    assert (found.key.group, found.key.topic, found.key.partition) == ("g", "t", 1)
+    assert (found.group, found.topic, found.partition) == ("g", "t", 1)
     assert found.value == VALUE
     group = read_record(group_record("g", GROUP_VALUE))
     assert isinstance(group, GroupRecord)
@@ -137,6 +137,8 @@ def test_unknown_record_types_are_ignored() -> None:
     [
         Record(b"", b""),
         Record(b"\x00\x01\x00\x05g", None),
+        Record(b"\x00\x01\x00\x01g\x00\x01t\x00\x00\x01", None),
+        Record(b"\x00\x01\x00\x01g\x00\x01t\x00\x00\x00\x01more", None),
         Record(b"\x00\x02\x00\x01g", b"\x00\x03\x00"),
         Record(b"\x00\x02\x00\x01g", b"\x00\x63"),
         Record(b"\x00\x02\x00\x01g", b"\x00\x03" + b"\x00\x00" + b"\x00" * 8 + b"\x7f" * 20),
