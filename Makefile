@@ -259,15 +259,8 @@ vanished: $(STAMP) ## unplug a broker's host, and measure how long librdkafka, t
 compare-clients: $(STAMP) $(COMPILED) ## compare the compiled client with confluent-kafka and aiokafka (needs a C compiler; ARGS="--rounds 1")
 	@$(WITH_COMPILED) $(BIN)/python -m pegel bench clients --lines --rounds 5 $(ARGS)
 
-# ETCD=PROGRAM if it is not on the PATH; ARGS=--quick for a minute, ARGS=--help for the rest.
-compare-etcd: $(STAMP) ## compare locks and shared values with those of etcd, in turns (ARGS=--quick)
-	@$(BIN)/python -m dev.measure.etcd $(if $(ETCD),--etcd $(ETCD)) $(ARGS)
-
 etcd-answers: $(STAMP) ## compare the responses of etcd and Pegel to the same requests (ETCD=PROGRAM)
 	@$(BIN)/python -m dev.campaigns.programs.etcd_answers $(if $(ETCD),--etcd $(ETCD))
-
-compare-celery: $(STAMP) ## compare jobs of queues with those of Celery and Redis (ARGS="--celery PYTHON --redis PROGRAM")
-	@$(BIN)/python -m dev.measure.celery $(ARGS)
 
 ##@ Measure
 
@@ -282,15 +275,6 @@ scale: $(STAMP) ## measure the pure controller with 1,000 brokers and 100,000 pa
 
 calls: $(STAMP) ## count the function calls of small requests; REQUEST=commit lists those of one
 	@$(BIN)/python -m dev.measure.calls $(REQUEST)
-
-healing: $(STAMP) ## kill one of five brokers for good under load, and measure how the rebuild affects clients
-	@$(BIN)/python -m dev.measure.healing
-
-moving: $(STAMP) ## measure how fast 500 MB move between brokers, and how that affects a producer
-	@$(BIN)/python -m dev.measure.moving
-
-page-search: $(STAMP) ## measure how long the live page searches among ten million records
-	@$(BIN)/python -m dev.measure.page_search
 
 page-viewers: $(STAMP) ## show ten tabs and fifty viewers the live page of one node for MINUTES=10; it may not grow or get slower
 	@$(BIN)/python -m dev.page.viewers --minutes $(MINUTES)

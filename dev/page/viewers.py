@@ -16,7 +16,7 @@ import psutil
 from playwright.async_api import Browser, Page, async_playwright
 from playwright.async_api import TimeoutError as SilenceError
 
-from dev.measure.page_cost import used, watch
+from dev.page.polling import used, watch
 from dev.support.browser import FLAGS, find_browser
 from dev.support.processes import PATIENT
 from pegel import AsyncClient

@@ -15,8 +15,8 @@ from collections.abc import Iterator, Mapping
 from contextlib import closing
 from typing import Any, NamedTuple
 
+from dev.campaigns.programs.etcd_cluster import EtcdCluster, find_program, version
 from dev.campaigns.programs.running import until
-from dev.measure.etcd.cluster import EtcdCluster, find_program, version
 from pegel.testing import ClusterError, LocalCluster
 
 _BYTES = {"key", "range_end", "value", "name"}

@@ -10,7 +10,7 @@ from random import Random
 from typing import Protocol
 
 import pegel
-from dev.measure.etcd.http import JsonConnection
+from dev.campaigns.shared_state.etcd_http import JsonConnection
 from dev.support.linearizability import Operation
 from pegel.addons.locks.ownership import Ownership
 

@@ -1,8 +1,7 @@
 """The pages of a large node are written in slices, with a limit for each iteration of the event
 loop.
 
-How long a slice takes depends on the machine (see ``dev.measure.scrape``); how much
-work it contains does not.
+How long a slice takes depends on the machine; how much work it contains does not.
 """
 
 from __future__ import annotations

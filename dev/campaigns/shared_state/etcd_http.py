@@ -11,8 +11,6 @@ import h11
 
 from pegel.errors import PegelError
 
-# A busy server answers with this status when it wants fewer requests.
-TOO_MANY = 429
 _READ_BYTES = 64 * 1024
 
 
@@ -43,19 +41,6 @@ class JsonConnection:
         except BaseException:
             self.close()  # the response would be taken for that of the next request
             raise
-
-    async def stream(self, path: str, **body: object) -> AsyncGenerator[Any, None]:
-        """The results of a request whose response does not end. Raises HttpError."""
-        try:
-            reader, rest = await self._send(path, body), b""
-            async for data in self._data(reader):
-                *lines, rest = (rest + data).split(b"\n")
-                for line in filter(None, lines):
-                    yield json.loads(line)["result"]
-        except (OSError, h11.RemoteProtocolError) as error:
-            raise HttpError(f"{self._address} broke the connection: {error}") from None
-        finally:
-            self.close()
 
     def close(self) -> None:
         if self._streams is not None:

@@ -1,4 +1,4 @@
-"""Three nodes of etcd on this machine, with the settings that etcd has by default."""
+"""Nodes of etcd on this machine, with the settings that etcd has by default."""
 
 from __future__ import annotations
 
@@ -7,8 +7,6 @@ import subprocess
 import tempfile
 from pathlib import Path
 
-from dev.measure.etcd.http import JsonConnection
-from pegel.errors import PegelError
 from pegel.runtime.free_ports import HOST, Ports
 from pegel.runtime.parsing.addresses import write_address
 from pegel.runtime.tether import Tether
@@ -47,7 +45,7 @@ class EtcdCluster:
         self.addresses = {i + 1: write_address(HOST, port) for i, port in enumerate(ports[:count])}
         self._peers = {i + 1: write_address(HOST, port) for i, port in enumerate(ports[count:])}
         self._processes: dict[int, tuple[subprocess.Popen[bytes], Tether]] = {}
-        self._folder = Path(tempfile.mkdtemp(prefix="pegel-bench-etcd-"))
+        self._folder = Path(tempfile.mkdtemp(prefix="pegel-etcd-"))
 
     def __enter__(self) -> EtcdCluster:
         try:
@@ -104,25 +102,3 @@ class EtcdCluster:
                 start_new_session=True,
             )
             self._processes[node] = process, Tether(process.pid)
-
-    async def leader(self) -> int:
-        """Raises PegelError: there is none, or a node does not respond."""
-        for node, address in self.addresses.items():
-            connection = JsonConnection(address)
-            status = await connection.ask("maintenance/status")
-            connection.close()
-            if status["leader"] == status["header"]["member_id"]:
-                return node
-        raise PegelError("etcd has no leader")
-
-    def kill(self, node_id: int) -> None:
-        """SIGKILL."""
-        process, tether = self._processes[node_id]
-        process.kill()
-        process.wait()
-        tether.cut()
-
-    def restart(self, *nodes: int) -> None:
-        """Start killed nodes again, with their data."""
-        for node in nodes:
-            self._start(node)
