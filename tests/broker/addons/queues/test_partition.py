@@ -396,3 +396,12 @@ def test_records_that_wait_for_a_retry_are_told_from_those_that_run(error: str) 
     partition.let_wait("b", take(partition, "b", 2), 1)
     partition.acknowledge("b", [Acknowledgement(0, 1, renew, True)], 4)
     assert partition.retrying == 0
+
+
+def test_the_attempt_after_which_a_record_is_rejected_counts_once() -> None:
+    """A worker lets the record wait while it writes the dead letter."""
+    partition = SharePartition(LIMITS, 0)
+    take(partition, "a", 1)
+    partition.acknowledge("a", [Acknowledgement(0, 0, [AcknowledgeType.RENEW], True)], 1)
+    partition.acknowledge("a", [Acknowledgement(0, 0, [AcknowledgeType.REJECT], False, "bad")], 2)
+    assert partition.failed_in_a_row == 1

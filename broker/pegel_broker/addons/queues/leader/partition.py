@@ -450,7 +450,7 @@ class SharePartition:
         has_failed = is_paused or bool(said.error)
         if kind is AcknowledgeType.ACCEPT:
             self.failed_in_a_row = 0
-        elif has_failed:
+        elif has_failed and not run.is_retrying:  # otherwise, that attempt was counted already
             self.failed_in_a_row += run.size
         if said.error:
             self.failures = self.failures._replace(last_error=LastError(run.last, said.error, now))
