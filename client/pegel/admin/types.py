@@ -322,11 +322,11 @@ class ShareProgress:
 
     @property
     def in_progress(self) -> int:
-        """Records that members hold now: running, or waiting for another attempt."""
+        """Records that members hold now: taken, or waiting for another attempt."""
         return sum(self.held.values())
 
     @property
-    def running(self) -> int:
+    def taken(self) -> int:
         """Records that members work on now, or have fetched ahead."""
         return self.in_progress - (self.retrying or 0)
 

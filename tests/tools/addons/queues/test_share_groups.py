@@ -107,7 +107,7 @@ def test_dead_letters_of_a_group_without_workers_keep_the_feature_level():
     asyncio.run(main())
 
 
-def test_waiting_running_and_failed_jobs_are_told_apart():
+def test_waiting_taken_and_failed_jobs_are_told_apart():
     async def body(real):
         stop, is_busy = asyncio.Event(), asyncio.Event()
 
@@ -130,7 +130,7 @@ def test_waiting_running_and_failed_jobs_are_told_apart():
         stop.set()
         await working
         header, row = out.splitlines()[1:3]
-        assert header.split()[4:9] == ["LEFT", "WAITING", "RUNNING", "RETRYING", "GIVEN"]
+        assert header.split()[4:9] == ["LEFT", "WAITING", "TAKEN", "RETRYING", "GIVEN"]
         assert row.split()[4:9] == ["4", "2", "1", "1", "1"]
         assert "ago, in jobs-0@" in out
         assert "`pegel topics dead-letters failed`" in out

@@ -285,7 +285,7 @@ def _is_failing(lag: PartitionLag) -> bool:
     has_long_job = any(seconds > _LONG for _, seconds in progress.longest.values())
     if has_long_job and (progress.last_error is None or progress.last_error.age > _LONG):
         return False  # the failures are older than what holds the workers up now
-    is_all_that_is_left = bool(progress.retrying) and not waiting(lag) and not progress.running
+    is_all_that_is_left = bool(progress.retrying) and not waiting(lag) and not progress.taken
     fills_the_workers = (progress.retrying or 0) >= max(progress.max_in_flight // 2, 1)
     return progress.failed_in_a_row >= _OUTAGE or is_all_that_is_left or fills_the_workers
 

@@ -36,7 +36,7 @@ class ShareGroupView:
 def print_share_group(group: GroupDescription, lags: Sequence[PartitionLag]) -> None:
     if lags:
         columns = ["topic", "partition", "start", "end", "left"]
-        columns += ["waiting", "running", "retrying", "given up", "oldest"]
+        columns += ["waiting", "taken", "retrying", "given up", "oldest"]
         print_table(columns, [_partition(lag) for lag in lags], right=range(1, 10), keys=2)
     if group.members:
         names = group.member_names()
@@ -72,7 +72,7 @@ def _partition(lag: PartitionLag) -> list[object]:
         lag.end_offset,
         highlight(str(lag.records), "yellow") if lag.records else lag.records,
         waiting(lag),
-        None if progress is None else progress.running,
+        None if progress is None else progress.taken,
         None if progress is None else progress.retrying,
         None if progress is None else progress.given_up + progress.rejected,
         highlight("no leader", "red") if lag.end_offset is None else oldest,

@@ -43,7 +43,7 @@ def last_error(lags: Sequence[PartitionLag]) -> str:
 
 def progress_document(lag: PartitionLag) -> dict[str, object]:
     """The keys for a partition of a share group in JSON, beside its lag."""
-    names = ("in_progress", "running", "retrying", "redelivered", "rejected", "given_up")
+    names = ("in_progress", "taken", "retrying", "redelivered", "rejected", "given_up")
     error = None if lag.progress is None else lag.progress.last_error
     return {
         **{name: getattr(lag.progress, name, None) for name in names},

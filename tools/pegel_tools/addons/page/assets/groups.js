@@ -45,7 +45,7 @@ function Group({ name, access }) {
       <p class="lead">${found.state} · ${found.type} · ${t("groups.members", { n: found.members.length })} · <strong class=${behind ? "warn" : "good"}>${t(isShare ? "groups.left" : "groups.behind", { n: number(behind) })}</strong></p>
       ${isShare && html`<${Failures} partitions=${partitions} />`}
       <${Table} label=${t("column.partitions")} right=${isShare ? [1, 2, 3, 4, 5, 6, 7, 8, 9, 10] : [1, 2, 3, 4, 5]}
-        head=${["topic", "partition", isShare ? "left" : "lag", "age", "read", "end", ...(isShare ? ["jobsWaiting", "running", "retrying", "givenUp", "again"] : ["member"])].map((key) => t(`column.${key}`))}
+        head=${["topic", "partition", isShare ? "left" : "lag", "age", "read", "end", ...(isShare ? ["jobsWaiting", "taken", "retrying", "givenUp", "again"] : ["member"])].map((key) => t(`column.${key}`))}
         rows=${partitions.map((p) => [html`<a href=${`#/topics/${encodeURIComponent(p.topic)}`}>${p.topic}</a>`, p.partition, html`<span class=${p.lag ? "warn" : ""}>${number(p.lag)}</span>`,
           p.lag && p.seconds !== null ? span(p.seconds) : "", p.committed === null ? "–" : number(p.committed), number(p.end), ...(isShare ? jobCounts(p) : [p.member])])} />
       ${access === "change" && html`<${Reset} name=${name} topics=${[...new Set(partitions.map((p) => p.topic))]} hasMembers=${found.members.length > 0} onDone=${again} />
@@ -56,7 +56,7 @@ function Group({ name, access }) {
 // Jobs that workers have rejected and those that brokers have given up are the same to a reader.
 function jobCounts(p) {
   const warning = (count) => html`<span class=${count ? "warn" : ""}>${number(count)}</span>`;
-  return [number(p.waiting), number(p.running), warning(p.retrying), warning(p.given_up === null ? null : p.given_up + p.rejected), number(p.redelivered)];
+  return [number(p.waiting), number(p.taken), warning(p.retrying), warning(p.given_up === null ? null : p.given_up + p.rejected), number(p.redelivered)];
 }
 
 // The latest error of a share group's workers, and where the jobs that were given up are.
