@@ -62,12 +62,13 @@ class Result:
     done: Counter[str] = field(default_factory=Counter)
     dead: Counter[str] = field(default_factory=Counter)
     beside: Counter[tuple[str, str]] = field(default_factory=Counter)
+    on_threads: set[str] = field(default_factory=set)
     peaks: Counter[str] = field(default_factory=Counter)
     faults: Counter[str] = field(default_factory=Counter)
 
     @property
     def problems(self) -> list[str]:
-        of_jobs = problems(self.jobs, self.begun, self.done, self.dead)
+        of_jobs = problems(self.jobs, self.begun, self.done, self.dead, self.on_threads)
         return [*of_jobs, *overlaps(self.beside), *memory_problems(self.peaks)]
 
 
@@ -123,6 +124,8 @@ class Campaign:
         result.faults["crashed workers"] = workers.crashes
         result.begun, result.done = self._read("begun"), self._read("done")
         result.beside, result.peaks = Counter(self._entries("beside")), workers.peaks
+        calls = self._entries("begun")
+        result.on_threads = {job for worker, job in calls if worker.startswith("threads")}
         result.dead = self._dead_letters()
         return result
 

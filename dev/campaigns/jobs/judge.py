@@ -7,9 +7,8 @@ from collections.abc import Collection, Iterator, Mapping
 
 from dev.campaigns.jobs.handlers import ATTEMPTS
 
-# The kinds of jobs that can never be done, and how often each is called at least. While a thread
-# hangs, only the last attempt calls its job again.
-HOPELESS = {"fails": ATTEMPTS, "escapes": ATTEMPTS, "hangs": 2, "crashes": 1, "exits": 1}
+# The kinds of jobs that can never be done, and how often each is called at least.
+HOPELESS = {"fails": ATTEMPTS, "escapes": ATTEMPTS, "hangs": ATTEMPTS, "crashes": 1, "exits": 1}
 # Each of these has a queue with a single worker, which knows that it runs or has done the job.
 ONCE = ("long", "holds-gil")
 # A worker starts with 45 MB, and holds up to 64 MiB of failed jobs.
@@ -17,12 +16,19 @@ MEMORY_MAX = 200_000_000
 
 
 def problems(
-    jobs: Collection[str], begun: Counter[str], done: Counter[str], dead: Counter[str]
+    jobs: Collection[str],
+    begun: Counter[str],
+    done: Counter[str],
+    dead: Counter[str],
+    on_threads: Collection[str] = (),
 ) -> Iterator[str]:
+    """``on_threads``: jobs that have run on a thread. If one hangs there, it gets no other call."""
     for job in jobs:
         kind = job.split()[0]
         if not done[job] and not dead[job]:
             yield f"{job!r} is lost: begun {begun[job]} times, and neither done nor a dead letter"
+        elif kind.startswith("hangs") and job in on_threads:
+            continue
         elif dead[job] and kind not in HOPELESS:
             yield f"{job!r} is a dead letter, although it can be done"
         elif dead[job] and begun[job] < HOPELESS[kind]:
@@ -32,13 +38,9 @@ def problems(
 
 
 def overlaps(beside: Counter[tuple[str, str]]) -> Iterator[str]:
-    """``beside`` counts, by worker and job, the calls that began while another one was running.
-
-    A thread that hangs cannot be ended, so the last attempt at its job has to run beside it.
-    """
-    for (worker, job), count in beside.items():
-        if count > (worker.startswith("threads") and job.startswith("hangs")):
-            yield f"{job!r} ran beside itself in the worker {worker}"
+    """``beside`` counts, by worker and job, the calls that began while another was running."""
+    for worker, job in beside:
+        yield f"{job!r} ran beside itself in the worker {worker}"
 
 
 def memory_problems(peaks: Mapping[str, int]) -> Iterator[str]:

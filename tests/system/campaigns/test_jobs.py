@@ -68,8 +68,10 @@ def test_the_judge_notices_what_is_wrong() -> None:
     found = problems(jobs, begun, Counter(["good 0"]), Counter(jobs[2:]))
     assert [text.split("'")[1] for text in found] == ["good 1", "good 2", "fails 4"]
     assert list(problems(["long 0"], Counter({"long 0": 2}), Counter(["long 0"]), Counter()))
-    beside = [("threads.0", "hangs 0"), ("threads.0", "good 1"), ("processes.1", "hangs 2")]
-    assert [text.split("'")[1] for text in overlaps(Counter(beside))] == ["good 1", "hangs 2"]
+    hung = Counter(["hangs-once 0", "hangs-once 1"])
+    found = problems(hung, hung, Counter(), hung, on_threads={"hangs-once 0"})
+    assert [text.split("'")[1] for text in found] == ["hangs-once 1"]
+    assert list(overlaps(Counter([("threads.0", "hangs 0")])))
     assert len(list(memory_problems({"small": 50_000_000, "large": 300_000_000}))) == 1
 
 
@@ -144,6 +146,52 @@ def test_a_third_signal_ends_a_worker_whose_event_loop_is_blocked(
         log = worker.stderr.read()
     assert (worker.returncode, b"stopped without waiting" in log) == (1, True)
     assert (b"\x1b" in log, rb"ValueError: \x1b[2J" in log) == (False, True)
+
+
+ENDING_PROGRAM = """
+import asyncio, ctypes, sys, time
+from pegel_tools.addons.queues import watchdog
+
+watchdog.GRACE, watchdog._LOOK = 2.0, 0.1
+
+async def step():
+    sys.exit(0)
+
+async def handle(job):
+    match job.value:
+        case b"blocks":
+            time.sleep(600)
+        case b"holds the GIL":
+            ctypes.PyDLL(None).sleep(600)
+        case b"exits":
+            await asyncio.gather(step())
+"""
+
+
+@pytest.mark.process
+@pytest.mark.parametrize(
+    ("job", "says"),
+    [
+        (b"blocks", "has blocked the event loop"),
+        pytest.param(b"holds the GIL", "in handle", marks=pytest.mark.long),
+        (b"exits", "has ended the event loop"),
+    ],
+)
+def test_a_worker_whose_event_loop_is_lost_exits_with_an_error(
+    kafka: Kafka, tmp_path: Path, job: bytes, says: str
+) -> None:
+    kafka.write("jobs", job)
+    (tmp_path / "program.py").write_text(ENDING_PROGRAM)
+    worker = subprocess.run(
+        [sys.executable, *COMMAND, "--job-timeout", "1"],
+        cwd=tmp_path,
+        env=os.environ | {"PEGEL_BOOTSTRAP": kafka.bootstrap, "PYTHONPATH": str(ROOT)},
+        capture_output=True,
+        text=True,
+        timeout=WAIT,
+        check=False,
+    )
+    assert (worker.returncode, says in worker.stderr) == (1, True)
 
 
 DECORATED_PROGRAM = """

@@ -31,7 +31,8 @@ FAILED_BYTES_MAX = 64 << 20
 # Jobs that are remembered, without their contents, after they have ended or were lost.
 REMEMBERED_MAX = 20_000
 
-# Includes the timestamp, because an offset may get another record after an unclean election.
+# The topic, the partition, the offset, and a hash of the record: an offset may get another record
+# after an unclean election.
 _Key = tuple[uuid.UUID, int, int, int]
 
 
@@ -75,9 +76,8 @@ class Work(Generic[D]):
     Attributes:
         failures: how many attempts have failed; ``error`` says why the last one did.
         due: when the next attempt may start, in seconds.
-        overdue: calls that are still running after their timeouts.
+        is_overdue: a call is still running after its timeout.
         is_hopeless: there will be no further attempt.
-        has_succeeded: an overdue call has done the job.
         counted_bytes: its part of ``FAILED_BYTES_MAX``; None if it is not counted.
     """
 
@@ -88,9 +88,8 @@ class Work(Generic[D]):
     failures: int = 0
     error: str = ""
     due: float = 0.0
-    overdue: int = 0
+    is_overdue: bool = False
     is_hopeless: bool = False
-    has_succeeded: bool = False
     counted_bytes: int | None = None
 
     @property
@@ -146,6 +145,10 @@ class Ledger(Generic[D]):
         """The jobs that wait for an attempt."""
         return [work for work in self._held.values() if work.stage in (Stage.READY, Stage.PAUSED)]
 
+    def in_calls(self) -> list[Work[D]]:
+        """The held jobs whose handlers are running, within their timeouts or not."""
+        return [work for work in self._held.values() if work in self._running or work.is_overdue]
+
     def _free_slots(self) -> int:
         return 0 if self._alone is not None else self._options.slots - len(self._running)
 
@@ -160,7 +163,8 @@ class Ledger(Generic[D]):
                 apply to a job that has run here: this worker has survived it.
         """
         job = delivery.job
-        key = job.topic_id, job.partition, job.offset, job.timestamp
+        contents = job.timestamp, job.key, job.value, job.headers
+        key = job.topic_id, job.partition, job.offset, hash(contents)
         self._expects_redeliveries = job.deliveries > 1
         work = self._held.get(key) or self._remembered.get(key)
         if work is None:
@@ -207,9 +211,7 @@ class Ledger(Generic[D]):
         if work.is_hopeless:
             self._begin_giving_up(work)
             return Step.GIVE_UP
-        # The last attempt does not wait for an overdue call, which may never end: a job that has
-        # hung once would be given up without a second call.
-        if work.overdue and work.failures + 1 < self._options.attempts:
+        if work.is_overdue:
             return Step.SKIP
         if not self._free_slots() or (work.must_be_alone and self._running):
             return None
@@ -233,12 +235,12 @@ class Ledger(Generic[D]):
 
     def on_overdue(self, work: Work[D]) -> None:
         """A call has exceeded its timeout, and could not be ended."""
-        work.overdue += 1
+        work.is_overdue = True
 
     def on_overdue_ended(self, work: Work[D], *, has_succeeded: bool) -> bool:
-        """Returns whether to accept the job now; a running one is accepted after its attempt."""
-        work.overdue -= 1
-        work.has_succeeded |= has_succeeded
+        """Returns whether to accept the job now."""
+        assert work.stage is not Stage.RUNNING
+        work.is_overdue = False
         if has_succeeded and work.stage is Stage.LOST:
             work.stage = Stage.ACCEPTED
         return has_succeeded and work.stage in (Stage.READY, Stage.PAUSED)
@@ -255,7 +257,12 @@ class Ledger(Generic[D]):
         if stage is not Stage.LOST or work.failures:
             self._remembered[work.key] = work
             if len(self._remembered) > REMEMBERED_MAX:
-                self._remembered.popitem(last=False)
+                self.forget(next(old for old in self._remembered.values() if not old.is_overdue))
+
+    def forget(self, work: Work[D]) -> None:
+        """Treat a later delivery of this ended job as a new job, unless its call still runs."""
+        if self._remembered.get(work.key) is work and not work.is_overdue:
+            del self._remembered[work.key]
 
     def _pause(self, work: Work[D]) -> None:
         work.stage = Stage.PAUSED

@@ -96,22 +96,20 @@ class LockKeeper:
             self._changed[held.key] = held
             self.tell_soon()
 
-    def settle(
-        self, held: AcquiredJob, outcome: Outcome, *, is_waiting: bool = False, error: str = ""
-    ) -> None:
+    def settle(self, held: AcquiredJob, said: Acknowledgement) -> None:
         """A broker refuses all that it is told about a partition if one of the jobs is lost."""
         if held.is_lost:
             _log.info("%s has given %s to others meanwhile", self.session.node, held.job.origin)
             return
         del self._held[held.key]
-        self.session.say(held.place, held.job.offset, Acknowledgement(outcome, is_waiting, error))
+        self.session.say(held.place, held.job.offset, said)
         if held.has_waited:  # or a crash in the next job would count against this one
             self._urge()
 
     def give_back_all(self) -> None:
         """Nobody has failed at them, so these deliveries do not count."""
         for held in list(self._held.values()):
-            self.settle(held, Outcome.RELEASE, is_waiting=True)
+            self.settle(held, Acknowledgement(Outcome.RELEASE, is_waiting=True))
 
     def forget_lost(self) -> None:
         self._held = {key: held for key, held in self._held.items() if not held.is_lost}

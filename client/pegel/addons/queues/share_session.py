@@ -57,12 +57,13 @@ class Acknowledgement(NamedTuple):
     """What the broker is to be told about one job.
 
     ``is_waiting``: nobody works on it, so its delivery need not count. ``error``: why it has
-    just failed.
+    just failed. ``on_stored`` is called if the broker confirms the outcome.
     """
 
     outcome: Outcome
     is_waiting: bool = False
     error: str = ""
+    on_stored: Callable[[], None] | None = None
 
 
 class ShareSession:
@@ -183,7 +184,7 @@ class ShareSession:
         for topic in response.responses:
             for data in topic.partitions:
                 place = topic.topic_id, data.partition_index
-                self._report(place, names, data.acknowledge_error_code)
+                self._report(place, names, said, data.acknowledge_error_code)
                 if data.error_code:
                     _check_moved(place, names, data.error_code)
                     is_stale = True
@@ -207,7 +208,7 @@ class ShareSession:
             response = await self._ask(request, a.ShareAcknowledgeResponse, 0.0)
         for topic in () if response is None else response.responses:
             for data in topic.partitions:
-                self._report((topic.topic_id, data.partition_index), {}, data.error_code)
+                self._report((topic.topic_id, data.partition_index), {}, said, data.error_code)
 
     async def end(self) -> None:
         """Send the news, and end the session with its connection. Raises PegelError."""
@@ -294,8 +295,19 @@ class ShareSession:
         self._epoch = 1 if epoch == _HIGHEST else epoch + 1
         return response
 
-    def _report(self, place: Place, names: Mapping[Any, str], error: int) -> None:
-        if error:
+    def _report(
+        self,
+        place: Place,
+        names: Mapping[Any, str],
+        said: Mapping[Place, Mapping[int, Acknowledgement]],
+        error: int,
+    ) -> None:
+        """Pass on how the broker has responded to the acknowledgements in one partition."""
+        if not error:
+            for acknowledgement in said.get(place, {}).values():
+                if acknowledgement.on_stored is not None:
+                    acknowledgement.on_stored()
+        else:
             what = f"{names.get(place[0], 'a queue')}-{place[1]}"
             _log.warning(
                 "%s",
@@ -370,7 +382,8 @@ def _count(said: Mapping[Place, Mapping[int, Acknowledgement]]) -> int:
 def _together(said: Mapping[int, Acknowledgement]) -> list[tuple[int, int, Acknowledgement]]:
     """Neighbouring offsets with the same outcome: brokers limit how much a request may list."""
     found: list[tuple[int, int, Acknowledgement]] = []
-    for offset, outcome in sorted(said.items()):
+    for offset in sorted(said):
+        outcome = said[offset]._replace(on_stored=None)
         if found and found[-1][1:] == (offset - 1, outcome):
             found[-1] = (found[-1][0], offset, outcome)
         else:
@@ -396,7 +409,7 @@ def _topics(
                 is_waiting=is_waiting,
                 error=error[: f.ERROR_MAX].encode(errors="replace").decode(),
             )
-            for first, last, (outcome, is_waiting, error) in _together(said.get(place, {}))
+            for first, last, (outcome, is_waiting, error, _) in _together(said.get(place, {}))
         ]
         found.setdefault(place[0], []).append(
             partition(partition_index=place[1], acknowledgement_batches=batches)

@@ -18,7 +18,7 @@ from pegel.addons.queues.job import Outcome
 from pegel.addons.queues.lock_keeper import AcquiredJob, LockKeeper
 from pegel.addons.queues.member import Place, ShareMember
 from pegel.addons.queues.offsets import share_positions
-from pegel.addons.queues.share_session import ShareSession
+from pegel.addons.queues.share_session import Acknowledgement, ShareSession
 from pegel.cluster.cluster import Cluster
 from pegel.errors import ClosedError, PegelError
 from pegel.runtime.plurals import counted
@@ -125,12 +125,18 @@ class JobSupply:
         """Tell the broker why an attempt has failed, so that tools can show it."""
         held.keeper.report(held, error)
 
-    def settle(self, held: AcquiredJob, outcome: Outcome, error: str = "") -> None:
-        held.keeper.settle(held, outcome, error=error)
+    def settle(
+        self,
+        held: AcquiredJob,
+        outcome: Outcome,
+        error: str = "",
+        on_stored: Callable[[], None] | None = None,
+    ) -> None:
+        held.keeper.settle(held, Acknowledgement(outcome, error=error, on_stored=on_stored))
 
     def give_back(self, held: AcquiredJob) -> None:
         """Release it, and do not count this delivery."""
-        held.keeper.settle(held, Outcome.RELEASE, is_waiting=True)
+        held.keeper.settle(held, Acknowledgement(Outcome.RELEASE, is_waiting=True))
 
     async def write_letter(self, held: AcquiredJob, error: str, attempts: int) -> None:
         """Write the job's dead letter, if there is a topic for them. Raises PegelError."""

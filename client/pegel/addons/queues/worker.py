@@ -41,7 +41,10 @@ _RETRY = 1.0
 _WARN_AGAIN = 60.0
 # Calls that are still running after their timeouts.
 STUCK_MAX = 100
-_STILL_RUNNING = "TimeoutError: the call that exceeded its timeout is still running"
+_STILL_RUNNING = (
+    "TimeoutError: a call has exceeded its timeout and has not returned, so no other was made"
+)
+_LOOP_ENDED = "the worker's event loop was shut down during the call, as by sys.exit() in a task"
 
 _Work = Work[AcquiredJob]
 
@@ -89,13 +92,17 @@ class Worker:
     async def run(self) -> None:
         """Work until it is stopped, and then finish the jobs in progress. Raises PegelError."""
         with SIGTERM.watched():
+            # Only those who cancel all tasks cancel this one, as ``asyncio.run`` does at its end.
+            sentinel = asyncio.create_task(asyncio.Event().wait(), name="notice the loop's end")
             try:
                 await self._until_stopped(self._dispatch())
                 await self._finish()
             finally:
                 self._is_stopping = self._is_aborted = True
+                if sentinel.cancelling() and self._options.processes is None:
+                    self._count_running()
                 try:
-                    await end_tasks(self._tasks)
+                    await end_tasks([sentinel, *self._tasks])
                     for call in self._overdue:
                         call.cancel()
                     await asyncio.gather(self._caller.close(), self._supply.close())
@@ -139,12 +146,17 @@ class Worker:
             await self._wait_for_change()
             self._give_back_idle()
 
+    def _count_running(self) -> None:
+        """One of the running jobs may have ended the event loop, so this counts as a crash."""
+        for work in self._ledger.in_calls():
+            self._supply.settle(work.held, Outcome.RELEASE, _LOOP_ENDED)
+
     def _give_back_idle(self) -> None:
         """If hanging jobs have ended the worker, their deliveries count, so that they end too."""
         self._take_fetched()
         for work in self._ledger.idle():
             held = work.held
-            if self._is_stuck and work.overdue:
+            if self._is_stuck and work.is_overdue:
                 self._supply.settle(held, Outcome.RELEASE, work.error)
             else:
                 self._supply.give_back(held)
@@ -182,10 +194,10 @@ class Worker:
         match work.stage:
             case Stage.ACCEPTED:
                 _log.info("%s; it is done, and does not run again", what)
-                self._settle(held, Outcome.ACCEPT)
+                self._settle(work, held, Outcome.ACCEPT)
             case Stage.REJECTED:
                 _log.info("%s; it is given up, and does not run again", what)
-                self._settle(held, Outcome.REJECT, work.error)
+                self._settle(work, held, Outcome.REJECT, work.error)
             case Stage.RUNNING:
                 _log.info("%s; it is still running, and is not started twice", what)
                 # If its lock expires once more, that must not use up its last delivery.
@@ -250,7 +262,7 @@ class Worker:
 
     async def _attempt(self, work: _Work) -> None:
         if not await self._begin(work):
-            self._ledger.end(work, Stage.ACCEPTED if work.has_succeeded else Stage.LOST)
+            self._ledger.end(work, Stage.LOST)
             return
         # The handler gets a copy: it may change the job, and may run on after its timeout.
         job = replace(work.held.job, deliveries=work.held.job.deliveries + work.failures)
@@ -259,7 +271,7 @@ class Worker:
             self._watch_overdue(work, failure.overdue)
         if self._is_aborted:  # the function may have caught its cancellation, and returned
             return
-        if failure is None or work.has_succeeded:
+        if failure is None:
             self._accept(work)
         else:
             self._on_failure(work, failure)
@@ -272,12 +284,17 @@ class Worker:
         return False
 
     def _accept(self, work: _Work) -> None:
-        self._settle(work.held, Outcome.ACCEPT)
+        self._settle(work, work.held, Outcome.ACCEPT)
         self._ledger.end(work, Stage.ACCEPTED)
 
-    def _settle(self, held: AcquiredJob, outcome: Outcome, error: str = "") -> None:
-        self._supply.settle(held, outcome, error)
+    def _settle(self, work: _Work, held: AcquiredJob, outcome: Outcome, error: str = "") -> None:
+        self._supply.settle(held, outcome, error, partial(self._on_stored, work))
         held.keeper.tell_soon()
+
+    def _on_stored(self, work: _Work) -> None:
+        """The job comes again only if somebody resets the group's offsets, and then has to run."""
+        self._take_fetched()  # an earlier redelivery still gets the result
+        self._ledger.forget(work)
 
     def _on_failure(self, work: _Work, failure: Failure) -> None:
         now = self._now()
@@ -296,7 +313,7 @@ class Worker:
     def _report_failure(self, work: _Work) -> None:
         """A job with an overdue call counts as running: that call may still end the worker."""
         self._supply.report(work.held, work.error)
-        if work.overdue:
+        if work.is_overdue:
             self._supply.resume(work.held)
         else:
             self._supply.pause(work.held)
@@ -307,7 +324,7 @@ class Worker:
                 self._ledger.end(work, Stage.LOST)
                 return
             await self._supply.write_letter(work.held, work.error, work.failures)
-            self._settle(work.held, Outcome.REJECT, work.error)
+            self._settle(work, work.held, Outcome.REJECT, work.error)
             self._ledger.end(work, Stage.REJECTED)
 
         await self._insist(write_and_reject)
@@ -317,7 +334,7 @@ class Worker:
     def _watch_overdue(self, work: _Work, call: asyncio.Task[Failure | None]) -> None:
         self._ledger.on_overdue(work)
         self._overdue.add(call)
-        call.add_done_callback(partial(self._on_overdue_ended, work))
+        call.add_done_callback(partial(self._on_overdue_ended, work, work.held.job.origin))
         if len(self._overdue) >= STUCK_MAX:
             self._is_stuck = True
             text = (
@@ -327,13 +344,17 @@ class Worker:
             )
             self._fail(PegelError(text))
 
-    def _on_overdue_ended(self, work: _Work, call: asyncio.Task[Failure | None]) -> None:
+    def _on_overdue_ended(
+        self, work: _Work, origin: str, call: asyncio.Task[Failure | None]
+    ) -> None:
         self._overdue.remove(call)
         if self._is_aborted:
             return
         has_succeeded = not call.cancelled() and call.result() is None
         if self._ledger.on_overdue_ended(work, has_succeeded=has_succeeded):
-            _log.info("the job %s is done after all, later than its timeout", work.held.job.origin)
+            _log.info("the job %s is done after all, later than its timeout", origin)
             self._accept(work)
-        elif work.stage is Stage.PAUSED and not work.overdue:
+        elif work.stage is Stage.PAUSED:
             self._supply.pause(work.held)
+        elif has_succeeded and work.stage in (Stage.GIVING_UP, Stage.REJECTED):
+            _log.warning("the job %s is done after all, but was given up already", origin)

@@ -23,6 +23,13 @@ async def remember_loop():
     assert len(LOOPS) == 1
 
 
+async def exit_in_a_task():
+    async def step():
+        sys.exit(3)
+
+    await asyncio.gather(step())
+
+
 async def never_runs(job):
     raise AssertionError(job)
 
@@ -39,6 +46,8 @@ def handle(job):
             job.reject("no such customer")
         case "awaits":
             return remember_loop()
+        case "exits in a task":
+            return exit_in_a_task()
         case "forgets":
             never_runs(job)
         case "is signalled":

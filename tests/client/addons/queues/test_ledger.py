@@ -75,7 +75,7 @@ def test_a_last_delivery_runs_alone_and_suspects_are_fetched_one_by_one():
     assert ledger.wanted() == 1
 
 
-def test_only_the_last_attempt_runs_beside_a_call_that_hangs():
+def test_no_attempt_runs_beside_a_call_that_hangs():
     ledger = new_ledger(attempts=3)
     work = deliver(ledger, 0)
     steps(ledger)
@@ -83,7 +83,28 @@ def test_only_the_last_attempt_runs_beside_a_call_that_hangs():
     ledger.on_failure(work, "timeout", 0)
     assert steps(ledger, 10) == [(Step.SKIP, 0)]
     ledger.on_failure(work, "timeout", 10)
-    assert steps(ledger, 20) == [(Step.CALL, 0)]
+    assert steps(ledger, 20) == [(Step.SKIP, 0)]
+
+
+def test_a_job_is_not_forgotten_while_its_call_hangs(monkeypatch):
+    monkeypatch.setattr(module, "REMEMBERED_MAX", 2)
+    ledger = new_ledger()
+    work = deliver(ledger, 0)
+    steps(ledger)
+    ledger.on_overdue(work)
+    ledger.on_failure(work, "timeout", 0)
+    ledger.end(work, Stage.LOST)
+    for offset in range(1, 4):
+        ledger.end(deliver(ledger, offset), Stage.ACCEPTED)
+    deliver(ledger, 0)
+    assert steps(ledger, 10) == [(Step.SKIP, 0)]
+
+
+def test_another_record_at_the_same_offset_and_time_is_another_job():
+    """The log was truncated, and producers may choose their timestamps."""
+    ledger = new_ledger()
+    ledger.end(deliver(ledger, 0, size=1), Stage.ACCEPTED)
+    assert deliver(ledger, 0, size=2).stage is Stage.READY
 
 
 @pytest.mark.parametrize(("size", "fit"), [(1_000, 5), (0, 20)])

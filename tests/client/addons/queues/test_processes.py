@@ -57,6 +57,7 @@ def test_every_way_in_which_a_call_can_end(caplog):
         "forks": "KeyError: 'only the fork has returned'",
         "exits": "its process exited with code 0",
         "is killed": "its process was killed by SIGKILL, perhaps for lack of memory",
+        "exits in a task": "SystemExit: 3",  # the next job must not get that error too
     }
 
     async def body(caller):

@@ -23,8 +23,10 @@ from dev.support.processes import WAIT
 from pegel.addons.queues import supply, worker
 from pegel.addons.queues.calls import in_process
 from pegel.addons.queues.calls.handler import Handler
+from pegel.addons.queues.offsets import set_start_offsets
 from pegel.addons.queues.work_options import WorkOptions
 from pegel.runtime.timeouts import end_tasks
+from pegel.types import TopicPartition
 from tests.client.addons.queues.real_queue import RealQueue, crash, with_real_queue
 
 AT_ONCE, NEVER = (0.0, 0.0), (3600.0, 3600.0)
@@ -148,7 +150,12 @@ def test_a_function_that_hangs_has_failed(kind: str) -> None:
             if kind != "task that hides it":
                 raise
 
-    handlers = {"thread": lambda _job: over.wait(), "lambda": lambda job: hang(job)}  # noqa: PLW0108
+    def block(job: pegel.Job) -> None:
+        threads.append(job.deliveries)
+        over.wait()
+
+    threads: list[int] = []
+    handlers = {"thread": block, "lambda": lambda job: hang(job)}  # noqa: PLW0108
 
     async def body(real: RealQueue) -> None:
         await real.write(b"job")
@@ -157,6 +164,8 @@ def test_a_function_that_hangs_has_failed(kind: str) -> None:
             await drained(real)
         ((attempts, error),) = (await errors_of(real)).values()
         assert (attempts, error.split(":")[0]) == (2, "TimeoutError")
+        if kind == "thread":
+            assert (threads, "has not returned" in error) == ([1], True)
 
     try:
         with_real_queue(body)
@@ -195,7 +204,7 @@ def test_a_thread_that_succeeds_after_its_timeout_has_done_the_job(caplog) -> No
     async def body(real: RealQueue) -> None:
         await real.write(b"job")
         async with working(real, handle, attempts=100_000, backoff=(0.01, 0.01), timeout=0.01):
-            await until(lambda: "is still running" in caplog.text)
+            await until(lambda: "has not returned" in caplog.text)
             over.set()
             await drained(real)
         assert (calls, await real.letters()) == ([1], [])
@@ -238,6 +247,58 @@ def test_a_job_that_is_delivered_again_does_not_run_again(caplog, concurrency, l
         async with working(real, handle, concurrency=concurrency):
             await drained(real)
         assert (calls, await real.letters(), logged in caplog.text) == ([1], [], True)
+
+    with_real_queue(body)
+
+
+def test_a_job_runs_again_after_a_reset_that_its_worker_has_missed() -> None:
+    calls = []
+
+    async def body(real: RealQueue) -> None:
+        await real.write(b"job")
+        async with working(real, lambda job: calls.append(job.value)):
+            await drained(real)
+            (running,) = real.client._other_members
+            member = running._supply._member
+            await member.close()  # to the coordinator, its session has timed out
+            await set_start_offsets(real.client._cluster, "g", {TopicPartition("jobs", 0): 0}, WAIT)
+            crash(real.client)
+            member._beating, member._epoch, member._is_unsure = None, 0, True
+            member._leaving.clear()
+            await drained(real)
+
+    with_real_queue(body)
+    assert calls == [b"job", b"job"]
+
+
+def test_a_job_that_ends_the_event_loop_uses_up_its_deliveries() -> None:
+    """``SystemExit`` in any task ends ``asyncio.run``, even if the task is awaited."""
+    deliveries = []
+
+    async def step() -> None:
+        sys.exit(0)
+
+    async def handle(job: pegel.Job) -> None:
+        deliveries.append(job.deliveries)
+        await asyncio.gather(step())
+
+    async def live(bootstrap: str) -> None:
+        async with pegel.AsyncClient(bootstrap) as client:
+            await client.work("jobs", handle, group="g", dead_letters="failed")
+
+    def live_and_die(bootstrap: str) -> None:
+        with pytest.raises(SystemExit):
+            asyncio.run(live(bootstrap))
+
+    async def body(real: RealQueue) -> None:
+        await real.client.admin.alter_config("group", "g", {"share.delivery.count.limit": 3})
+        await real.write(b"job")
+        for _ in range(2):
+            await asyncio.to_thread(live_and_die, real.bootstrap)
+        assert deliveries == [1, 2]
+        async with working(real, handle):
+            await drained(real)
+        assert (await errors_of(real)).keys() == {b"job"}
 
     with_real_queue(body)
 

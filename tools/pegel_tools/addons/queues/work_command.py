@@ -12,14 +12,15 @@ import signal
 import sys
 import traceback
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager, nullcontext, suppress
 from functools import reduce
 from typing import Any
 
 import click
 
 from pegel.runtime.untrusted_text import visible
-from pegel_tools.cli.options import arguments_checked, cluster_options, connect, run
+from pegel_tools.addons.queues.watchdog import watchdog
+from pegel_tools.cli.options import arguments_checked, cluster_options, connect, fail, run
 from pegel_tools.cli.output import echo
 from pegel_tools.cli.signals import ending_signals
 from pegel_tools.cli.value_types import SECONDS
@@ -179,7 +180,9 @@ async def _work(
         working = asyncio.create_task(
             client.work(topics, function, group=group, timeout=job_timeout, stop=stop, **options)
         )
-        with _stopped_by_signals(stop, working):
+        may_block = options["processes"] is None
+        watched = watchdog(job_timeout) if may_block and job_timeout else nullcontext()
+        with _stopped_by_signals(stop, working), watched:
             await asyncio.sleep(0)  # it checks its arguments before anything else
             if working.done():
                 with arguments_checked():
@@ -188,6 +191,8 @@ async def _work(
             try:
                 await working
             except asyncio.CancelledError:
+                if not stop.is_set():  # otherwise, the function would choose the exit code
+                    fail("the function has ended the event loop, as by sys.exit() in a task")
                 raise PegelError("stopped at once; the jobs in progress were given back") from None
 
 

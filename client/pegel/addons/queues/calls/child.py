@@ -95,6 +95,32 @@ def _first_unserved(name: str) -> str:
     return unserved.name
 
 
+class _EventLoop:
+    """Runs what the handler returns, in the same loop for all jobs.
+
+    Attributes:
+        is_in_call: the last call has not ended. An exception can leave the loop without passing
+            through the call: ``SystemExit`` in another task, or one from a signal handler.
+    """
+
+    def __init__(self) -> None:
+        self.is_in_call = False
+        self._runner = asyncio.Runner()  # not entered: that would create a loop for every handler
+
+    def finish(self, pending: object) -> object:
+        async def call() -> object:
+            try:
+                return await awaited(pending)
+            finally:
+                self.is_in_call = False
+
+        self.is_in_call = True
+        return self._runner.run(call(), context=copy_context())
+
+    def close(self) -> None:
+        self._runner.close()
+
+
 def main(descriptor: int) -> None:
     """Serve the worker at the other end of this socket."""
     _leave_signals_to_the_worker()
@@ -110,15 +136,15 @@ def main(descriptor: int) -> None:
         return
     _forward_logs(channel, setup.log_levels)
     channel.send(Result())
-    runner = asyncio.Runner()  # not entered: that would create an event loop for every handler
+    loop = _EventLoop()
     try:
         for job in messages:
-            result = _result(_attempt(handler, job, runner))
+            result = _result(_attempt(handler, job, loop))
             if channel.is_foreign:  # a fork has returned from the handler
                 os._exit(0 if result.error is None else 1)
-            channel.send(result)
+            channel.send(result._replace(is_unfinished=loop.is_in_call))
     finally:
-        runner.close()
+        loop.close()
 
 
 def _leave_signals_to_the_worker() -> None:
@@ -147,14 +173,14 @@ def _forward_logs(channel: _Channel, levels: dict[str, int]) -> None:
             logging.getLogger(name).setLevel(level)
 
 
-def _attempt(handler: Handler, job: Job, runner: asyncio.Runner) -> Failure | None:
+def _attempt(handler: Handler, job: Job, loop: _EventLoop) -> Failure | None:
     try:
         if (failure := handler.deserialize(job)) is not None:
             return failure
         with dropped_coroutines(handler.function, job) as dropped:
             result = handler.function(job)
             if is_pending(result):
-                result = runner.run(awaited(result), context=copy_context())
+                result = loop.finish(result)
         return after_return(job, result, dropped)
     except BaseException as error:
         return after_error(job, error)

@@ -28,11 +28,15 @@ class Setup(NamedTuple):
 
 
 class Result(NamedTuple):
-    """``error`` is None after a success. Exceptions travel as text: not all can be pickled."""
+    """``error`` is None after a success. Exceptions travel as text: not all can be pickled.
+
+    ``is_unfinished``: the call would go on during the next job, so the child has to be replaced.
+    """
 
     error: str | None = None
     traceback: str = ""
     is_final: bool = False
+    is_unfinished: bool = False
 
 
 class LogLine(NamedTuple):

@@ -69,11 +69,12 @@ class Processes:
         except TimeoutError:
             return timed_out(self._timeout)
         finally:
-            if result is None:
+            if result is None or result.is_unfinished:
                 await self._end(child)
+            else:
+                self._idle.append(child)
         if result is None:
             return Failure(f"its process {child.ending}")
-        self._idle.append(child)
         if result.error is None:
             return None
         return Failure(result.error, _error_of(result), result.is_final)
