@@ -51,6 +51,7 @@ def handle(job):
         case "forgets":
             never_runs(job)
         case "is signalled":
+            assert signal.SIGTERM not in signal.pthread_sigmask(signal.SIG_BLOCK, ())
             signal.raise_signal(signal.SIGTERM)
         case "forks":
             if child := os.fork():

@@ -100,6 +100,20 @@ def test_a_call_is_ended_with_its_subprocesses(caplog, monkeypatch, end):
     with_child(body)
 
 
+def test_a_signal_to_all_processes_does_not_end_those_that_are_starting(monkeypatch):
+    class Signalled(subprocess.Popen):
+        def __init__(self, *arguments, **options):
+            super().__init__(*arguments, **options)
+            self.terminate()
+
+    async def body(caller):
+        assert await caller.attempt(job("is signalled")) is None
+        assert [child.is_usable for child in caller._children] == [True]
+
+    monkeypatch.setattr(subprocess, "Popen", Signalled)
+    with_child(body)
+
+
 PROGRAM = """
 import logging, sys, pegel
 from tests.client.addons.queues import child_handlers

@@ -36,6 +36,8 @@ from pegel.addons.queues.job import Job
 
 # Set while this process imports the handler's module, which must not start a worker of its own.
 IS_LOADING = threading.Event()
+# Signals that are meant for the worker. A child starts with them blocked.
+WORKER_SIGNALS = (signal.SIGINT, signal.SIGTERM)
 _PLAIN = (str, bytes, int, float, bool, type(None))
 
 
@@ -152,9 +154,10 @@ def _leave_signals_to_the_worker() -> None:
 
     The signals get a handler that does nothing, because subprocesses would inherit ``SIG_IGN``.
     """
-    for number in (signal.SIGINT, signal.SIGTERM):
+    for number in WORKER_SIGNALS:
         signal.signal(number, lambda _number, _frame: None)
         os.register_at_fork(after_in_child=partial(signal.signal, number, signal.SIG_DFL))
+    signal.pthread_sigmask(signal.SIG_UNBLOCK, WORKER_SIGNALS)
 
 
 def _load(setup: Setup) -> Handler:

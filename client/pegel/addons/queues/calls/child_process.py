@@ -17,8 +17,10 @@ import socket
 import subprocess
 import sys
 import uuid
-from contextlib import ExitStack, suppress
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager, suppress
 
+from pegel.addons.queues.calls.child import WORKER_SIGNALS
 from pegel.addons.queues.calls.messages import LENGTH, LogLine, Result, encode
 from pegel.addons.queues.calls.threads import Threads
 from pegel.runtime.process_family import Guard, ProcessFamily
@@ -29,6 +31,16 @@ _CHILD = (
 )
 # Seconds to read the last log lines of a child that has ended.
 _LAST_LINES = 1.0
+
+
+@contextmanager
+def _signals_blocked() -> Iterator[None]:
+    """New processes inherit the mask, so a signal cannot end them before they have set handlers."""
+    before = signal.pthread_sigmask(signal.SIG_BLOCK, WORKER_SIGNALS)
+    try:
+        yield
+    finally:
+        signal.pthread_sigmask(signal.SIG_SETMASK, before)
 
 
 class ChildProcess:
@@ -42,7 +54,7 @@ class ChildProcess:
         self._threads = threads
         self._socket, theirs = socket.socketpair()
         mark = f"PEGEL_WORK_{uuid.uuid4().hex}"
-        with theirs, ExitStack() as undo:
+        with theirs, _signals_blocked(), ExitStack() as undo:
             undo.enter_context(self._socket)
             # Unbuffered, or a child that is killed would lose what its handler has printed.
             self._process = subprocess.Popen(
