@@ -70,5 +70,13 @@ MIRROR = Dashboard(
             "`pegel mirror status` says why.",
             width=6,
         ),
+        Panel(
+            "Alarms",
+            (q(f"pegel_mirror_alarms{{{N}}}", ROUTE),),
+            "short",
+            "0.",
+            "the mirror's log and `pegel mirror status` name them.",
+            width=24,
+        ),
     ),
 )

@@ -14,10 +14,21 @@ from dev.campaigns.mirror.simulated import INTERVAL, TOOLS_HOST, Site, World
 from pegel.types import TopicPartition
 
 FOREIGN = b"foreign"
+# In a compacted topic, this key is written again and again. All others are written once.
+_HOT = b"hot"
+_COMPACTED = {
+    "cleanup.policy": "compact,delete",
+    "max.compaction.lag.ms": 500,
+    "min.cleanable.dirty.ratio": 0.01,
+}
+_COMPACTION_SECONDS = 3.0
 
 
 async def read_topic(site: Site, topic: str) -> dict[int, list[pegel.ConsumerRecord]]:
-    """The committed records by partition, as an ordinary consumer gets them."""
+    """The committed records by partition, as an ordinary consumer gets them.
+
+    Leaves out those that compaction may remove, which each side does at its own time.
+    """
     async with site.client() as client:
         found = [t for t in await client.admin.list_topics() if t.name == topic]
         records: dict[int, list[pegel.ConsumerRecord]] = defaultdict(list)
@@ -30,7 +41,8 @@ async def read_topic(site: Site, topic: str) -> dict[int, list[pegel.ConsumerRec
             ends = await consumer.end_offsets()
             while not consumer.reached(ends):
                 for record in await consumer.next_batch(timeout=0.1) or ():
-                    records[record.partition].append(record)
+                    if record.key != _HOT:
+                        records[record.partition].append(record)
         return records
 
 
@@ -46,8 +58,15 @@ class Topic:
     """
 
     def __init__(
-        self, world: World, name: str, rng: Random, back_up: Callable[[], Awaitable[object]]
+        self,
+        world: World,
+        name: str,
+        rng: Random,
+        back_up: Callable[[], Awaitable[object]],
+        *,
+        is_compacted: bool = False,
     ) -> None:
+        self.is_compacted = is_compacted
         self.name, self.copy = name, world.route.copy_name(name)
         self._world, self._rng, self._back_up = world, rng, back_up
         self._partitions, self._numbers = 0, itertools.count()
@@ -60,7 +79,7 @@ class Topic:
     async def create(self) -> None:
         self._partitions = self._rng.randint(1, 2)
         async with self._world.a.client() as client:
-            config = {"retention.ms": -1}
+            config = {"retention.ms": -1, **(_COMPACTED if self.is_compacted else {})}
             await client.create_topic(self.name, partitions=self._partitions, config=config)
         await self.write()
 
@@ -72,17 +91,24 @@ class Topic:
                 range(self._partitions), range(rng.randint(1, 3))
             ):
                 values = [b"%d" % next(self._numbers) for _ in range(rng.randint(1, 3))]
+                keys: list[bytes] = list(values)
+                if self.is_compacted and rng.random() < 0.5:
+                    keys, values = [*keys, _HOT], [*values, _HOT]
                 if rng.random() < 0.7:
-                    await client.send_many(self.name, values, partition=partition)
+                    await client.send_many(self.name, values, keys=keys, partition=partition)
                     continue
                 async with client.producer(transactional_id="writer") as producer:
                     if rng.random() < 0.5:
                         await producer.begin_transaction()
-                        await producer.send(self.name, b"aborted", partition=partition)
+                        await producer.send(self.name, b"aborted", key=_HOT, partition=partition)
                         await producer.abort_transaction()
                     async with producer.transaction():
-                        await producer.send_many(self.name, values, partition=partition)
-        await asyncio.sleep(0.1)
+                        await producer.send_many(self.name, values, keys=keys, partition=partition)
+            # The last batch, which positions then rest on, is removed after the next write.
+            for partition in range(self._partitions if self.is_compacted else 0):
+                value = rng.choice([None, b"%d" % next(self._numbers)])
+                await client.send(self.name, value, key=_HOT, partition=partition)
+        await asyncio.sleep(_COMPACTION_SECONDS if self.is_compacted else 0.1)
 
     async def let_copy(self) -> None:
         """Let the mirror and a backup take what there is."""
@@ -143,7 +169,6 @@ class Topic:
 
     async def positions_elect_uncleanly(self) -> None:
         await self._world.b.elect_uncleanly(self._world.route.positions_topic, self._write_and_copy)
-
         self.has_lost_positions = True
 
     async def source_expires(self) -> None:
@@ -194,7 +219,8 @@ class Topic:
     async def copy_is_written_to(self) -> None:
         if await self._has_copy():
             async with self._world.b.client() as client:
-                await client.send_many(self.copy, [FOREIGN] * self._rng.randint(1, 4), partition=0)
+                values = [FOREIGN] * self._rng.randint(1, 4)
+                await client.send_many(self.copy, values, keys=values, partition=0)
 
 
 EVENTS = (

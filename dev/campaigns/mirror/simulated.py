@@ -26,6 +26,7 @@ INTERVAL = 0.5
 _SETTINGS = {
     "default.replication.factor": "1",
     "min.insync.replicas": "1",
+    "log.cleaner.backoff.ms": "1000",
     "offsets.topic.num.partitions": "1",
     "offsets.topic.replication.factor": "1",
     "transaction.state.log.num.partitions": "1",

@@ -62,8 +62,12 @@ class Campaign:
         world, rng = self.world, self._rng
         await asyncio.gather(world.a.until_led(), world.b.until_led())
         for number in range(rounds):
+            is_compacted = (world.seed + number) % 2 == 0
+            self.counts["compacted topics" if is_compacted else "other topics"] += 1
             # A loss is reported for a day, so each round has a topic of its own.
-            topic = self._topic = Topic(world, f"t{number}", rng, self._back_up)
+            topic = self._topic = Topic(
+                world, f"t{number}", rng, self._back_up, is_compacted=is_compacted
+            )
             self._backed_up = set()
             await topic.create()
             await topic.let_copy()
@@ -115,15 +119,15 @@ class Campaign:
                 assert alarms["switch"], "switch says nothing"
             return is_equal
         if is_equal and topic.has_lost_positions and all(alarms.values()):
-            # The mirror cannot tell its own records from others then, and has really stopped.
-            assert "did not write" in alarms["status"]
+            # The mirror has really stopped: the lost entries may have told of lost records.
+            assert "position" in alarms["status"]
             self.counts["verdicts on equal sides, but the positions are lost"] += 1
             return is_equal
         for command, said in alarms.items():
             assert bool(said) != is_equal, f"{command} is wrong: the sides are equal: {is_equal}"
         verdict = world.mirror and world.mirror.verdict()
         assert verdict is not None
-        assert not (is_equal and verdict.differences), f"the log is wrong: {verdict.differences}"
+        assert bool(verdict.differences) != is_equal, f"the log is wrong: {verdict.differences}"
         if "may repeat" not in alarms["status"]:
             copied = [value for some in theirs.values() for value in some if value != b"foreign"]
             assert len(copied) == len(set(copied)), "records are repeated"
@@ -181,7 +185,8 @@ class Campaign:
         assert restored == ours, f"the backup has {restored} instead of {ours}"
         missed = _all(topic.expired["a"]) - self._backed_up
         assert bool(done.missed) == bool(missed), f"it missed {missed}, and says {done.missed}"
-        assert topic.is_replaced or not done.again, f"a false alarm: {done.again}"
+        is_compacted = topic.is_compacted and "compact" in done.again.get(topic.name, "")
+        assert topic.is_replaced or is_compacted or not done.again, f"a false alarm: {done.again}"
         topic.is_replaced = False
         self._backed_up |= _all(ours) | missed
         self.counts["backups that began again" if done.again else "backups that continued"] += 1

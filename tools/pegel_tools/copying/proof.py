@@ -63,16 +63,18 @@ class Mark(NamedTuple):
 
     def compare(self, batch: Batch | None) -> Proof:
         """``batch`` is the first that a log has at or after the mark's last offset."""
-        if batch is None or batch.header.base_offset >= self.end or not batch.header.record_count:
+        if batch is None or batch.header.base_offset >= self.end:
             return Proof.UNKNOWN
         header, found = batch.header, Mark.of(batch.header)
+        if found == self:
+            return Proof.SAME
+        if not found.records:
+            return Proof.UNKNOWN
         # Compaction keeps the first and last offset of a batch, and its producer.
         if (found.start, found.end, found.producer_id) != (self.start, self.end, self.producer_id):
             return Proof.DIFFERENT
         if self.crc is None:
             return Proof.SAME if _is_commit(batch) else Proof.DIFFERENT
-        if found.crc == self.crc:
-            return Proof.SAME
         is_compacted = found.records < self.records or header.has_delete_horizon
         return Proof.UNKNOWN if is_compacted else Proof.DIFFERENT
 
@@ -147,10 +149,16 @@ class Doubts:
         return known.leader, known.leader_epoch, self._cluster.pool.opened[known.leader, FETCH]
 
 
-async def has_records(fetcher: BatchFetcher, tp: TopicPartition, start: int, end: int) -> bool:
-    """Whether readers of committed records get any between two offsets."""
+async def first_committed(
+    fetcher: BatchFetcher, tp: TopicPartition, start: int, end: int
+) -> Batch | None:
+    """The first batch that readers of committed records get between two offsets."""
     async with aclosing(fetcher.read(tp, start, end, max_bytes=PROBE_BYTES)) as log:
-        return await anext(log, None) is not None
+        return await anext(log, None)
+
+
+async def has_records(fetcher: BatchFetcher, tp: TopicPartition, start: int, end: int) -> bool:
+    return await first_committed(fetcher, tp, start, end) is not None
 
 
 async def headers_at(

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+from contextlib import closing
 from random import Random
 
 import pytest
@@ -11,6 +12,9 @@ from dev.campaigns.mirror import verdicts
 from dev.campaigns.mirror.events import Topic, read_topic
 from dev.campaigns.mirror.simulated import World
 from dev.support.seeds import quick_first
+from pegel_tools.addons.backups.create import create
+from pegel_tools.addons.backups.restore import restore
+from pegel_tools.addons.backups.stores import DirectoryStore
 from pegel_tools.addons.mirror.inspection import Inspection
 from pegel_tools.addons.mirror.routes import Route
 
@@ -28,14 +32,17 @@ def test_the_commands_and_backups_tell_the_truth_after(event, monkeypatch) -> No
     assert verdicts.run_seed(1, rounds=1)["verdicts on different sides"]
 
 
-def test_a_restored_source_that_has_grown_past_its_old_end_is_copied_without_a_gap() -> None:
+@pytest.mark.parametrize("is_compacted", [False, True])
+def test_a_restored_source_that_has_grown_past_its_old_end_is_copied_without_a_gap(
+    is_compacted,
+) -> None:
     world = World(1, Route("a", "b"))
 
     async def no_backup() -> None: ...
 
     async def story() -> None:
         await asyncio.gather(world.a.until_led(), world.b.until_led())
-        topic = Topic(world, "t", Random(1), no_backup)
+        topic = Topic(world, "t", Random(1), no_backup, is_compacted=is_compacted)
         await topic.create()
         before = len((await read_topic(world.a, "t"))[0])
         await topic.source_is_restored()
@@ -51,3 +58,41 @@ def test_a_restored_source_that_has_grown_past_its_old_end_is_copied_without_a_g
         assert [record.value for record in (await read_topic(world.b, "a.t"))[0]] == had + new
 
     world.run(story())
+
+
+def test_a_cut_is_noticed_although_compaction_has_removed_the_last_batch(tmp_path) -> None:
+    world = World(1, Route("a", "b"))
+    config = {"cleanup.policy": "compact", "max.compaction.lag.ms": 500}
+
+    async def write(*keys: bytes) -> None:
+        async with world.a.client() as client:
+            for key in keys:
+                await client.send("t", key, key=key)
+        await asyncio.sleep(5)
+
+    async def copy(store) -> None:
+        world.start_mirror()
+        await asyncio.sleep(5)
+        world.kill_mirror()
+        async with world.a.client() as client:
+            await create(client, store, timeout=10)
+
+    async def story(store) -> list[set[bytes]]:
+        await asyncio.gather(world.a.until_led(), world.b.until_led())
+        async with world.a.client() as client:
+            await client.create_topic("t", partitions=1, config=config)
+        await write(b"first")
+        snapshot = await world.a.restart()
+        await write(b"lost", b"lost too")
+        await copy(store)
+        await world.a.restart(snapshot)
+        await write(b"new", b"twice", b"twice")
+        await copy(store)
+        async with world.b.client() as client:
+            await restore(client, store, timeout=10)
+        return [{r.key for r in (await read_topic(world.b, name))[0]} for name in ("a.t", "t")]
+
+    with closing(DirectoryStore(str(tmp_path), create=True)) as store:
+        mirrored, restored = world.run(story(store))
+    now = {b"first", b"new", b"twice"}
+    assert (mirrored, restored) == (now | {b"lost", b"lost too"}, now)

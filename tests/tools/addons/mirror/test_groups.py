@@ -114,13 +114,14 @@ async def test_a_group_does_not_follow_to_records_that_the_copy_has_deleted(site
     await b.admin.alter_group_offsets("moved", {copy: 3})
     typo = "no group typo in a has offsets in a mirrored topic"
     loss = "g would miss records of t-0, because b has deleted them"
+    head = "t: the copy has deleted old records that the source still has (1 partition)"
     async with sites.mirror(route) as mirror:
-        await sites.until(lambda: mirror.verdict().alarms)
-        assert [line.partition(";")[0] for line in mirror.verdict().alarms] == [typo, loss]
-        assert (await sites.inspect(route).status()).alarms[:2] == mirror.verdict().alarms
+        await sites.until(lambda: len(mirror.verdict().alarms) == 3)
+        assert [line.partition(";")[0] for line in mirror.verdict().alarms] == [typo, loss, head]
+        assert (await sites.inspect(route).status()).alarms == mirror.verdict().alarms
         assert not await b.admin.group_offsets("g")
         await a.admin.alter_group_offsets("g", {TP: 2})
-        await sites.until(lambda: mirror.verdict().alarms == [typo])
+        await sites.until(lambda: mirror.verdict().alarms == [typo, head])
         assert await unread(b, "g", "a.t") == [2, 3]
         await b.admin.delete_records({copy: 3})
         await sites.until(lambda: any(loss in line for line in mirror.verdict().alarms))

@@ -10,7 +10,7 @@ import pytest
 import pegel
 from pegel.batches import BatchFetcher
 from pegel.runtime.clock import RealClock
-from pegel_tools.addons.mirror import ledger, service, session
+from pegel_tools.addons.mirror import ledger, metrics, service, session
 from pegel_tools.addons.mirror.groups import Accuracy, GroupTranslator
 from pegel_tools.addons.mirror.ledger import Owner, create_ledger
 from pegel_tools.addons.mirror.metrics import readings
@@ -139,7 +139,7 @@ async def test_records_behind_an_open_transaction_count_as_lag(sites: Sites) -> 
 
 def test_an_unknown_lag_is_not_zero() -> None:
     source = Source({"t": SourceTopic("id", 1, {})}, frozenset({"t"}), frozenset())
-    verdict = assess(ROUTE, Seen(0, source, Owner("process", "cluster", 0), {}))
+    verdict = assess(ROUTE, Seen(0, source, Owner("process", "cluster", 0), {}, is_inside=True))
     assert status_document(ROUTE, verdict)["topics"][0]["lag_records"] is None
     assert Progress(ROUTE, Totals(), 0.0).line(verdict, 1.0) is None
 
@@ -245,3 +245,41 @@ async def test_a_route_that_fails_does_not_end_the_others(sites: Sites) -> None:
         await write(sites.a, "t", [4])
         with pytest.raises(ReplacedError):
             await serving
+
+
+@with_sites
+async def test_one_expired_record_does_not_excuse_the_loss_of_others(sites: Sites) -> None:
+    await sites.a.create_topic("t", partitions=1, config={"retention.ms": 3_600_000})
+    await sites.a.send("t", b"0", timestamp=RealClock().wall_ms() - 7_200_000)
+    await write(sites.a, "t", [1, 2])
+    await sites.copy()
+    await sites.b.admin.delete_records({COPY: 1})
+    assert not await alarms(sites)
+    await sites.b.admin.delete_records({COPY: 2})
+    assert "the copy has deleted old records" in await alarms(sites)
+
+
+@with_sites
+async def test_deleted_records_are_missed_although_the_offset_map_is_shorter(sites: Sites) -> None:
+    await with_records(sites)
+    await sites.copy()
+    await sites.b.admin.delete_records({pegel.TopicPartition(ROUTE.offsets_topic, 0): 1})
+    await write(sites.a, "t", [3, 4])
+    await sites.copy()
+    await sites.b.admin.delete_records({COPY: 5})
+    assert "the copy has deleted old records" in await alarms(sites)
+
+
+@with_sites
+async def test_the_log_and_the_metrics_say_what_status_says_of_a_copy(sites: Sites) -> None:
+    await sites.a.create_topic("t", partitions=1, config={"retention.ms": -1})
+    await write(sites.a, "t", range(3))
+    async with sites.mirror() as mirror:
+        await sites.copied()
+        await sites.b.admin.alter_config("topic", "a.t", {"retention.ms": None})
+        await sites.b.admin.delete_records({COPY: 2})
+        expected = (await sites.inspect().status()).alarms
+        assert len(expected) == 2
+        await sites.until(lambda: mirror.verdict().alarms == expected)
+        assert dict(readings([mirror]))[metrics.alarms] == [(("a", "b"), 2)]
+        assert "needs attention" in Progress(ROUTE, mirror.totals, 0.0).line(mirror.verdict(), 1.0)

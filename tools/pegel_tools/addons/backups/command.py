@@ -143,9 +143,6 @@ def _report_created(done: Created, *, as_json: bool) -> None:
                 "held_back": [
                     {"topic": tp.topic, "partition": tp.partition} for tp in done.held_back
                 ],
-                "not_compared": [
-                    {"topic": tp.topic, "partition": tp.partition} for tp in done.unproven
-                ],
                 "hidden": done.hidden,
             }
         )
@@ -159,8 +156,6 @@ def _report_created(done: Created, *, as_json: bool) -> None:
             f"{tp}: the backup ends before a transaction that is still open; `pegel transactions` "
             "shows it"
         )
-    for topic in sorted({tp.topic for tp in done.unproven}):
-        echo(f"{topic}: not compared with the last backup, whose last batch is compacted")
     what = counted(len(topics), "topic") if topics else done.moment.access_text
     echo(
         f"backed up {what} as of {time_text(done.moment.taken_ms)}; "

@@ -34,11 +34,12 @@ async def prove_copies(
     }
     unmarked = {tp for tp in ends if tp.partition not in copies[tp.topic].marks}
     await asyncio.to_thread(_read_marks, store, copies, unmarked)
-    marks = {tp: mark for tp in ends if (mark := copies[tp.topic].marks.get(tp.partition))}
+    stored = {tp: mark for tp in ends if (mark := copies[tp.topic].marks.get(tp.partition))}
+    marks = {tp: mark for tp, mark in stored.items() if mark.end > extents[tp].start}
     proofs = dict.fromkeys(ends, Proof.SAME) | await require_proofs(client, marks)
     for tp, end in ends.items():
         # A backup leaves out aborted batches, so it has nothing for the offsets after its mark.
-        after = max(extents[tp].start, marks[tp].end if tp in marks else 0)
+        after = marks[tp].end if tp in marks else extents[tp].start
         if proofs[tp] is not Proof.DIFFERENT and await has_records(
             BatchFetcher(client), tp, after, end
         ):

@@ -16,7 +16,7 @@ _SHARE = 2
 
 @dataclass(slots=True)
 class Copy:
-    """What a backup has of a topic. ``began``: as in ``Piece.copy``;
+    """What a backup has of a topic. ``began``: as in ``Piece.copy``.
 
     ``complete_ms``: it had everything that was in the topic then. ``ends`` and ``marks`` are by
     partition; marks are missing if the last backup was interrupted, or made by 0.2.0 or earlier.

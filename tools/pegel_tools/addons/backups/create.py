@@ -36,9 +36,8 @@ class Created:
 
     ``missed``: records that were deleted before they could be copied, by partition. ``held_back``:
     partitions with a transaction that did not end. ``not_noted``: why the cluster, and so its
-    metric, does not know of this backup. ``unproven``: partitions whose last stored batch has been
-    compacted, so that it could not be compared. ``hidden``: topics of the last backup that this one
-    lacks because the user may no longer see them.
+    metric, does not know of this backup. ``hidden``: topics of the last backup that this one lacks
+    because the user may no longer see them.
     """
 
     moment: Moment
@@ -47,7 +46,6 @@ class Created:
     missed: dict[TopicPartition, int] = field(default_factory=dict)
     held_back: list[TopicPartition] = field(default_factory=list)
     not_noted: str = ""
-    unproven: list[TopicPartition] = field(default_factory=list)
     hidden: list[str] = field(default_factory=list)
 
 
@@ -128,7 +126,7 @@ async def create(
     )
     await asyncio.to_thread(store.create, moment.path, [encode(moment)])
     done = Created(moment, made.progress.bytes_done, made.again, made.missed, held_back)
-    done.unproven, done.hidden = made.unproven, sorted(hidden)
+    done.hidden = sorted(hidden)
     if with_topics:
         try:
             await note_backup(client, began_ms, timeout)
@@ -177,7 +175,6 @@ class _Copying:
         self.again: dict[str, str] = {}
         self.missed: dict[TopicPartition, int] = {}
         self.marks: dict[TopicPartition, Mark] = {}
-        self.unproven: list[TopicPartition] = []
         self.gone: set[str] = set()  # deleted meanwhile
         self.progress = Progress()
 
@@ -197,6 +194,11 @@ class _Copying:
         for tp, proof in proofs.items():
             if proof is Proof.DIFFERENT:
                 self.again[tp.topic] = "it was cut back, and has other records than were backed up"
+            elif proof is Proof.UNKNOWN:
+                # It may have been cut back too. A log is usually compacted when half of it is new,
+                # so this costs little more than reading on.
+                why = "the last batch that was backed up has been compacted"
+                self.again.setdefault(tp.topic, why)
         for tp, extent in self.extents.items():
             copy = known.get(tp.topic)
             is_same_topic = copy is not None and copy.topic_id == self.ids[tp.topic]
@@ -212,9 +214,6 @@ class _Copying:
             self._from[tp] = copy.ends.get(tp.partition, extent.start)
             if (mark := copy.marks.get(tp.partition)) is not None:
                 self.marks[tp] = mark
-                # The last batch of a quiet partition stays unknown; it matters once more is added.
-                if proofs.get(tp) is Proof.UNKNOWN and self._from[tp] < extent.end:
-                    self.unproven.append(tp)
 
     def wanted(self) -> dict[TopicPartition, tuple[int, int]]:
         found = {

@@ -17,7 +17,7 @@ from pegel_tools.addons.mirror.routes import MirrorError, Route
 from pegel_tools.addons.mirror.source import Source, SourceTopic, copy_of
 from pegel_tools.addons.mirror.verdict import CopyEnd, CopyTopic, copy_problem
 from pegel_tools.copying.asking import each, settings_of
-from pegel_tools.copying.proof import Proof, bounds_of, has_records, prove
+from pegel_tools.copying.proof import Proof, bounds_of, first_committed, prove
 from pegel_tools.copying.settings import CLEANUP_POLICY, tombstones_kept_ms
 
 _DEFAULT_BATCH_BYTES = 1_000_000
@@ -82,12 +82,15 @@ async def ends_of_copies(
         proof = proofs.get(tp, Proof.UNKNOWN if ours else Proof.SAME)
         after = marks[tp].end if tp in marks and proof is Proof.SAME else ours
         try:
-            has_more = (is_fenced and stable < end) or await has_records(fetcher, tp, after, stable)
+            more = await first_committed(fetcher, tp, after, stable)
         except PegelError as error:
             if error.retriable:
                 raise
             return CopyEnd(bounds[tp], error, has_more=False)
-        return CopyEnd(bounds[tp], proof, has_more)
+        if more is None:
+            return CopyEnd(bounds[tp], proof, has_more=is_fenced and stable < end)
+        is_ours = tp in marks and more.header.producer_id == marks[tp].producer_id
+        return CopyEnd(bounds[tp], proof, has_more=True, is_ours=is_ours)
 
     return dict(zip(positions, await each(positions, end_of), strict=True))
 

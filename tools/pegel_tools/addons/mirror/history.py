@@ -27,6 +27,20 @@ class _Found(NamedTuple):
     batch: Mark
 
 
+class _Parting(NamedTuple):
+    """What a search has found.
+
+    Attributes:
+        common: the last batch of the source that is known to be in the copy.
+        is_exact: all records that were looked at after it are known to differ.
+        is_cut: some record differs.
+    """
+
+    common: Mark | None = None
+    is_exact: bool = True
+    is_cut: bool = False
+
+
 class History:
     """Of a route's source. All partitions are those of the source."""
 
@@ -40,29 +54,41 @@ class History:
     ) -> dict[TopicPartition, Proof | PegelError]:
         """Whether each log is the one that was read; ``bounds`` and errors as for ``prove``."""
         known = await bounds_of(self._source, positions) if bounds is None else bounds
+        marks = {tp: p.source_mark for tp, p in positions.items() if p.source_mark is not None}
+        proofs = await prove(self._source, marks, known)
+        offsets = OffsetMap(self._destination, self._route)
 
-        async def without_mark(tp: TopicPartition) -> Proof | PegelError:
+        async def by_records(tp: TopicPartition) -> Proof | PegelError:
             try:
-                return await self._compare_last_records(tp, positions[tp], known[tp])
+                if tp not in marks:
+                    return await self._compare_last_records(tp, positions[tp], known[tp])
+                # Compaction can remove the batch that would have shown a cut, but leaves others.
+                parting = await self._search(tp, positions[tp], known[tp], offsets)
             except PegelError as error:
                 if error.retriable:
                     raise
                 return error
+            return Proof.DIFFERENT if parting.is_cut else Proof.UNKNOWN
 
-        marks = {tp: p.source_mark for tp, p in positions.items() if p.source_mark is not None}
-        others = [tp for tp in positions if tp not in marks]
-        proofs = dict(zip(others, await each(others, without_mark), strict=True))
-        return proofs | await prove(self._source, marks, known)
+        others = [tp for tp in positions if proofs.get(tp, Proof.UNKNOWN) is Proof.UNKNOWN]
+        return proofs | dict(zip(others, await each(others, by_records), strict=True))
 
     async def rewind(self, tp: TopicPartition, position: Position, now_ms: int) -> Position:
-        """Where to continue in a log that was cut back: after the last batch that both sides have.
-
-        A binary search compares single records. Those that the offset map or the copy no longer has
-        are the oldest, so it looks further on; only equal records move the result.
-        """
-        copy, offsets = copy_of(self._route, tp), OffsetMap(self._destination, self._route)
+        """Where to continue in a log that was cut back: after the last batch of both sides."""
         bounds = (await bounds_of(self._source, [tp]))[tp]
-        low, high, common = bounds.start, min(position.end.source, bounds.stable), None
+        offsets = OffsetMap(self._destination, self._route)
+        common, is_exact, _ = await self._search(tp, position, bounds, offsets)
+        return cut_back(position, common, bounds.start, now_ms, is_exact=is_exact)
+
+    async def _search(
+        self, tp: TopicPartition, position: Position, bounds: Bounds, offsets: OffsetMap
+    ) -> _Parting:
+        """A binary search that compares single records with their copies.
+
+        Those that the offset map or the copy no longer has are mostly old, so it looks further on.
+        """
+        copy, parting = copy_of(self._route, tp), _Parting()
+        low, high = bounds.start, min(position.end.source, bounds.stable)
         while low < high:
             middle = (low + high) // 2
             if (ours := await _first_record(self._source, tp, middle, high)) is None:
@@ -71,11 +97,12 @@ class History:
             there = await offsets.translate(copy, position, ours.offset, Side.SOURCE)
             proof = Proof.UNKNOWN if there is None else await self._compare(ours, copy, there)
             if proof is Proof.DIFFERENT:
-                high = middle
+                high, parting = middle, parting._replace(is_cut=True)
+            elif proof is Proof.SAME:
+                low, parting = ours.batch.end, parting._replace(common=ours.batch, is_exact=True)
             else:
-                low = ours.batch.end
-                common = ours.batch if proof is Proof.SAME else common
-        return cut_back(position, common, bounds.start, now_ms)
+                low, parting = ours.batch.end, parting._replace(is_exact=False)
+        return parting
 
     async def _compare_last_records(
         self, tp: TopicPartition, position: Position, bounds: Bounds

@@ -31,11 +31,13 @@ from pegel_tools.addons.mirror.verdict import (
 )
 from pegel_tools.copying.asking import each
 from pegel_tools.copying.proof import Proof, bounds_of, headers_at
-from pegel_tools.copying.settings import tombstones_kept_ms
+from pegel_tools.copying.settings import RETENTION_MS, retention_limit, tombstones_kept_ms
 
 _POLL = 0.2
 # Seconds in which the markers of one transaction reach all its partitions.
 _SETTLE = 1.0
+# By so much, the clocks of the clusters may differ from ours.
+_SKEW_MS = 30_000
 
 
 @dataclass(frozen=True)
@@ -58,17 +60,13 @@ class Inspection:
         earlier_ends = await BatchFetcher(self.source).ends(source.readable, committed=False)
         await ledger.refresh(self.destination)
         seen = Seen(self.clock.wall_ms(), source, ledger.owner, dict(ledger.positions))
-        existing = {topic.name: topic for topic in await self.destination.admin.list_topics()}
-        names = {*source.topics, *(tp.topic for tp, _ in source.missing(route, seen.positions))}
-        copies = [route.copy_name(name) for name in sorted(names)]
-        seen.copies = await describe_copies(self.destination, existing, copies)
-        known = {tp: p for tp in source.readable if (p := seen.position(route, tp)) is not None}
+        await self.look_at_copies(seen)
+        known = seen.known(route)
         seen.copy_ends = await self._copy_ends(ledger, known)
         seen.bounds = await bounds_of(self.source, source.readable)
         seen.proofs = await History(self.source, self.destination, route).prove(known, seen.bounds)
         waiting = waiting_offsets(route, seen, seen.bounds, earlier_ends)
         seen.oldest = await headers_at(self.source, waiting)
-        seen.deleted_heads = await self._deleted_heads(seen, known)
         if route.groups:
             translator = GroupTranslator(self.source, self.destination, route)
             seen.groups = (await translator.plan_takeover()).problems
@@ -81,6 +79,39 @@ class Inspection:
             and (copy := copy_of(route, tp)) in ledger.positions
         }
         return seen
+
+    async def look_at_copies(self, seen: Seen) -> None:
+        """Add the copies' settings to ``seen``, and whether they have deleted old records."""
+        route, source, there = self.route, seen.source, self.destination
+        existing = {topic.name: topic for topic in await there.admin.list_topics()}
+        names = {*source.topics, *(tp.topic for tp, _ in source.missing(route, seen.positions))}
+        seen.copies = await describe_copies(there, existing, [*map(route.copy_name, sorted(names))])
+        known = seen.known(route)
+        starts = await BatchFetcher(there).starts(copy_of(route, tp) for tp in known)
+        # Each cluster deletes at its own time, so expired records may be missing in the copy.
+        kept_since_ms: dict[TopicPartition, int] = {}
+        for tp in known:
+            if starts[copy_of(route, tp)]:
+                limit = retention_limit(source.topics[tp.topic].settings, RETENTION_MS)
+                kept_since_ms[tp] = int(max(0, self.clock.wall_ms() + _SKEW_MS - limit))
+        firsts = await self.source.admin.list_offsets(kept_since_ms) if kept_since_ms else {}
+        offsets = OffsetMap(there, route)
+
+        async def is_lacking(tp: TopicPartition) -> bool | None:
+            copy, position = copy_of(route, tp), known[tp]
+            if not 0 <= firsts[tp].offset < position.end.source:
+                return False
+            at = await offsets.translate(copy, position, firsts[tp].offset, Side.SOURCE)
+            if at is not None:
+                return at < starts[copy]
+            # That record is older than the offset map. The copy's first one may not be.
+            if starts[copy] >= position.end.copy:
+                return True
+            at = await offsets.translate(copy, position, starts[copy], Side.COPY)
+            return None if at is None else True
+
+        found = zip(firsts, await each(firsts, is_lacking), strict=True)
+        seen.deleted_heads = {tp: bool(lacks) for tp, lacks in found if lacks is not False}
 
     async def _copy_ends(
         self, ledger: Ledger, known: Mapping[TopicPartition, Position]
@@ -104,31 +135,6 @@ class Inspection:
                     )
             ends |= await ends_of_copies(there, again, is_fenced=False)
         return {tp: ends[copy_of(route, tp)] for tp in known}
-
-    async def _deleted_heads(
-        self, seen: Seen, known: Mapping[TopicPartition, Position]
-    ) -> dict[TopicPartition, int | None]:
-        """See ``Seen.deleted_heads``."""
-        route, offsets = self.route, OffsetMap(self.destination, self.route)
-        trimmed = [
-            tp
-            for tp, position in known.items()
-            if seen.copy_ends[tp].bounds.start and seen.bounds[tp].start < position.end.source
-        ]
-
-        async def first_in_copy(tp: TopicPartition) -> int | None:
-            start = seen.bounds[tp].start
-            return await offsets.translate(copy_of(route, tp), known[tp], start, Side.SOURCE)
-
-        found = dict(zip(trimmed, await each(trimmed, first_in_copy), strict=True))
-        lacking = [
-            tp
-            for tp, at in found.items()
-            if at is not None and at < seen.copy_ends[tp].bounds.start
-        ]
-        firsts = await self.source.admin.list_offsets(dict.fromkeys(lacking, 0)) if lacking else {}
-        unknown = dict.fromkeys(tp for tp, at in found.items() if at is None)
-        return unknown | {tp: first.timestamp for tp, first in firsts.items()}
 
     async def ends(self) -> tuple[Source, dict[TopicPartition, int]]:
         """The source now, and the end of each chosen partition, with its open transactions."""

@@ -12,6 +12,9 @@ MIRROR = Catalogue("pegel_mirror_")
 MIRROR.begin("routes")
 _ROUTE = ("source", "destination")
 connected = MIRROR.gauge("connected", "1 if both clusters answer and the route copies.", *_ROUTE)
+alarms = MIRROR.gauge(
+    "alarms", "Findings that fail `pegel mirror status`; absent while not connected.", *_ROUTE
+)
 records = MIRROR.counter("records_total", "Records copied by this process.", *_ROUTE)
 size = MIRROR.counter("bytes_total", "Size of their batches, as they were sent.", *_ROUTE)
 
@@ -39,12 +42,10 @@ def readings(mirrors: Sequence[Mirror]) -> Iterator[Reading]:
     yield connected, [(labels, int(mirror.is_connected)) for labels, mirror in routes]
     yield records, [(labels, mirror.totals.records) for labels, mirror in routes]
     yield size, [(labels, mirror.totals.size) for labels, mirror in routes]
-    topics = [
-        ((*labels, status.topic), status)
-        for labels, m in routes
-        if (verdict := m.verdict()) is not None
-        for status in verdict.topics
-    ]
+    verdicts = [(labels, found) for labels, m in routes if (found := m.verdict()) is not None]
+    up = {labels for labels, mirror in routes if mirror.is_connected}
+    yield alarms, [(labels, len(verdict.alarms)) for labels, verdict in verdicts if labels in up]
+    topics = [((*labels, t.topic), t) for labels, verdict in verdicts for t in verdict.topics]
     lags = [(labels, status.lag) for labels, status in topics if status.lag is not None]
     yield lag_records, [(labels, lag.records) for labels, lag in lags]
     yield lag_seconds, [(labels, lag.seconds) for labels, lag in lags]

@@ -1,4 +1,4 @@
-"""Runs one route for ever: one session after the other, the groups, and a watch on the source."""
+"""Runs one route for ever: one session after the other, the groups, and a watch on both sides."""
 
 from __future__ import annotations
 
@@ -23,6 +23,7 @@ from pegel.runtime.log_events import LogLimit
 from pegel.types import TopicPartition
 from pegel_tools.addons.mirror.copies import Copies
 from pegel_tools.addons.mirror.groups import GroupTranslator
+from pegel_tools.addons.mirror.inspection import Inspection
 from pegel_tools.addons.mirror.ledger import Ledger, Owner, create_ledger
 from pegel_tools.addons.mirror.routes import MirrorError, Route
 from pegel_tools.addons.mirror.session import Session, Totals
@@ -80,6 +81,7 @@ class Mirror:
         self._is_copying = self._sees_source = self._is_stopping = False
         self._owned_since_ms: int | None = None
         self._group_problems: list[str] = []
+        self._looked: Seen | None = None  # the last look at the copies
         self._limit = LogLimit(clock.monotonic, 60.0)
 
     @property
@@ -94,7 +96,10 @@ class Mirror:
 
     def _seen(self, source: Source) -> Seen:
         ledger, now_ms = self.ledger, self._clock.wall_ms()
-        seen = Seen(now_ms, source, ledger.owner, ledger.positions, groups=self._group_problems)
+        seen = Seen(now_ms, source, ledger.owner, ledger.positions, is_inside=True)
+        seen.groups = self._group_problems
+        if self._looked is not None:
+            seen.copies, seen.deleted_heads = self._looked.copies, self._looked.deleted_heads
         bounds = {tp: self._bounds[tp] for tp in source.readable if tp in self._bounds}
         waiting = waiting_offsets(self.route, seen, bounds, self._earlier_ends)
         seen.oldest = {tp: self._oldest[tp] for tp in waiting if tp in self._oldest}
@@ -113,9 +118,10 @@ class Mirror:
             ReplacedError, MirrorError: it must not go on.
             PegelError: a cluster has rejected it from the start.
         """
-        tasks = [asyncio.create_task(work) for work in (self._copy(), self._watch_source())]
+        work = [self._copy(), self._watch_source(), self._watch_copies()]
         if self.route.groups:
-            tasks.append(asyncio.create_task(self._follow_groups()))
+            work.append(self._follow_groups())
+        tasks = [asyncio.create_task(one) for one in work]
         try:
             done, _ = await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED)
             for task in done:
@@ -295,6 +301,27 @@ class Mirror:
                 read_at = began + _PAUSE_FACTOR * (clock.monotonic() - began)
             self._bounds, self._earlier_ends, self._oldest = bounds, earlier_ends, oldest
             await asyncio.sleep(self._interval)
+
+    # -- the copies
+
+    async def _watch_copies(self) -> None:
+        """Look at them as `status` does."""
+        route, clock = self.route, self._clock
+        async with self._connect(route.source) as origin, self._connect(route.destination) as there:
+            inspection, pause = Inspection(route, origin, there, clock), self._interval
+            while True:
+                await asyncio.sleep(pause)
+                if not self.is_connected or self.source is None:
+                    continue
+                began, positions = clock.monotonic(), dict(self.ledger.positions)
+                seen = Seen(clock.wall_ms(), self.source, self.ledger.owner, positions)
+                try:
+                    await inspection.look_at_copies(seen)
+                    self._looked = seen
+                except PegelError as error:
+                    self._on_error("look at the copies", error)
+                took = clock.monotonic() - began
+                pause = max(_RETRY_INTERVALS * self._interval, _PAUSE_FACTOR * took)
 
     # -- groups
 

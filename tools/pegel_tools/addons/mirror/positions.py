@@ -121,19 +121,22 @@ def orphaned(position: Position, now_ms: int) -> Position:
     return _incident(position, text + "had any, were not copied", now_ms)
 
 
-def cut_back(position: Position, common: Mark | None, start: int, now_ms: int) -> Position:
+def cut_back(
+    position: Position, common: Mark | None, start: int, now_ms: int, *, is_exact: bool = True
+) -> Position:
     """The source has lost records that were copied.
 
     Args:
         common: its last batch that is known to be in the copy.
         start: where the source begins.
+        is_exact: no later batch can be in the copy.
     """
     offset = start if common is None else min(common.end, position.end.source)
     text = (
         f"the source was cut back; the copy keeps what it had, and from its offset "
         f"{position.end.copy} on has what the source has now from offset {offset} on"
     )
-    if common is None:
+    if common is None or not is_exact:
         text += ", which may repeat records"
     position = replace(_rewound(position, offset, now_ms), source_mark=common)
     return _incident(position, text, now_ms)

@@ -114,4 +114,5 @@ def _at_rest(verdict: Verdict) -> str:
         return "no topic matches yet"
     copied = [topic for topic in verdict.topics if not topic.is_deleted]
     is_known = all(topic.lag is not None for topic in copied)
-    return f"up to date, {counted(len(copied), 'topic')}" if is_known else ""
+    state = "caught up, but needs attention" if verdict.alarms else "up to date"
+    return f"{state}, {counted(len(copied), 'topic')}" if is_known else ""

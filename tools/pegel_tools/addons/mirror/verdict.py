@@ -33,7 +33,6 @@ from pegel_tools.cli.times import show_seconds
 from pegel_tools.copying.proof import Bounds, Proof
 from pegel_tools.copying.settings import (
     RETENTION_BYTES,
-    RETENTION_MS,
     TopicSettings,
     keeps_less,
     retention_limit,
@@ -76,11 +75,13 @@ class CopyEnd(NamedTuple):
 
     Attributes:
         has_more: it has records after those of the position.
+        is_ours: the mirror's producer wrote the first of them.
     """
 
     bounds: Bounds
     proof: Proof | PegelError
     has_more: bool
+    is_ours: bool = False
 
 
 @dataclass(slots=True)
@@ -90,10 +91,11 @@ class Seen:
     Attributes:
         bounds: of the partitions that have a leader; none if the source does not answer.
         oldest: the first batch that is not copied, if it has waited.
-        copies: by name of the copy. ``None`` inside a mirror, whose session compares both ends
-            itself and stores the results in the positions.
-        deleted_heads: for a copy that has deleted records which its source still has, the timestamp
-            of the source's first record; ``None`` if the offset map cannot tell.
+        copies: by name of the copy; ``None`` if they were not seen.
+        deleted_heads: ``True`` for a copy that has deleted records which have not expired in its
+            source, and ``False`` for one of which the offset map cannot tell.
+        is_inside: seen by the running mirror. Its session compares the ends of the logs, and stores
+            the results in the positions.
         groups: why groups could not continue in the destination.
     """
 
@@ -106,8 +108,13 @@ class Seen:
     proofs: Mapping[TopicPartition, Proof | PegelError] = field(default_factory=dict)
     copies: Mapping[str, CopyTopic] | None = None
     copy_ends: Mapping[TopicPartition, CopyEnd] = field(default_factory=dict)
-    deleted_heads: Mapping[TopicPartition, int | None] = field(default_factory=dict)
+    deleted_heads: Mapping[TopicPartition, bool] = field(default_factory=dict)
     groups: Sequence[str] = ()
+    is_inside: bool = False
+
+    def known(self, route: Route) -> dict[TopicPartition, Position]:
+        """The readable partitions that have a ``position``."""
+        return {tp: p for tp in self.source.readable if (p := self.position(route, tp))}
 
     def position(self, route: Route, tp: TopicPartition) -> Position | None:
         """The position of a chosen partition, if it belongs to the topics that exist now."""
@@ -115,7 +122,7 @@ class Seen:
         position = self.positions.get(copy)
         if position is None or position.source_id != self.source.topics[tp.topic].topic_id:
             return None
-        if self.copies is None:
+        if self.copies is None or self.is_inside:  # its positions are younger than its look
             return position
         topic = self.copies.get(copy.topic)
         is_ours = topic is not None and topic.topic_id == position.copy_id
@@ -195,18 +202,25 @@ def copy_problem(route: Route, copy: TopicPartition, position: Position, end: Co
             f"{_LOST} records before its offset {ours}; to copy the topic again, delete {topic} "
             f"in {there}, {price}"
         )
-    if end.has_more and not ours:
+    if not end.has_more:
+        return ""
+    if end.is_ours:
         return (
-            f"{topic} in {there} has records that this route did not write, and is left as it is; "
-            "leave the topic out, or choose other names. Deleting it there would lose those records"
+            f"{route.positions_topic} has lost its latest entries, so the mirror cannot continue "
+            f"after the records that it wrote from offset {ours} on. They stay readable, but no "
+            f"more are copied until you delete {topic} in {there}, {price}"
         )
-    if end.has_more:
+    if not ours:
         return (
-            f"the copy has records after offset {ours} that this route did not write, or whose "
-            f"positions are lost; deleting {topic} in {there} has it copied again, but loses what "
-            f"others wrote, and what {route.source} no longer has"
+            f"{topic} in {there} has records that this route did not write, or has no position "
+            "for, and is left as it is; leave the topic out, or choose other names. Deleting it "
+            "there would lose those records"
         )
-    return ""
+    return (
+        f"the copy has records after offset {ours} that this route did not write, or whose "
+        f"positions are lost; deleting {topic} in {there} has it copied again, but loses what "
+        f"others wrote, and what {route.source} no longer has"
+    )
 
 
 def _of_route(route: Route, seen: Seen) -> Iterator[Finding]:
@@ -214,9 +228,7 @@ def _of_route(route: Route, seen: Seen) -> Iterator[Finding]:
     if owner is None:
         text = f"it has never run: {route.destination} has no positions for the name {route.source}"
         yield Finding(Kind.WARNING, text)
-    elif seen.copies is not None and seen.now_ms - owner.seen_ms > max(
-        _SILENT_MS, 3 * owner.slowest_ms
-    ):
+    elif not seen.is_inside and seen.now_ms - owner.seen_ms > max(_SILENT_MS, 3 * owner.slowest_ms):
         silence = show_seconds((seen.now_ms - owner.seen_ms) / 1000)
         yield Finding(Kind.WARNING, f"the mirror has not written for {silence}")
     yield from (Finding(Kind.BROKEN, text) for text in route.unmatched_topics(names))
@@ -266,7 +278,7 @@ def _problem(route: Route, seen: Seen, tp: TopicPartition) -> str:
         return f"the source cannot be read: {proof}"
     if proof is Proof.DIFFERENT:
         return "the source was cut back, and the mirror has not caught up with that yet"
-    if position is not None or seen.copies is None:
+    if position is not None or seen.is_inside:  # its next session makes the copy
         return ""
     if stored is None:
         owner = seen.owner
@@ -323,16 +335,15 @@ def _of_topic(route: Route, seen: Seen, topic: TopicStatus) -> Iterator[tuple[Ki
     copy = (seen.copies or {}).get(topic.copy)
     if copy is not None and not topic.problems:
         yield from _of_shape(route, seen, topic, copy)
-    if seen.copies is None:
-        return  # the rest needs the destination, or is recorded by the mirror as an incident
-    partitions = (TopicPartition(name, number) for number in range(topic.partitions))
+    partitions = [TopicPartition(name, number) for number in range(topic.partitions)]
     bounds = {tp: seen.bounds[tp] for tp in partitions if tp in seen.bounds}
     for tp, (start, _, _) in bounds.items():
         position = seen.position(route, tp)
-        if position is not None and WHEREVER_IT_BEGINS < position.offset < start:
+        # A running mirror records this as an incident, unless it has fetched the records in time.
+        if not seen.is_inside and position and WHEREVER_IT_BEGINS < position.offset < start:
             yield Kind.LOSS, f"{tp}: {deleted_text(position.offset, start)}"
     if copy is not None:  # one line for a topic, however many partitions it has
-        heads = (_of_deleted_head(seen, tp, copy) for tp in bounds if tp in seen.deleted_heads)
+        heads = (_of_deleted_head(seen, tp, copy) for tp in partitions if tp in seen.deleted_heads)
         for (kind, text), count in Counter(heads).items():
             yield kind, f"{name}: {text} ({counted(count, 'partition')})"
     if waiting := sum(end - stable for _, stable, end in bounds.values()):
@@ -358,15 +369,13 @@ def _of_shape(
 
 
 def _of_deleted_head(seen: Seen, tp: TopicPartition, copy: CopyTopic) -> tuple[Kind, str]:
-    """Each cluster deletes at its own time, so expired records may be missing in the copy."""
-    first_ms, original = seen.deleted_heads[tp], seen.source.topics[tp.topic].settings
-    if first_ms is None:
+    original = seen.source.topics[tp.topic].settings
+    if not seen.deleted_heads[tp]:
         return Kind.NOTE, "not compared: its oldest records are older than the offset map"
     in_effect = copy.settings.in_effect
     is_expected = (
         any(key in copy.settings.own for key in keeps_less(in_effect, original))
         or retention_limit(in_effect, RETENTION_BYTES) < math.inf
-        or seen.now_ms - first_ms > retention_limit(original, RETENTION_MS)
     )
     text = "the copy has deleted old records that the source still has"
     return Kind.NOTE if is_expected else Kind.LOSS, text
