@@ -210,6 +210,11 @@ class ClientConnection(FrameProtocol):
             self.max_frame_bytes,
         )
 
+    @property
+    def silent_for(self) -> float:
+        """Seconds since the last bytes arrived."""
+        return self._now() - self._read_at
+
     def buffer_updated(self, nbytes: int) -> None:
         self._read_at = self._now()
         self._counters.received_bytes += nbytes

@@ -333,6 +333,12 @@ class ClientListener:
     def _arm(self) -> None:
         self._timer = asyncio.get_running_loop().call_later(SWEEP_INTERVAL, self._sweep)
 
+    def _time_to_arrive(self, connection: ClientConnection) -> float:
+        """Seconds for its incomplete request. It earns none if it stalls, or holds up others."""
+        if connection.silent_for > PARTIAL_FRAME_TIMEOUT or self.receiving.is_full:
+            return PARTIAL_FRAME_TIMEOUT
+        return PARTIAL_FRAME_TIMEOUT + min(connection.partial_bytes / _SLOWEST_RATE, _EARNED_MAX)
+
     def _sweep(self) -> None:
         """Runs only while there are connections."""
         self._timer = None
@@ -340,8 +346,7 @@ class ClientListener:
         self.dismiss()  # an old secret may have expired
         for connection in list(self._connections):
             since = connection.partial_since
-            earned = min(connection.partial_bytes / _SLOWEST_RATE, _EARNED_MAX)
-            if since is not None and now - since > PARTIAL_FRAME_TIMEOUT + earned:
+            if since is not None and now - since > self._time_to_arrive(connection):
                 _log.warning(
                     "closing %s: a request was still incomplete after %d s",
                     connection.peer,

@@ -29,6 +29,11 @@ class ReceivingMemory:
         self._frames: dict[Receiver, int] = {}  # in the order in which the frames started
         self._held: dict[Receiver, None] = {}
 
+    @property
+    def is_full(self) -> bool:
+        """Whether any connection has to wait for the oldest frame."""
+        return bool(self._held)
+
     def on_received(self, receiver: Receiver, size: int) -> None:
         """``size`` bytes of its frame have arrived; 0 if the frame is complete or was given up."""
         self.bytes += size - self._frames.get(receiver, 0)

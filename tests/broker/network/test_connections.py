@@ -387,15 +387,14 @@ def test_writes_with_acks_0_are_slowed_down_to_the_speed_of_the_disk(
     run(main)
 
 
-def test_an_incomplete_request_times_out(
-    monkeypatch: pytest.MonkeyPatch,
-) -> None:
+@pytest.mark.parametrize("size", [100, 2_000_000])
+def test_an_incomplete_request_times_out(monkeypatch: pytest.MonkeyPatch, size: int) -> None:
     monkeypatch.setattr(listener_module, "SWEEP_INTERVAL", 0.01)
     monkeypatch.setattr(listener_module, "PARTIAL_FRAME_TIMEOUT", 0.2)
 
     async def main(node: NodeUnderTest) -> None:
         slow, other = await node.connect(), await node.connect()
-        await slow.write(struct.pack(">i", 100) + b"\0" * 50)
+        await slow.write(struct.pack(">i", size) + bytes(size // 2))
         assert await slow.is_closed()
         await _still_serves(other)  # has requested nothing until now, which is allowed
 
@@ -406,17 +405,21 @@ def test_a_large_request_that_keeps_arriving_gets_more_time(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     monkeypatch.setattr(listener_module, "SWEEP_INTERVAL", 0.01)
-    monkeypatch.setattr(listener_module, "PARTIAL_FRAME_TIMEOUT", 0.2)
+    monkeypatch.setattr(listener_module, "PARTIAL_FRAME_TIMEOUT", 1.0)
 
     async def main(node: NodeUnderTest) -> None:
         await node.create("t")
         large, small = await node.connect(), await node.connect()
         await _still_serves(large)
         frame = b"".join(encode_request(produce_request("t", records(bytes(500_000))), 9, 1, "x"))
-        await large.write(frame[:-10])
-        await small.write(struct.pack(">i", 100) + bytes(50))
-        assert await small.is_closed()
-        await large.write(frame[-10:])
+        await large.write(frame[:-5000])
+        await small.write(struct.pack(">i", 10_000))
+        closing, left = asyncio.create_task(small.is_closed()), 5000
+        while not (await asyncio.wait([closing], timeout=0.01))[0]:
+            await large.write(frame[-left : 1 - left])
+            left -= 1
+        assert closing.result()
+        await large.write(frame[-left:])
         _, response = await large.receive(ProduceResponse, 9)
         assert response.responses[0].partition_responses[0].error_code == 0
 
