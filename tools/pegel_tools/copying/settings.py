@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping
 from typing import NamedTuple
 
 from pegel.admin.types import ConfigEntry, ConfigSource
@@ -28,6 +28,9 @@ ANY_TIMESTAMP = {
 }
 # Settings that name brokers; they only limit a reassignment.
 _OF_BROKERS = ".replication.throttled.replicas"
+
+# ``None`` removes a topic's own value, so that the brokers' default applies.
+Changes = Mapping[str, str | None]
 
 
 class TopicSettings(NamedTuple):
@@ -60,6 +63,26 @@ class TopicSettings(NamedTuple):
         A topic that a client has created has only defaults, which may delete what is copied to it.
         """
         return {key: value for key, value in wanted.items() if self.inherited.get(key) != value}
+
+
+def only_known(settings: Mapping[str, str], known: Collection[str]) -> dict[str, str]:
+    """Those that the other cluster's brokers have. Old brokers do not reveal which they have."""
+    return {key: value for key, value in settings.items() if key in (known or KEEPING)}
+
+
+def keeping_timestamps(settings: Mapping[str, str], known: Collection[str]) -> dict[str, str]:
+    """The settings of a topic that takes copied records with the timestamps that they have."""
+    return {**settings, **only_known(ANY_TIMESTAMP, {TIMESTAMP_TYPE, *settings, *known})}
+
+
+def changed(settings: Mapping[str, str], changes: Changes) -> dict[str, str]:
+    return {key: value for key, value in {**settings, **changes}.items() if value is not None}
+
+
+def difference(before: Mapping[str, str], after: Mapping[str, str]) -> Changes:
+    """The changes that lead from ``before`` to ``after``."""
+    keys = sorted({*before, *after})
+    return {key: after.get(key) for key in keys if before.get(key) != after.get(key)}
 
 
 def tombstones_kept_ms(settings: Mapping[str, str]) -> int | None:

@@ -283,3 +283,15 @@ async def test_the_log_and_the_metrics_say_what_status_says_of_a_copy(sites: Sit
         await sites.until(lambda: mirror.verdict().alarms == expected)
         assert dict(readings([mirror]))[metrics.alarms] == [(("a", "b"), 2)]
         assert "needs attention" in Progress(ROUTE, mirror.totals, 0.0).line(mirror.verdict(), 1.0)
+
+
+@with_sites
+async def test_lost_positions_are_told_from_foreign_records(sites: Sites) -> None:
+    await with_records(sites)
+    key, earlier = ledger.position_record(COPY, (await sites.copy()).ledger.positions[COPY])
+    await write(sites.a, "t", [3])
+    await sites.copy()
+    await write(sites.b, "a.t", [99])
+    assert "that this route did not write" in await alarms(sites)
+    await sites.b.send(ROUTE.positions_topic, earlier, key=key)
+    assert "__mirror.a.positions has lost its latest entries" in await alarms(sites)

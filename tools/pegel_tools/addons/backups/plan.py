@@ -10,18 +10,15 @@ from typing import NamedTuple
 from pegel.runtime.plurals import counted
 from pegel.types import TopicPartition
 from pegel_tools.addons.backups.format import BackupError, GroupOffset, Moment, TopicBackup
-from pegel_tools.addons.backups.topic_settings import (
-    Changes,
-    changed,
-    restored_settings,
-    while_restoring,
-)
+from pegel_tools.addons.backups.topic_settings import restored_settings, while_restoring
 from pegel_tools.copying.settings import (
     CLEANUP_POLICY,
     FENCING_LOCK,
     RETENTION_BYTES,
     RETENTION_MS,
+    Changes,
     TopicSettings,
+    changed,
 )
 
 _NAMES_SHOWN = 5

@@ -38,9 +38,9 @@ from pegel_tools.addons.backups.source import StoredTopic, find_topics
 from pegel_tools.addons.backups.stored import StoredPartition
 from pegel_tools.addons.backups.stores import Store
 from pegel_tools.addons.backups.survey import refusals_of_brokers, survey_cluster
-from pegel_tools.addons.backups.topic_settings import Changes
 from pegel_tools.addons.backups.topics import open_topics, prepare_topics, trim
 from pegel_tools.copying.pace import Pace, Progress
+from pegel_tools.copying.settings import Changes
 
 T = TypeVar("T")
 OnProgress = Callable[[Progress], None]

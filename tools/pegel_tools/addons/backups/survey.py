@@ -20,9 +20,8 @@ from pegel_tools.addons.backups import snapshot
 from pegel_tools.addons.backups.format import Moment
 from pegel_tools.addons.backups.plan import ExistingGroup, ExistingTopic, Plan, Survey, TopicPlan
 from pegel_tools.addons.backups.shared_state import is_offered, values_of
-from pegel_tools.addons.backups.topic_settings import difference
 from pegel_tools.copying.asking import each
-from pegel_tools.copying.settings import FENCING_LOCK
+from pegel_tools.copying.settings import FENCING_LOCK, difference
 
 _TOPIC = ConfigResourceType.TOPIC
 

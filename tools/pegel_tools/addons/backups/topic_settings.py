@@ -12,15 +12,14 @@ from pegel_tools.addons.backups.format import TopicBackup
 from pegel_tools.copying.settings import (
     ANY_TIMESTAMP,
     FENCING_LOCK,
-    KEEPING,
     MIN_IN_SYNC,
     RESTORE_LOCK,
-    TIMESTAMP_TYPE,
+    Changes,
     TopicSettings,
+    changed,
+    keeping_timestamps,
+    only_known,
 )
-
-# ``None`` removes a topic's own value, so that the brokers' default applies.
-Changes = Mapping[str, str | None]
 
 
 def restored_settings(
@@ -32,8 +31,7 @@ def restored_settings(
         now: those of the topic in the cluster, or those that a new one would have.
         asked: what the operator wants instead of the backup's values.
     """
-    known = now.in_effect.keys() or KEEPING  # old brokers do not reveal their defaults
-    inherited = {key: value for key, value in topic.inherited.items() if key in known}
+    inherited = only_known(topic.inherited, now.in_effect)
     inherited.pop(FENCING_LOCK, None)  # always empty: only topics have one
     wanted = {**inherited, **topic.settings}
     if int(wanted.get(MIN_IN_SYNC, 1)) > replication:  # it could not be written otherwise
@@ -52,15 +50,4 @@ def while_restoring(
     """The topic's own settings until it is complete; ``settings`` are those for afterwards."""
     if same_offsets:
         return {**settings, FENCING_LOCK: RESTORE_LOCK} if fenced else dict(settings)
-    known = {TIMESTAMP_TYPE, *settings, *now.in_effect}
-    return {**settings, **{key: value for key, value in ANY_TIMESTAMP.items() if key in known}}
-
-
-def changed(settings: Mapping[str, str], changes: Changes) -> dict[str, str]:
-    return {key: value for key, value in {**settings, **changes}.items() if value is not None}
-
-
-def difference(before: Mapping[str, str], after: Mapping[str, str]) -> Changes:
-    """The changes that lead from ``before`` to ``after``."""
-    keys = sorted({*before, *after})
-    return {key: after.get(key) for key in keys if before.get(key) != after.get(key)}
+    return keeping_timestamps(settings, now.in_effect)

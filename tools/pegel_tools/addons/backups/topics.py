@@ -24,8 +24,7 @@ from pegel.protocol.messages.describe_configs import (
 )
 from pegel.types import TopicPartition
 from pegel_tools.addons.backups.plan import TopicPlan
-from pegel_tools.addons.backups.topic_settings import Changes, difference
-from pegel_tools.copying.settings import FENCING_LOCK, RESTORE_LOCK
+from pegel_tools.copying.settings import FENCING_LOCK, RESTORE_LOCK, Changes, difference
 
 _TOPIC = ConfigResourceType.TOPIC
 

@@ -18,7 +18,7 @@ from pegel_tools.addons.mirror.source import Source, SourceTopic, copy_of
 from pegel_tools.addons.mirror.verdict import CopyEnd, CopyTopic, copy_problem
 from pegel_tools.copying.asking import each, settings_of
 from pegel_tools.copying.proof import Proof, bounds_of, first_committed, prove
-from pegel_tools.copying.settings import CLEANUP_POLICY, tombstones_kept_ms
+from pegel_tools.copying.settings import CLEANUP_POLICY, changed, tombstones_kept_ms
 
 _DEFAULT_BATCH_BYTES = 1_000_000
 
@@ -143,7 +143,7 @@ class Copies:
                     if not problem:
                         changes, followed = await self._alter(copy_name, copy, topic)
                         prepared.settings[copy_name] = followed
-                        in_effect |= {key: value for key, value in changes.items() if value}
+                        in_effect = changed(in_effect, changes)
             except BrokerError as error:
                 if error.retriable or isinstance(error, TopicExistsError):
                     raise

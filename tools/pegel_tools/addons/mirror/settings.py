@@ -15,7 +15,11 @@ from pegel_tools.copying.settings import (
     FENCING_LOCK,
     KEEPING,
     MIN_IN_SYNC,
+    Changes,
     TopicSettings,
+    difference,
+    keeping_timestamps,
+    only_known,
 )
 
 MAX_BATCH_BYTES = "max.message.bytes"
@@ -43,13 +47,13 @@ def to_copy(original: TopicSettings) -> dict[str, str]:
 
 def for_new_copy(wanted: Mapping[str, str], known: Collection[str]) -> dict[str, str]:
     """``known``: the settings that the destination's brokers have."""
-    return {key: value for key, value in {**wanted, **ANY_TIMESTAMP}.items() if key in known}
+    return keeping_timestamps(only_known(wanted, known), known)
 
 
 class Update(NamedTuple):
-    """What to alter in a copy (``None`` removes a setting), and what it follows afterwards."""
+    """What to alter in a copy, and what it follows afterwards."""
 
-    changes: dict[str, str | None]
+    changes: Changes
     followed: dict[str, str]
 
 
@@ -59,10 +63,10 @@ def update(
     """``followed`` is from the last update; ``None`` if somebody else has created the copy."""
     before, now = wanted if followed is None else followed, copy.in_effect
     after = dict(before)
-    changes: dict[str, str | None] = {k: v for k, v in ANY_TIMESTAMP.items() if now.get(k, v) != v}
+    changes = dict(difference(now, now | only_known(ANY_TIMESTAMP, now)))
     if followed is None:
-        needed = copy.not_inherited(wanted)
-        changes |= {k: v for k, v in needed.items() if k in now and k not in copy.own}
+        needed = only_known(copy.not_inherited(wanted), now)
+        changes |= {key: value for key, value in needed.items() if key not in copy.own}
     for key in sorted({*before, *wanted} & now.keys()):
         # The old value stays in ``after``, or the original could meet the copy's and take it along.
         is_overridden = now[key] != before[key] if key in before else key in copy.own
