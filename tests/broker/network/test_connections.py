@@ -483,6 +483,27 @@ def test_disconnecting_in_the_middle_of_a_request_frees_its_memory() -> None:
     run(main, queued_max_request_bytes=300_000)
 
 
+def test_a_slow_request_gets_no_more_time_while_it_holds_up_others(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    monkeypatch.setattr(listener_module, "SWEEP_INTERVAL", 0.01)
+    monkeypatch.setattr(listener_module, "PARTIAL_FRAME_TIMEOUT", 0.5)
+
+    async def main(node: NodeUnderTest) -> None:
+        slow, other = await node.connect(), await node.connect()
+        await slow.write(struct.pack(">i", 900_000) + bytes(800_000))
+        assert node.node.listener is not None
+        while node.node.listener.receiving.bytes < 400_000:
+            await asyncio.sleep(0)
+        other._writer.write(_framed(bytes(500_000)))
+        closing = asyncio.create_task(other.is_closed())
+        while not (await asyncio.wait([closing], timeout=0.05))[0]:
+            slow._writer.write(bytes(1))
+        assert closing.result(), "it was read to its end, and refused"
+
+    run(main, queued_max_request_bytes=300_000)
+
+
 def test_idle_connections_are_closed_to_make_room_for_active_ones() -> None:
     """Thousands of unused connections keep nobody out, with or without authentication."""
 
