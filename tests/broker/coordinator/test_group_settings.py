@@ -90,7 +90,9 @@ def test_settings_of_brokers_apply_to_share_groups() -> None:
     )
     assert share_group_options(found, "another") == ShareGroupOptions(50_000, 6_000, 7)
     own = found.of("another").own
-    assert ShareOptions.of(own) == ShareOptions(ShareLimits(3, 20.0, 300), LATEST)
+    assert ShareOptions.of(own) == ShareOptions(
+        ShareLimits(3, 20.0, 300), LATEST, session_seconds=50.0
+    )
 
 
 @pytest.mark.parametrize("name", LIMITS)

@@ -130,6 +130,31 @@ def test_tools_see_and_change_where_a_group_is() -> None:
     run(main)
 
 
+@pytest.mark.parametrize(("start", "taken"), [(0, (0, 2, 1)), (2, (2, 2, 1))])
+def test_a_worker_that_was_suspended_during_a_reset(start, taken) -> None:
+    """Its share session lasts, although the coordinator has removed it from the group."""
+
+    async def main(node: NodeUnderTest) -> None:
+        await node.create("jobs")
+        client = await coordinator(node)
+        await beat(client, 0, topics=["jobs"])
+        (worker,) = await hired(node, "one")
+        await worker.fetch()
+        while await offsets(client) != [(0, 0, 0)]:
+            pass
+        await jobs(node, b"a")
+        assert await worker.take() == [(0, 0, 1)]
+        assert await worker.say(0, 0, ACCEPT) == 0
+        await jobs(node, b"b", b"c")
+        await beat(client, -1)
+        (leader,) = node.node.broker.service(Queues).groups.leaders()
+        leader._fetched_at -= 45
+        assert await alter(client, start) == 0
+        assert await worker.take() == [taken]
+
+    run(main)
+
+
 async def progress(client: RawClient, version: int = 2) -> dp.SharePartition:
     request = dp.DescribeSharePartitionsRequest(group_id="workers", topics=["jobs", "none"])
     response = await client.ask(request, version, dp.DescribeSharePartitionsResponse)

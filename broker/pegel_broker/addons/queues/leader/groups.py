@@ -221,8 +221,7 @@ class ShareGroups:
             # Also if the fetch is full: a new group begins where the partition ends now.
             key = SharePartitionKey(group_id, *place)
             leader = self._leader(key)
-            if isinstance(leader, ShareLeader) and leader.is_idle and member not in leader.members:
-                # The group may have been deleted, or made to begin elsewhere, since it last worked.
+            if isinstance(leader, ShareLeader) and leader.may_be_outdated(member):
                 leader = self._read_again(leader)
             if isinstance(leader, ErrorCode):
                 errors[place] = leader

@@ -130,6 +130,7 @@ class ShareLeader:
             self._write_letters,
             self._serve_soon,
         )
+        self._fetched_at = self._now()
         self._watcher = _Watcher(self._serve_soon)
         replica.watchers[self._watcher] = 0
         self._loading = asyncio.create_task(self._load(), name=f"load share state of {key}")
@@ -150,6 +151,15 @@ class ShareLeader:
         return not (
             core.is_held or core.has_changes or self._queue or self._writing or self._unwritten
         )
+
+    def may_be_outdated(self, member: str) -> bool:
+        """Whether the group may have been empty, and so been reset or deleted, before this fetch.
+
+        A member that was suspended keeps its share session while the coordinator removes it. Its
+        last heartbeat is older than its last fetch, so half of the session timeout is enough.
+        """
+        is_quiet = self._now() - self._fetched_at > self._options().session_seconds / 2
+        return (is_quiet or member not in self.members) and self.is_idle
 
     def _now(self) -> float:
         return self._replicas.clock.monotonic()
@@ -230,6 +240,7 @@ class ShareLeader:
 
     def fetch(self, fetch: ShareFetch) -> None:
         """Deliver to this member now, or when it is its turn."""
+        self._fetched_at = self._now()
         self._queue[fetch] = None
         fetch.join(self)
         self._replica.expedite_followers(min(max(fetch.deadline - self._now(), 0.0), LONGEST_LOOK))

@@ -36,6 +36,7 @@ class ShareOptions:
     begin_ms: int = LATEST
     read_committed: bool = False
     dead_letters: DeadLetterOptions = DeadLetterOptions()
+    session_seconds: float = 45.0
 
     @classmethod
     def of(cls, own: Mapping[str, Value], *, dead_letters_offered: bool = True) -> ShareOptions:
@@ -59,4 +60,5 @@ class ShareOptions:
             begin_ms,
             own["share.isolation.level"] == "read_committed",
             dead_letters,
+            int(own["share.session.timeout.ms"]) / 1000,  # type: ignore[arg-type]
         )
