@@ -60,6 +60,11 @@ def handle(job):
         case "logs":
             logging.getLogger("shop").info("order %d", 17, extra={"lock": sys.stdout})
             logging.getLogger("shop").debug("hidden")
+        case "prints":
+            print("order", 17, end=" ")
+            os.write(1, b"a line of another child\n")
+            print("is done")
+            os._exit(1)
         case "hangs":
             helper = subprocess.Popen(["sleep", "600"], start_new_session=True)
             logging.getLogger("shop").warning("%d %d", os.getpid(), helper.pid)

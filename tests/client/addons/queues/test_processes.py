@@ -76,6 +76,11 @@ def test_every_way_in_which_a_call_can_end(caplog):
     assert caplog.record_tuples == [("shop", logging.INFO, "order 17")]
 
 
+def test_printed_lines_stay_whole_and_survive_a_crash(capfd):
+    with_child(lambda caller: caller.attempt(job("prints")))
+    assert capfd.readouterr().out == "a line of another child\norder 17 is done\n"
+
+
 @pytest.mark.parametrize("end", ["timeout", "cancellation"])
 def test_a_call_is_ended_with_its_subprocesses(caplog, monkeypatch, end):
     limits = []
@@ -123,13 +128,14 @@ def handle(job):
 
 if {condition}:
     logging.basicConfig(stream=sys.stdout, format="%(message)s")
+    def guarded(job): ...
     with pegel.Client(sys.argv[1]) as client:
-        client.work("jobs", handle, group="g", processes=1)
+        client.work("jobs", {handler}, group="g", processes=1)
 """
 
 
-def start(folder, bootstrap, condition):
-    (folder / "program.py").write_text(PROGRAM.format(condition=condition))
+def start(folder, bootstrap, condition, handler="handle"):
+    (folder / "program.py").write_text(PROGRAM.format(condition=condition, handler=handler))
     return subprocess.Popen(
         [sys.executable, "program.py", bootstrap],
         cwd=folder,
@@ -151,10 +157,14 @@ def test_a_child_that_holds_the_gil_does_not_outlive_a_killed_worker(kafka, tmp_
     until(lambda: have_ended(pids), "all processes have ended")
 
 
-def test_a_script_without_a_guard_for_its_main_part_is_told_so(kafka, tmp_path):
-    with start(tmp_path, kafka.bootstrap, "True") as worker:
+@pytest.mark.parametrize(
+    ("condition", "handler", "says"),
+    [("True", "handle", "put that under"), ("__name__ == '__main__'", "guarded", "not under")],
+)
+def test_a_script_is_told_what_belongs_under_its_guard(kafka, tmp_path, condition, handler, says):
+    with start(tmp_path, kafka.bootstrap, condition, handler) as worker:
         try:
             _, errors = worker.communicate(timeout=WAIT)
         finally:
             worker.kill()
-    assert (worker.returncode, "__name__" in errors.splitlines()[-1]) == (1, True)
+    assert (worker.returncode, f"{says} `if __name__" in errors.splitlines()[-1]) == (1, True)

@@ -7,11 +7,13 @@ event loop that stays the same from job to job.
 from __future__ import annotations
 
 import asyncio
+import io
 import logging
 import os
 import pickle
 import signal
 import socket
+import sys
 import threading
 import traceback
 from collections.abc import Iterator
@@ -126,6 +128,7 @@ class _EventLoop:
 def main(descriptor: int) -> None:
     """Serve the worker at the other end of this socket."""
     _leave_signals_to_the_worker()
+    _print_whole_lines()
     channel = _Channel(descriptor)
     messages = channel.messages()
     setup: Setup | None = next(messages, None)
@@ -158,6 +161,16 @@ def _leave_signals_to_the_worker() -> None:
         signal.signal(number, lambda _number, _frame: None)
         os.register_at_fork(after_in_child=partial(signal.signal, number, signal.SIG_DFL))
     signal.pthread_sigmask(signal.SIG_UNBLOCK, WORKER_SIGNALS)
+
+
+def _print_whole_lines() -> None:
+    """With a larger buffer, a child that is killed would lose what its handler has printed.
+
+    Without any, ``print`` writes each argument separately, and the children's lines get mixed up.
+    """
+    for stream in (sys.stdout, sys.stderr):
+        if isinstance(stream, io.TextIOWrapper):
+            stream.reconfigure(line_buffering=True, write_through=False)
 
 
 def _load(setup: Setup) -> Handler:

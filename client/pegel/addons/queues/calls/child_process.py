@@ -56,9 +56,8 @@ class ChildProcess:
         mark = f"PEGEL_WORK_{uuid.uuid4().hex}"
         with theirs, _signals_blocked(), ExitStack() as undo:
             undo.enter_context(self._socket)
-            # Unbuffered, or a child that is killed would lose what its handler has printed.
             self._process = subprocess.Popen(
-                [sys.executable, "-u", "-c", _CHILD, str(theirs.fileno()), *map(str, sys.path)],
+                [sys.executable, "-c", _CHILD, str(theirs.fileno()), *map(str, sys.path)],
                 stdin=subprocess.DEVNULL,
                 pass_fds=[theirs.fileno()],
                 env=os.environ | {mark: "1"},

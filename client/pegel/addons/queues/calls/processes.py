@@ -25,6 +25,11 @@ from pegel.errors import PegelError
 # Seconds for an idle child to run its exit handlers when the worker stops.
 _EXIT = 5.0
 _IMPORTABLE = "define it at the top level of a module that can be imported"
+# By the module in which a child has not found the function. A script is imported as __mp_main__.
+_HINTS = {
+    "'__main__'": f"; {_IMPORTABLE}",
+    "'__mp_main__'": '; define it at the top level, not under `if __name__ == "__main__":`',
+}
 
 
 class ChildError(Exception):
@@ -104,7 +109,7 @@ class Processes:
         if result is None:
             raise PegelError(f"a child process {child.ending} while it loaded the handler")
         if result.error is not None:
-            hint = f"; {_IMPORTABLE}" if "'__main__'" in result.error else ""
+            hint = next((hint for name, hint in _HINTS.items() if name in result.error), "")
             text = f"a child process cannot load the handler: {result.error}{hint}"
             raise PegelError(text) from _error_of(result)
         return child
