@@ -149,9 +149,18 @@ def test_nothing() -> None:
     [found] = explain_share_group(group, [lag(0)])
     assert found.text == "nothing holds the group up; all jobs are done"
     [found] = explain_share_group(group, [lag(0, rejected=2)])
-    assert "up; no jobs are left; workers have rejected 2 jobs since the brokers" in found.text
+    assert "up; no jobs are left; workers have given up 2 jobs since the brokers" in found.text
     [found] = explain_share_group(group, [lag(0, idle=None)])
     assert "It gets those written since it began" in found.text
+
+
+def test_jobs_that_were_given_up_are_named_beside_other_causes() -> None:
+    group = GroupDescription("g", "Empty", "share", "simple", 1, (), "share", 4)
+    failed = lag(0, rejected=6, workers_dead_letter_topic="failed")
+    stopped, given_up = explain_share_group(group, [failed])
+    assert stopped.text.startswith("no worker is running")
+    assert given_up.text.startswith("workers have given up 6 jobs")
+    assert "`pegel topics dead-letters failed`" in given_up.text
 
 
 def test_brokers_that_tell_less() -> None:

@@ -45,10 +45,10 @@ def explain_share_group(
     causes = _Causes(group, lags, activity, held_back or {})
     found = [Finding(text, is_problem=True) for text in causes.find()]
     skipped = sum(lag.progress.skipped or 0 for lag in lags if lag.progress is not None)
+    rejected = sum(lag.progress.rejected for lag in lags if lag.progress is not None)
     if not found:
         left = sum(lag.records or 0 for lag in lags)
         busy = sum(lag.progress.in_progress for lag in lags if lag.progress is not None)
-        rejected = sum(lag.progress.rejected for lag in lags if lag.progress is not None)
         how = f"{counted(left, 'job')} left, {busy} in progress" if left else "all jobs are done"
         if (rejected or skipped) and not left:
             how = "no jobs are left"
@@ -60,18 +60,21 @@ def explain_share_group(
         if retrying := sum(lag.progress.retrying or 0 for lag in lags if lag.progress is not None):
             how += f", of which {retrying} failed and will be tried again"
         if rejected:
-            topic = dead_letter_topic(lags)
-            look = _list(topic) if topic else "look in the topic for dead letters, if they have one"
-            how += (
-                f"; workers have rejected {counted(rejected, 'job')} since the brokers were "
-                f"started: {look}"
-            )
-            if error := last_error(lags):
-                how += f". The last error was {error}"
+            how += f"; {_given_up_by_workers(lags, rejected)}"
         found = [Finding(f"nothing holds the group up; {how}", is_problem=False)]
+    elif rejected:
+        found.append(Finding(_given_up_by_workers(lags, rejected), is_problem=False))
     if skipped:
         found.append(Finding(describe_skipped(group.group, skipped), is_problem=False))
     return found
+
+
+def _given_up_by_workers(lags: Sequence[PartitionLag], count: int) -> str:
+    """Brokers cannot tell ``job.reject`` from a job that has used up its attempts."""
+    topic, error = dead_letter_topic(lags), last_error(lags)
+    look = _list(topic) if topic else "look in their logs, or in their topic for dead letters"
+    text = f"workers have given up {counted(count, 'job')} since the brokers were started: {look}"
+    return f"{text}. The last error was {error}" if error else text
 
 
 def _list(topic: str) -> str:
