@@ -59,6 +59,32 @@ def test_records_are_saved_as_they_are_shown() -> None:
     run(main, pages=True)
 
 
+def test_a_phone_shows_what_became_of_a_share_groups_jobs() -> None:
+    partition = {"topic": "jobs", "lag": 6, "seconds": 5, "committed": 0, "end": 20}
+    partition |= {"waiting": 1, "taken": 2, "retrying": 3, "given_up": 1, "rejected": 3}
+    partitions = [partition | {"partition": n, "dead_letter_topic": "failed"} for n in range(2)]
+    group = {"type": "share", "state": "Stable", "members": [], "partitions": partitions}
+
+    async def told(route: Route) -> None:
+        await route.fulfill(json=group)
+
+    async def main(node: NodeUnderTest) -> None:
+        assert node.node.addresses.http is not None
+        host, port = node.node.addresses.http
+        async with open_page("about:blank", width=390, height=664, locale="en") as page:
+            await page.route("**/api/group?*", told)
+            await page.goto(f"http://{host}:{port}/#/groups/workers")
+            await page.get_by_role("link", name="failed").wait_for()
+            totals = page.locator(".totals dd")
+            assert await totals.all_inner_texts() == ["2", "4", "6", "8"]
+            for total in await totals.all():
+                box = await total.bounding_box()
+                assert box is not None
+                assert box["x"] + box["width"] <= 390
+
+    run(main, pages=True)
+
+
 def test_four_causes_and_their_next_steps_fit_on_the_first_screen_of_a_phone() -> None:
     """``test_verdict.py`` of the simulation looks for the cause in that many lines."""
     width, height = 390, 664  # what the bars of a phone's browser leave

@@ -43,20 +43,35 @@ function Group({ name, access }) {
     <${Problem} text=${error} />
     ${found && html`
       <p class="lead">${found.state} · ${found.type} · ${t("groups.members", { n: found.members.length })} · <strong class=${behind ? "warn" : "good"}>${t(isShare ? "groups.left" : "groups.behind", { n: number(behind) })}</strong></p>
-      ${isShare && html`<${Failures} partitions=${partitions} />`}
+      ${isShare && html`<${Totals} partitions=${partitions} /><${Failures} partitions=${partitions} />`}
       <${Table} label=${t("column.partitions")} right=${isShare ? [1, 2, 3, 4, 5, 6, 7, 8, 9, 10] : [1, 2, 3, 4, 5]}
-        head=${["topic", "partition", isShare ? "left" : "lag", "age", "read", "end", ...(isShare ? ["jobsWaiting", "taken", "retrying", "givenUp", "again"] : ["member"])].map((key) => t(`column.${key}`))}
+        head=${["topic", "partition", ...(isShare ? ["left", ...Object.keys(JOBS), "again", "oldestJob", "read", "end"] : ["lag", "age", "read", "end", "member"])].map((key) => t(`column.${key}`))}
         rows=${partitions.map((p) => [html`<a href=${`#/topics/${encodeURIComponent(p.topic)}`}>${p.topic}</a>`, p.partition, html`<span class=${p.lag ? "warn" : ""}>${number(p.lag)}</span>`,
-          p.lag && p.seconds !== null ? span(p.seconds) : "", p.committed === null ? "–" : number(p.committed), number(p.end), ...(isShare ? jobCounts(p) : [p.member])])} />
+          ...(isShare ? [...Object.keys(JOBS).map((kind) => jobCount(kind, [p])), number(p.redelivered)] : []),
+          p.lag && p.seconds !== null ? span(p.seconds) : "", p.committed === null ? "–" : number(p.committed), number(p.end), ...(isShare ? [] : [p.member])])} />
       ${access === "change" && html`<${Reset} name=${name} topics=${[...new Set(partitions.map((p) => p.topic))]} hasMembers=${found.members.length > 0} onDone=${again} />
         <section class="card">${!isShare && html`<${Forget} group=${name} topics=${[...new Set(partitions.map((p) => p.topic))]} onDone=${again} />`}
           <${Change} what="delete_group" about=${{ group: name }} onDone=${() => { location.hash = "#/groups"; }} /></section>`}`}`;
 }
 
-// Jobs that workers have rejected and those that brokers have given up are the same to a reader.
-function jobCounts(p) {
-  const warning = (count) => html`<span class=${count ? "warn" : ""}>${number(count)}</span>`;
-  return [number(p.waiting), number(p.taken), warning(p.retrying), warning(p.given_up === null ? null : p.given_up + p.rejected), number(p.redelivered)];
+// A partition's jobs of each kind; null if its leader does not say.
+const JOBS = {
+  jobsWaiting: (p) => p.waiting,
+  taken: (p) => p.taken,
+  retrying: (p) => p.retrying,
+  // Jobs that workers have rejected and those that brokers have given up are the same to a reader.
+  givenUp: (p) => (p.given_up === null ? null : p.given_up + p.rejected),
+};
+
+function jobCount(kind, partitions) {
+  const counts = partitions.map(JOBS[kind]);
+  const total = counts.includes(null) ? null : counts.reduce((sum, count) => sum + count, 0);
+  return html`<span class=${total && ["retrying", "givenUp"].includes(kind) ? "warn" : ""}>${number(total)}</span>`;
+}
+
+// A phone shows only the first columns of the table.
+function Totals({ partitions }) {
+  return html`<dl class="totals">${Object.keys(JOBS).map((kind) => html`<div><dt>${t(`column.${kind}`)}</dt><dd>${jobCount(kind, partitions)}</dd></div>`)}</dl>`;
 }
 
 // The latest error of a share group's workers, and where the jobs that were given up are.

@@ -98,7 +98,7 @@ export const en = {
   "column.leader": "leader", "column.isr": "in sync", "column.first": "first", "column.end": "end",
   "column.setting": "setting", "column.value": "value", "column.about": "what it does", "column.key": "key",
   "column.group": "group", "column.members": "members", "column.lag": "behind", "column.read": "read up to",
-  "column.left": "jobs left", "column.jobsWaiting": "waiting", "column.taken": "running or fetched ahead", "column.retrying": "waiting for a retry", "column.again": "delivered again", "column.givenUp": "given up",
+  "column.left": "jobs left", "column.oldestJob": "oldest", "column.jobsWaiting": "waiting", "column.taken": "running or fetched ahead", "column.retrying": "waiting for a retry", "column.again": "delivered again", "column.givenUp": "given up",
   "column.age": "oldest unread record", "column.member": "member", "column.before": "before", "column.after": "after", "column.change": "change",
   "column.controller": "controller", "column.role": "role", "column.log": "log end offset", "column.to": "to broker", "column.from": "away from",
   "column.broker": "broker", "column.path": "directory", "column.held": "logs", "column.free": "free", "column.full": "full",

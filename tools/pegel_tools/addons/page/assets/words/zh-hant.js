@@ -218,7 +218,7 @@ export const zh = {
   "column.leader": "leader", "column.isr": "同步中", "column.first": "起點", "column.end": "終點",
   "column.setting": "設定", "column.value": "值", "column.about": "作用", "column.key": "鍵",
   "column.group": "群組", "column.members": "成員", "column.lag": "落後", "column.read": "已讀到",
-  "column.left": "剩餘工作", "column.jobsWaiting": "等待中", "column.taken": "執行中或已預取", "column.retrying": "等待重試", "column.again": "重新交付", "column.givenUp": "已放棄",
+  "column.left": "剩餘工作", "column.oldestJob": "最舊的工作", "column.jobsWaiting": "等待中", "column.taken": "執行中或已預取", "column.retrying": "等待重試", "column.again": "重新交付", "column.givenUp": "已放棄",
   "column.age": "最舊的未讀", "column.member": "成員", "column.before": "原本", "column.after": "之後", "column.change": "變化",
   "column.controller": "controller", "column.role": "角色", "column.log": "日誌終點", "column.to": "搬到", "column.from": "離開",
   "column.broker": "broker", "column.path": "資料夾", "column.held": "日誌", "column.free": "可用空間", "column.full": "使用率",
