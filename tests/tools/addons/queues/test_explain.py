@@ -161,6 +161,9 @@ def test_jobs_that_were_given_up_are_named_beside_other_causes() -> None:
     assert stopped.text.startswith("no worker is running")
     assert given_up.text.startswith("workers have given up 6 jobs")
     assert "`pegel topics dead-letters failed`" in given_up.text
+    failing = lag(1, held=1, retrying=1, rejected=1, last_error=JobError(7, "KeyError", 1.0))
+    found = explain_share_group(replace(group, members=(A,)), [failing])
+    assert ["KeyError" in one.text for one in found] == [True, False]
 
 
 def test_brokers_that_tell_less() -> None:

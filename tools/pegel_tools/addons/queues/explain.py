@@ -71,7 +71,8 @@ def explain_share_group(
 
 def _given_up_by_workers(lags: Sequence[PartitionLag], count: int) -> str:
     """Brokers cannot tell ``job.reject`` from a job that has used up its attempts."""
-    topic, error = dead_letter_topic(lags), last_error(lags)
+    topic = dead_letter_topic(lags)
+    error = "" if any(map(_is_failing, lags)) else last_error(lags)  # that cause names the error
     look = _list(topic) if topic else "look in their logs, or in their topic for dead letters"
     text = f"workers have given up {counted(count, 'job')} since the brokers were started: {look}"
     return f"{text}. The last error was {error}" if error else text
