@@ -8,6 +8,7 @@ from __future__ import annotations
 import asyncio
 import random
 import uuid
+from collections import deque
 from collections.abc import Callable, Coroutine, Iterable
 from typing import TypeVar
 
@@ -96,7 +97,8 @@ class Metadata:
         self._in_vain_since = self._in_vain_until = float("-inf")
         self._listeners: list[Callable[[], None]] = []
         self._closed = False
-        self._attempt_timeout = _ATTEMPT_TIMEOUT
+        # Seconds that the last exchanges took. The quicker one counts: one slow one is a hiccup.
+        self._round_trips: deque[float] = deque(maxlen=2)
 
     def listen(self, listener: Callable[[], None]) -> None:
         """Call ``listener`` after each change of the view, and when authentication fails."""
@@ -419,13 +421,15 @@ class Metadata:
     async def _ask_one(
         self, endpoint: Endpoint, request: MetadataRequest
     ) -> tuple[MetadataResponse, int]:
-        timeout = self._attempt_timeout
-        connection, _ = await self._pool.reach(endpoint, timeout=timeout)
+        needed = _ATTEMPT_ROUND_TRIPS * min(self._round_trips, default=0.0)
+        timeout = min(max(_ATTEMPT_TIMEOUT, needed), _ATTEMPT_TIMEOUT_MAX)
+        connection, left = await self._pool.reach(endpoint, timeout=timeout)
+        if not self._round_trips and left < timeout:  # connecting takes a round trip too
+            self._round_trips.append(timeout - left)
         version = connection.version_for(ApiKey.METADATA)
         began = self._clock.monotonic()
         response = await ask(connection, request, MetadataResponse, timeout=timeout)
-        needed = _ATTEMPT_ROUND_TRIPS * (self._clock.monotonic() - began)
-        self._attempt_timeout = min(max(_ATTEMPT_TIMEOUT, needed), _ATTEMPT_TIMEOUT_MAX)
+        self._round_trips.append(self._clock.monotonic() - began)
         if response.error_code:
             raise broker_error(response.error_code, f"metadata from {endpoint}")
         self._told_by = endpoint.host, endpoint.port

@@ -11,6 +11,7 @@ import uvloop
 
 from dev.support.fake_apis import on_metadata
 from dev.support.fake_broker import FakeBroker, FakeCluster, Fault, stale_metadata
+from pegel.cluster import metadata
 from pegel.cluster.cluster import Cluster
 from pegel.cluster.list_offsets import LATEST, list_offsets
 from pegel.cluster.metadata_cache import ClusterView
@@ -368,3 +369,29 @@ def test_a_refresh_that_is_due_can_be_requested_again() -> None:
             await cluster.close()
 
     uvloop.run(main())
+
+
+@pytest.mark.parametrize(
+    ("seconds", "timeout"),
+    [([0.001, 2.0], 5.0), ([2.0], 5.0), ([1.25, 1.25], 10.0), ([3.0, 3.0], 15.0)],
+)
+def test_only_a_link_that_stays_slow_gives_a_hung_broker_more_time(
+    seconds, timeout, monkeypatch
+) -> None:
+    async def body(_: FakeCluster, cluster: Cluster) -> None:
+        clock, delays, timeouts, ask = _Clock(), [*seconds, 0.0], [], metadata.ask
+
+        async def slow_ask(*arguments, timeout):
+            timeouts.append(timeout)
+            clock.now += delays.pop(0)
+            return await ask(*arguments, timeout=timeout)
+
+        monkeypatch.setattr(metadata, "ask", slow_ask)
+        monkeypatch.setattr(cluster.metadata, "_clock", clock)
+        monkeypatch.setattr(cluster.metadata, "ask_hedged", lambda one: one(endpoint))
+        endpoint = cluster.metadata.endpoints()[0]
+        while delays:
+            await cluster.metadata.fetch(None, timeout=60)
+        assert timeouts[-1] == timeout
+
+    _run(body)
