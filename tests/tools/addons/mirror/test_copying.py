@@ -285,7 +285,7 @@ async def test_positions_of_a_deleted_copy_count_for_nothing(sites: Sites) -> No
     await sites.b.delete_topic("a.t")
     await sites.b.create_topic("a.t", partitions=1)
     assert "t-0: the copy was deleted" in await found_by_status(sites)
-    with pytest.raises(MirrorError, match="not copied to the end"):
+    with pytest.raises(MirrorError, match="not confirmed; t-0: the copy was deleted"):
         await sites.switch(ROUTE, wait=0)
     with pytest.raises(MirrorError, match="not copied yet"):
         await sites.switch(replace(ROUTE, groups=("g",)), wait=0)

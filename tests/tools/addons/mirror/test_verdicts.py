@@ -6,20 +6,21 @@ import asyncio
 from dataclasses import replace
 
 import pytest
+from click.testing import CliRunner
 
 import pegel
 from pegel.batches import BatchFetcher
 from pegel.runtime.clock import RealClock
-from pegel_tools.addons.mirror import ledger, metrics, service, session
+from pegel_tools.addons.mirror import command, ledger, metrics, service, session
 from pegel_tools.addons.mirror.groups import Accuracy, GroupTranslator
 from pegel_tools.addons.mirror.ledger import Owner, create_ledger
 from pegel_tools.addons.mirror.metrics import readings
 from pegel_tools.addons.mirror.mirror import ReplacedError
-from pegel_tools.addons.mirror.reports import Progress, status_document
+from pegel_tools.addons.mirror.reports import Progress, print_check, status_document
 from pegel_tools.addons.mirror.routes import MirrorError, Route
 from pegel_tools.addons.mirror.session import Totals
 from pegel_tools.addons.mirror.source import Source, SourceTopic
-from pegel_tools.addons.mirror.verdict import Seen, assess
+from pegel_tools.addons.mirror.verdict import Finding, Kind, Seen, Verdict, assess
 from tests.tools.addons.mirror.sites import ROUTE, TIMEOUT, Sites, read, values, with_sites, write
 
 TP, COPY = pegel.TopicPartition("t", 0), pegel.TopicPartition("a.t", 0)
@@ -295,3 +296,56 @@ async def test_lost_positions_are_told_from_foreign_records(sites: Sites) -> Non
     assert "that this route did not write" in await alarms(sites)
     await sites.b.send(ROUTE.positions_topic, earlier, key=key)
     assert "__mirror.a.positions has lost its latest entries" in await alarms(sites)
+
+
+@pytest.mark.parametrize("are_all_lost", [False, True])
+def test_without_positions_no_command_can_tell_and_the_remedy_works(are_all_lost) -> None:
+    async def test(sites: Sites) -> None:
+        async def said_by_all(seen) -> list[str]:
+            with pytest.raises(MirrorError) as checking:
+                await seen.check(0, lambda _: None)
+            with pytest.raises(MirrorError) as switching:
+                await sites.switch(ROUTE, wait=0, force=True)
+            return [await alarms(sites), str(checking.value), str(switching.value)]
+
+        await with_records(sites)
+        key, earlier = ledger.position_record(COPY, (await sites.copy()).ledger.positions[COPY])
+        await write(sites.a, "t", [3])
+        await sites.copy()
+        if are_all_lost:
+            await sites.b.admin.delete_topic(ROUTE.positions_topic)
+        else:
+            await sites.b.send(ROUTE.positions_topic, earlier, key=key)
+        for said in await said_by_all(sites.inspect()):
+            assert "cannot tell" in said
+            assert "not copied to the end" not in said
+        async with sites.mirror():
+            pass
+        for said in await said_by_all(sites.inspect()):
+            assert "cannot tell" in said
+            assert "what others wrote" in said
+            assert "offsets of groups" in said
+        await sites.b.admin.delete_topic("a.t")
+        for said in await said_by_all(sites.inspect()):  # nobody may delete the next copy too
+            assert "what others wrote" not in said
+        await sites.copy()
+        assert await values(sites.b, "a.t") == [0, 1, 2, 3]
+        assert not await alarms(sites)
+
+    with_sites(test)()
+
+
+def test_check_does_not_call_different_what_it_could_not_compare(capsys) -> None:
+    stopped = Verdict(None, [], [Finding(Kind.BROKEN, "t-0: it has no leader", "t")])
+    assert not print_check(ROUTE, stopped, {})
+    assert "a -> b: not confirmed; compared 0 records" in capsys.readouterr().out
+
+
+@with_sites
+async def test_swapped_or_equal_sites_are_named(sites: Sites) -> None:
+    await with_records(sites)
+    await sites.copy()
+    assert "FROM and TO may be swapped" in await alarms(sites, ROUTE.reversed())
+    words = ["status", *(f"{name}={sites.addresses['a']}" for name in "ab")]
+    done = await asyncio.to_thread(CliRunner().invoke, command.mirror, words)
+    assert (done.exit_code, done.output) == (1, "a -> b: a and b are the same cluster\n")

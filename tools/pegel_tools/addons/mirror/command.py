@@ -112,11 +112,14 @@ async def _inspection(plan: Plan, route: Route, timeout: float) -> AsyncIterator
 
     connect = connector(plan, timeout)
     async with connect(route.source) as source, connect(route.destination) as destination:
+        cluster_ids = set()
         for name, client in ((route.source, source), (route.destination, destination)):
             try:
-                await client.admin.describe_cluster()
+                cluster_ids.add((await client.admin.describe_cluster()).cluster_id)
             except PegelError as error:
                 raise MirrorError(f"cannot reach {name}: {error}") from error
+        if len(cluster_ids) == 1:
+            raise MirrorError(f"{route.source} and {route.destination} are the same cluster")
         yield Inspection(route, source, destination, RealClock())
 
 

@@ -25,6 +25,7 @@ from pegel_tools.addons.mirror.verdict import (
     Kind,
     Seen,
     Verdict,
+    advises_deleting,
     assess,
     copy_problem,
     waiting_offsets,
@@ -155,8 +156,11 @@ class Inspection:
         while True:
             await ledger.refresh(self.destination)
             behind: dict[TopicPartition, int] = {}
+            remedied = await self._remedied(ledger.positions)
             for tp, end in ends.items():
-                position = ledger.positions.get(copy_of(route, tp))
+                position = ledger.positions.get(copy := copy_of(route, tp))
+                if copy in remedied:
+                    position = None
                 if position is not None and position.problem:
                     raise MirrorError(f"{tp} is stopped: {position.problem}")
                 if position is None or position.source_id != source.topics[tp.topic].topic_id:
@@ -177,11 +181,22 @@ class Inspection:
                 raise MirrorError(await self._why_behind(sorted(behind)))
             await asyncio.sleep(_POLL)
 
+    async def _remedied(self, positions: Mapping[TopicPartition, Position]) -> set[TopicPartition]:
+        """The stopped partitions whose copy has been deleted, as their problem advises."""
+        stopped = [copy for copy, position in positions.items() if advises_deleting(position)]
+        topics = await self.destination.admin.list_topics() if stopped else []
+        names = {topic.name for topic in topics}
+        return {copy for copy in stopped if copy.topic not in names}
+
     async def _why_behind(self, partitions: Sequence[TopicPartition]) -> str:
         verdict = await self.status()
-        reasons = [*verdict.said(Kind.BROKEN), *verdict.said(Kind.WAITING, Kind.WARNING)]
-        reason = reasons[0] if reasons else "is `pegel mirror run` running with these options?"
         count = counted(len(partitions), "partition")
+        if broken := verdict.said(Kind.BROKEN):  # then the positions say nothing about the records
+            # A route that never ran, as with swapped sites, is the cause of all the rest.
+            cause = verdict.alarms[:1] if verdict.owner is None else []
+            return "; ".join([f"{count} not confirmed", *cause, broken[0]])
+        reasons = verdict.said(Kind.WAITING, Kind.WARNING)
+        reason = reasons[0] if reasons else "is `pegel mirror run` running with these options?"
         return f"{count} not copied to the end, such as {partitions[0]}; {reason}"
 
     async def check(

@@ -65,6 +65,8 @@ def status_document(route: Route, verdict: Verdict) -> dict[str, object]:
 def print_check(route: Route, verdict: Verdict, found: Mapping[TopicPartition, Comparison]) -> bool:
     """Returns whether both sides are equal."""
     different = [f"{tp}: {result.difference}" for tp, result in found.items() if result.difference]
+    # A stopped partition was not read, and its records may well be equal.
+    outcome = "not equal" if different or verdict.said(Kind.LOSS) else "not confirmed"
     different += verdict.differences
     for line in different:
         echo(line)
@@ -72,7 +74,7 @@ def print_check(route: Route, verdict: Verdict, found: Mapping[TopicPartition, C
         echo(f"note: {line}")
     records = sum(result.records for result in found.values())
     read = f"{records:,} records in {counted(len(found), 'partition')}"
-    echo(f"{route}: not equal; compared {read}" if different else f"{route}: equal, {read}")
+    echo(f"{route}: {outcome}; compared {read}" if different else f"{route}: equal, {read}")
     return not different
 
 

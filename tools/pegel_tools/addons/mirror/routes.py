@@ -99,7 +99,10 @@ class Route:
         directions may share their names, so one that has brought a copy here is in use.
         """
         if not self.chosen_topics(names):
-            return [] if wildcards else [f"no topic of {self.source} matches"]
+            text = f"no topic of {self.source} matches"
+            if self.destination in origins_among(names):
+                text += f"; it gets copies from {self.destination}, so FROM and TO may be swapped"
+            return [] if wildcards else [text]
         back = self.reversed()
         arrived = [] if self.same_names else [o for n in names if (o := back.original_name(n))]
         return [

@@ -117,7 +117,9 @@ def _routes(section: object, sites: Collection[str]) -> list[Route]:
     for end in ("from", "to"):
         if not isinstance(keys.get(end), str) or keys[end] not in sites:
             found = f", not {keys[end]!r}" if end in keys else ""
-            raise ValueError(f"a route needs {end}, one of the sites {', '.join(sites)}{found}")
+            raise ValueError(
+                f"a route needs `{end}` with one of the sites {', '.join(sites)}{found}"
+            )
     where = f"route {keys['from']} -> {keys['to']}"
     if keys["from"] == keys["to"]:
         raise ValueError(f"{where} needs two sites with different names")

@@ -107,9 +107,8 @@ class Switch:
         counts = [seen.positions[copy_of(self._route, tp)].records for tp in partitions]
         records = "records" if None in counts else counted(sum(filter(None, counts)), "record")
         topics = counted(len(seen.source.topics), "topic")
-        self._say(
-            f"{'copied' if is_complete else 'copied, with these losses'}: {records} of {topics}"
-        )
+        despite = "" if is_complete else ", despite the losses above"
+        self._say(f"copied: {records} of {topics}{despite}")
         self._say(
             f"compared the ends of {counted(len(partitions), 'partition')}; "
             "`pegel mirror check` reads every record"

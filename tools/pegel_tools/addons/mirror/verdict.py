@@ -41,6 +41,7 @@ from pegel_tools.copying.settings import (
 # A mirror writes every few seconds; the rest allows for clocks that differ.
 _SILENT_MS = 30_000
 _LOST = "the copy has lost"
+_PRICE = "what others wrote, and the offsets of groups"
 
 
 class Kind(Enum):
@@ -196,38 +197,45 @@ def copy_problem(route: Route, copy: TopicPartition, position: Position, end: Co
     was_lost = position.problem.startswith(_LOST) and position.copy_mark is not None
     if end.proof is Proof.UNKNOWN and was_lost:
         return position.problem
-    price = f"which loses the records that {route.source} no longer has"
+    remedy = (
+        f"To copy the topic again, delete {topic} in {there}. In all its partitions, that loses "
+        f"what {route.source} no longer has, {_PRICE}"
+    )
     if end.bounds.end < ours or (end.proof is Proof.DIFFERENT and not end.has_more):
-        return (
-            f"{_LOST} records before its offset {ours}; to copy the topic again, delete {topic} "
-            f"in {there}, {price}"
-        )
+        return f"{_LOST} records before its offset {ours}. {remedy}"
     if not end.has_more:
         return ""
     if end.is_ours:
         return (
-            f"{route.positions_topic} has lost its latest entries, so the mirror cannot continue "
-            f"after the records that it wrote from offset {ours} on. They stay readable, but no "
-            f"more are copied until you delete {topic} in {there}, {price}"
+            f"{route.positions_topic} has lost its latest entries, so the mirror cannot tell "
+            f"whether the copy is complete from its offset {ours} on, and copies no more. {remedy}"
         )
     if not ours:
         return (
-            f"{topic} in {there} has records that this route did not write, or has no position "
-            "for, and is left as it is; leave the topic out, or choose other names. Deleting it "
-            "there would lose those records"
+            f"{topic} in {there} has records that this route did not write, or whose positions are "
+            "lost; the mirror cannot tell which, and leaves it as it is. If it is somebody else's, "
+            "leave the topic out, or choose other names. Deleting it there would lose those "
+            f"records, including {_PRICE}; what {route.source} still has is then copied again"
         )
     return (
         f"the copy has records after offset {ours} that this route did not write, or whose "
-        f"positions are lost; deleting {topic} in {there} has it copied again, but loses what "
-        f"others wrote, and what {route.source} no longer has"
+        f"positions are lost; the mirror cannot tell which. {remedy}"
     )
+
+
+def advises_deleting(position: Position) -> bool:
+    """Such a problem must not be shown after the copy is deleted, or the next one would be too."""
+    return _PRICE in position.problem
 
 
 def _of_route(route: Route, seen: Seen) -> Iterator[Finding]:
     owner, names = seen.owner, seen.source.names
     if owner is None:
-        text = f"it has never run: {route.destination} has no positions for the name {route.source}"
-        yield Finding(Kind.WARNING, text)
+        text = f"{route.destination} has no positions for the name {route.source}"
+        if seen.copies:
+            yield Finding(Kind.WARNING, f"it has never run, or its positions are lost: {text}")
+        else:
+            yield Finding(Kind.WARNING, f"it has never run: {text}")
     elif not seen.is_inside and seen.now_ms - owner.seen_ms > max(_SILENT_MS, 3 * owner.slowest_ms):
         silence = show_seconds((seen.now_ms - owner.seen_ms) / 1000)
         yield Finding(Kind.WARNING, f"the mirror has not written for {silence}")
@@ -272,7 +280,10 @@ def _problem(route: Route, seen: Seen, tp: TopicPartition) -> str:
     end = seen.copy_ends.get(tp)
     if position is not None and end and (problem := copy_problem(route, copy, position, end)):
         return problem
+    there = (seen.copies or {}).get(copy.topic)
     if stored is not None and stored.problem:
+        if advises_deleting(stored) and there is None and not seen.is_inside:
+            return "the copy was deleted, and the mirror has not made it again yet"
         return stored.problem
     if isinstance(proof, PegelError):
         return f"the source cannot be read: {proof}"
@@ -284,6 +295,11 @@ def _problem(route: Route, seen: Seen, tp: TopicPartition) -> str:
         owner = seen.owner
         if owner is not None and owner.topics and not owner.copies(route, tp.topic):
             return "it has no copy: restart the mirror, which runs with other topics or names"
+        if there is not None and tp.partition < there.partitions:
+            return (
+                f"its position is lost or not written yet, so this cannot tell whether "
+                f"{copy.topic} in {route.destination} is a copy; a running mirror finds out"
+            )
         return "it has no copy yet"
     if stored.source_id != source.topics[tp.topic].topic_id:
         return "the source topic was created again, and has no copy yet"
