@@ -75,7 +75,7 @@ MIRROR = Dashboard(
             (q(f"pegel_mirror_alarms{{{N}}}", ROUTE),),
             "short",
             "0.",
-            "the mirror's log and `pegel mirror status` name them.",
+            "runbook: PegelMirrorNeedsAttention.",
             width=24,
         ),
     ),

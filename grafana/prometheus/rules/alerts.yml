@@ -433,3 +433,13 @@ groups:
           summary: 'The copy of {{ $labels.topic }} from {{ $labels.source }} to {{ $labels.destination }} may be incomplete'
           description: 'Records were deleted before they were copied, or a topic was deleted, created again or truncated.'
           runbook: docs/runbook.md#pegelmirrorloss
+      - alert: PegelMirrorNeedsAttention
+        expr: |
+          pegel_mirror_alarms > 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'The route from {{ $labels.source }} to {{ $labels.destination }} needs attention'
+          description: 'A copy differs from its source, or a group could not continue exactly in the destination.'
+          runbook: docs/runbook.md#pegelmirrorneedsattention

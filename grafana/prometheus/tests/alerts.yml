@@ -826,3 +826,21 @@ tests:
       - expr: 'count(ALERTS{alertname="PegelMirrorLoss",alertstate="firing"})'
         eval_time: 45m
         exp_samples: [{labels: '{}', value: 1}]
+  - name: PegelMirrorNeedsAttention
+    interval: 15s
+    input_series:
+      - series: 'pegel_mirror_alarms{cluster="c",job="pegel-mirror",instance="a",source="s",destination="d"}'
+        values: '0x79 1x119 0x200'
+    promql_expr_test:
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+        eval_time: 15m
+        exp_samples: [{labels: '{}', value: 0}]
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+        eval_time: 45m
+        exp_samples: [{labels: '{}', value: 1}]
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+        eval_time: 92m
+        exp_samples: [{labels: '{}', value: 0}]
+      - expr: 'count(ALERTS{alertname="PegelMirrorNeedsAttention",alertstate="firing"})'
+        eval_time: 45m
+        exp_samples: [{labels: '{}', value: 1}]

@@ -96,3 +96,16 @@ def test_a_mirrored_topic_is_deleted(trial: Trial, tmp_path: Path) -> None:
         trial.fires()
         trial.look()
         trial.clears(seconds=240)
+
+
+@tries("PegelMirrorNeedsAttention", look={STATUS: "t: the copy has deleted old records"})
+def test_a_copy_loses_its_first_records(trial: Trial, tmp_path: Path) -> None:
+    with mirrored(trial, tmp_path) as (client, centre), pegel.Client(centre.bootstrap) as there:
+        client.send_many("t", [b"1", b"2"])
+        with there.consumer("edge.t", offset_reset="earliest", isolation="read_committed") as copy:
+            assert copy.next_batch(timeout=60)
+        there.admin.delete_records({pegel.TopicPartition("edge.t", 0): 1})
+        trial.fires(seconds=180)
+        trial.look()
+        there.admin.delete_topic("edge.t")
+        trial.clears()
