@@ -39,8 +39,8 @@ from pegel.protocol.messages.offset_fetch import (
 from pegel.protocol.messages.txn_offset_commit import TxnOffsetCommitRequestTopic
 from pegel.protocol.schema import Message
 from pegel_broker.coordinator.group.consumer.offsets import may_fetch
-from pegel_broker.coordinator.group.offsets import CommittedOffset
-from pegel_broker.coordinator.group.records import NO_EXPIRY, OffsetCommitValue
+from pegel_broker.coordinator.group.offsets import NO_EXPIRY, CommittedOffset
+from pegel_broker.coordinator.group.records import OffsetCommitValue
 from pegel_broker.coordinator.group.shard import GroupShard, OffsetToCommit
 from pegel_broker.coordinator.runtime.runtime import coordinator_error
 from pegel_broker.handlers.context import Answer, Broker, Request

@@ -7,11 +7,11 @@ import uuid
 from array import array
 from bisect import bisect_left
 from collections.abc import Collection, Iterator
-from functools import lru_cache
 from typing import NamedTuple
 
-from pegel_broker.coordinator.group.records import NO_EXPIRY, OffsetCommitValue
+from pegel.protocol.wire import uuid_of
 
+NO_EXPIRY = -1
 # The fields of a ``CommittedOffset`` in their order, without the metadata.
 _ROW = struct.Struct("=qiqq16sq")
 
@@ -32,23 +32,6 @@ class CommittedOffset(NamedTuple):
     expire_timestamp: int
     topic_id: uuid.UUID
     reached_timestamp: int = -1
-
-    @classmethod
-    def from_value(cls, value: OffsetCommitValue) -> CommittedOffset:
-        return cls(
-            value.offset,
-            value.leader_epoch,
-            value.metadata,
-            value.commit_timestamp,
-            value.expire_timestamp,
-            value.topic_id,
-            value.commit_timestamp,  # the offset is reached with this commit
-        )
-
-
-@lru_cache(maxsize=4_096)
-def _topic_id(packed: bytes) -> uuid.UUID:
-    return uuid.UUID(bytes=packed)
 
 
 class _TopicOffsets:
@@ -85,7 +68,7 @@ class _TopicOffsets:
             metadata=metadata,
             commit_timestamp=committed,
             expire_timestamp=expires,
-            topic_id=_topic_id(topic_id),
+            topic_id=uuid_of(topic_id),
             reached_timestamp=reached,
         )
 

@@ -15,13 +15,25 @@ import uuid
 from functools import lru_cache
 from typing import Any, NamedTuple
 
-from pegel.protocol.schema import Struct, StructType, array, bytes_, int32, int64, string, uuid_
+from pegel.protocol.schema import (
+    NULL_UUID,
+    Struct,
+    StructType,
+    array,
+    bytes_,
+    int32,
+    int64,
+    string,
+    uuid_,
+)
+from pegel.protocol.wire import read_unsigned_varint, uuid_of
+from pegel_broker.coordinator.group.offsets import NO_EXPIRY, CommittedOffset
 from pegel_broker.coordinator.runtime.effects import Record
 from pegel_broker.coordinator.runtime.record_codec import RecordError, decode, encode, version_of
 
 OFFSET_COMMIT_KEYS = (0, 1)
 _OFFSET_PREFIXES = frozenset(kind.to_bytes(2, "big") for kind in OFFSET_COMMIT_KEYS)
-_PARTITION = struct.Struct(">i")
+_INT32 = struct.Struct(">i")
 GROUP_METADATA_KEY = 2
 _GROUP_METADATA_PREFIX = GROUP_METADATA_KEY.to_bytes(2, "big")
 # As written by Kafka 4.4. Version 1 of an offset has its own expiration time.
@@ -31,9 +43,10 @@ OFFSET_COMMIT_WITH_EXPIRY_VERSION = 1
 GROUP_METADATA_VERSION = 3
 NEWEST_READABLE_VERSION = 4
 FLEXIBLE_FROM = 4
-NO_EXPIRY = -1
-# A value of version 1 without its metadata, and a topic id.
-_WITH_EXPIRY_BYTES, _ID_BYTES = 28, 16
+_WITH_EPOCH_FROM = 3
+_TOPIC_ID_TAG, _ID_BYTES = 0, 16
+_INT16, _INT64 = struct.Struct(">h"), struct.Struct(">q")
+_VERSION_AND_OFFSET = struct.Struct(">hq")
 
 
 class OffsetCommitKey(Struct):
@@ -85,7 +98,7 @@ class OffsetRecord(NamedTuple):
     group: str
     topic: str
     partition: int
-    value: OffsetCommitValue | None
+    value: CommittedOffset | None
 
 
 class GroupRecord(NamedTuple):
@@ -99,8 +112,17 @@ def offset_record(
     group: str, topic: str, partition: int, value: OffsetCommitValue | None
 ) -> Record:
     key = OffsetCommitKey(group=group, topic=topic, partition=partition)
-    encoded = None
+    encoded = offset = None
     if value is not None:
+        offset = CommittedOffset(
+            offset=value.offset,
+            leader_epoch=value.leader_epoch,
+            metadata=value.metadata,
+            commit_timestamp=value.commit_timestamp,
+            expire_timestamp=value.expire_timestamp,
+            topic_id=value.topic_id,
+            reached_timestamp=value.commit_timestamp,
+        )
         expires = value.expire_timestamp != NO_EXPIRY
         # That version has no leader epoch, and neither have the requests with a retention time.
         assert not expires or value.leader_epoch == -1
@@ -109,7 +131,7 @@ def offset_record(
         if expires and value.topic_id.int:
             encoded += value.topic_id.bytes
     encoded_key = encode(key, OFFSET_COMMIT_KEY_VERSION, flexible=False)
-    return Record(encoded_key, encoded, OffsetRecord(group, topic, partition, value))
+    return Record(encoded_key, encoded, OffsetRecord(group, topic, partition, offset))
 
 
 def group_record(group: str, value: GroupMetadataValue | None) -> Record:
@@ -129,8 +151,8 @@ def read_record(record: Record) -> OffsetRecord | GroupRecord | None:
     if isinstance(decoded, OffsetRecord):
         return decoded
     if key[:2] in _OFFSET_PREFIXES:
-        group, topic = _group_and_topic(key[: -_PARTITION.size])
-        (partition,) = _PARTITION.unpack(key[-_PARTITION.size :])
+        group, topic = _group_and_topic(key[: -_INT32.size])
+        (partition,) = _INT32.unpack(key[-_INT32.size :])
         return OffsetRecord(group, topic, partition, None if value is None else _read_offset(value))
     if version_of(key) == GROUP_METADATA_KEY:
         group_key = _key(GroupMetadataKey, key)
@@ -156,21 +178,62 @@ def group_id_of(record: Record) -> str | None:
 @lru_cache(maxsize=64)
 def _group_and_topic(names: bytes) -> tuple[str, str]:
     """Decode an offset's key without its partition. All keys of a commit have the same names."""
-    key: OffsetCommitKey = _key(OffsetCommitKey, names + _PARTITION.pack(0))
-    if encode(key, version_of(names), flexible=False) != names + _PARTITION.pack(0):
+    key: OffsetCommitKey = _key(OffsetCommitKey, names + _INT32.pack(0))
+    if encode(key, version_of(names), flexible=False) != names + _INT32.pack(0):
         raise RecordError("the key of an offset does not end with its partition")
     return key.group, key.topic
 
 
-def _read_offset(data: bytes) -> OffsetCommitValue:
-    value: OffsetCommitValue = decode(
-        OffsetCommitValue, data, newest=NEWEST_READABLE_VERSION, flexible_from=FLEXIBLE_FROM
-    )
-    if value.expire_timestamp != NO_EXPIRY:
-        rest = data[_WITH_EXPIRY_BYTES + len(value.metadata.encode()) :]
-        if len(rest) == _ID_BYTES:
-            value.topic_id = uuid.UUID(bytes=rest)
-    return value
+def _read_offset(data: bytes) -> CommittedOffset:
+    """Decode an ``OffsetCommitValue``. Raises RecordError.
+
+    A broker reads every committed offset when it starts, and the generic decoder would take most of
+    that time. A test compares the two.
+    """
+    epoch, expires, topic_id = -1, NO_EXPIRY, NULL_UUID
+    try:
+        version, offset = _VERSION_AND_OFFSET.unpack_from(data)
+        if not 0 <= version <= NEWEST_READABLE_VERSION:
+            raise ValueError(f"there is no version {version}")
+        at = _VERSION_AND_OFFSET.size
+        if version >= _WITH_EPOCH_FROM:
+            (epoch,) = _INT32.unpack_from(data, at)
+            at += _INT32.size
+        if version >= FLEXIBLE_FROM:
+            length, at = read_unsigned_varint(memoryview(data), at)
+            length -= 1
+        else:
+            (length,) = _INT16.unpack_from(data, at)
+            at += _INT16.size
+        if length < 0:
+            raise ValueError("the metadata is null")
+        metadata = data[at : at + length].decode() if length else ""
+        (committed,) = _INT64.unpack_from(data, at + length)
+        at += length + _INT64.size
+        if version >= FLEXIBLE_FROM:
+            topic_id = _tagged_topic_id(memoryview(data), at)
+        elif version == OFFSET_COMMIT_WITH_EXPIRY_VERSION:
+            (expires,) = _INT64.unpack_from(data, at)
+            if expires != NO_EXPIRY and len(data) == at + _INT64.size + _ID_BYTES:
+                topic_id = uuid_of(data[-_ID_BYTES:])
+    except (struct.error, IndexError, ValueError) as error:
+        raise RecordError(f"OffsetCommitValue: {error}") from None
+    return CommittedOffset(offset, epoch, metadata, committed, expires, topic_id, committed)
+
+
+def _tagged_topic_id(data: memoryview, at: int) -> uuid.UUID:
+    """Return the topic id among the tagged fields at ``at``. Raises IndexError, ValueError."""
+    topic_id = NULL_UUID
+    count, at = read_unsigned_varint(data, at)
+    for _ in range(count):
+        tag, at = read_unsigned_varint(data, at)
+        size, at = read_unsigned_varint(data, at)
+        if at + size > len(data):
+            raise ValueError("a tagged field ends beyond the end of its record")
+        if tag == _TOPIC_ID_TAG:
+            topic_id = uuid_of(bytes(data[at : at + size]))
+        at += size
+    return topic_id
 
 
 def _value(value: Struct, version: int) -> bytes:

@@ -227,16 +227,15 @@ class GroupShard:
             (group or self._make_classic(group_id)).persisted = value
 
     def _replay_offset(self, record: OffsetRecord) -> None:
-        group_id, topic, partition, value = record
-        if value is not None:
-            offset = CommittedOffset.from_value(value)
+        group_id, topic, partition, offset = record
+        if offset is not None:
             self._get_or_create(group_id).offsets.put(topic, partition, offset)
-            self._cleanup.on_offset_added(group_id, topic, value.topic_id)
+            self._cleanup.on_offset_added(group_id, topic, offset.topic_id)
         elif (group := self.groups.get(group_id)) is not None:
             removed = group.offsets.all_of(topic, partition)
             group.offsets.remove(topic, partition)
-            for offset in removed:
-                self._cleanup.on_offset_removed(group, topic, offset.topic_id)
+            for each in removed:
+                self._cleanup.on_offset_removed(group, topic, each.topic_id)
 
     # -- InTransactions
 
@@ -246,8 +245,7 @@ class GroupShard:
         if not isinstance(found, OffsetRecord) or found.value is None:
             self.replay(record)
             return
-        group_id, topic, partition, _ = found
-        offset = CommittedOffset.from_value(found.value)
+        group_id, topic, partition, offset = found.group, found.topic, found.partition, found.value
         self._get_or_create(group_id).offsets.put_open(producer_id, topic, partition, offset)
         self._cleanup.on_commit_ended(record)
         self._cleanup.on_offset_added(group_id, topic, offset.topic_id)

@@ -29,8 +29,9 @@ from pegel_broker.coordinator.group.caller import Caller
 from pegel_broker.coordinator.group.consumer.options import ConsumerOptions
 from pegel_broker.coordinator.group.counters import GroupCounters
 from pegel_broker.coordinator.group.modern.topics import TopicIndex
+from pegel_broker.coordinator.group.offsets import NO_EXPIRY
 from pegel_broker.coordinator.group.options import GroupOptions
-from pegel_broker.coordinator.group.records import NO_EXPIRY, OffsetCommitValue
+from pegel_broker.coordinator.group.records import OffsetCommitValue
 from pegel_broker.coordinator.group.registry import state_of
 from pegel_broker.coordinator.group.shard import GroupShard, OffsetToCommit
 from pegel_broker.coordinator.runtime.effects import (

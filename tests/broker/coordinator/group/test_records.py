@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import uuid
+from collections import Counter
+from random import Random
 
 import pytest
 
@@ -18,7 +20,7 @@ from pegel_broker.coordinator.group.records import (
     read_record,
 )
 from pegel_broker.coordinator.runtime.effects import Record
-from pegel_broker.coordinator.runtime.record_codec import RecordError
+from pegel_broker.coordinator.runtime.record_codec import RecordError, decode, encode
 
 TOPIC_ID = uuid.UUID("00112233-4455-6677-8899-aabbccddeeff")
 VALUE = OffsetCommitValue(
@@ -93,7 +95,15 @@ def test_records_are_read_back() -> None:
     found = read_record(offset_record("g", "t", 1, VALUE)._replace(decoded=None))
     assert isinstance(found, OffsetRecord)
     assert (found.group, found.topic, found.partition) == ("g", "t", 1)
-    assert found.value == VALUE
+    assert found.value == (
+        258,
+        7,
+        "meta",
+        VALUE.commit_timestamp,
+        -1,
+        TOPIC_ID,
+        VALUE.commit_timestamp,
+    )
     group = read_record(group_record("g", GROUP_VALUE))
     assert isinstance(group, GroupRecord)
     assert group.value == GROUP_VALUE
@@ -126,6 +136,40 @@ def test_records_of_older_brokers_are_read() -> None:
     assert isinstance(found, OffsetRecord)
     assert found.value is not None
     assert (found.value.offset, found.value.leader_epoch, found.value.metadata) == (5, -1, "m")
+
+
+def test_offsets_are_read_as_the_generic_decoder_reads_them() -> None:
+    """In every version, and also if a byte is damaged or the end is missing."""
+    random, key = Random(1), offset_record("g", "t", 1, None).key
+    outcomes = Counter()
+    for _ in range(5_000):
+        version = random.randrange(5)
+        value = OffsetCommitValue(
+            offset=random.getrandbits(63),
+            metadata="é" * random.choice([0, 1, 70]),
+            commit_timestamp=random.getrandbits(41),
+            leader_epoch=random.randrange(-1, 9) if version >= 3 else -1,
+            expire_timestamp=random.randrange(-1, 9) if version == 1 else -1,
+            topic_id=uuid.UUID(int=random.choice([0, 7]) if version == 4 else 0),
+        )
+        data = bytearray(encode(value, version, flexible=version == 4))
+        if random.random() < 0.4:
+            data[random.randrange(len(data))] = random.choice([0, 1, 2, 17, 128, 255])
+        elif random.random() < 0.2:
+            del data[random.randrange(len(data)) :]
+        try:
+            expected = decode(OffsetCommitValue, bytes(data), newest=4, flexible_from=4)
+        except RecordError:
+            outcomes["refused"] += 1
+            with pytest.raises(RecordError):
+                read_record(Record(key, bytes(data)))
+            continue
+        outcomes["read"] += 1
+        found = read_record(Record(key, bytes(data))).value
+        if data[1] == 1:  # the generic decoder does not know of an id after the last field
+            found = found._replace(topic_id=expected.topic_id)
+        assert found[:-1] == tuple(getattr(expected, name) for name in found._fields[:-1]), data
+    assert min(outcomes["read"], outcomes["refused"]) > 500
 
 
 def test_unknown_record_types_are_ignored() -> None:
