@@ -82,7 +82,7 @@ def test_sequence_numbers_wrap_around(first: int) -> None:
     table.update(_header(first, 3), 10)
     following = (first + 3) & LAST
     assert table.check(_header(following)) is None
-    again = ProducerTable(Snapshot.decode(table.store.freeze().packed().snapshot.data))
+    again = ProducerTable(Snapshot.decode(table.store.freeze().packed().snapshot.encode()))
     assert again == table
     assert again.check(_header(first, 3)) is not None
 
@@ -90,7 +90,7 @@ def test_sequence_numbers_wrap_around(first: int) -> None:
 def test_a_corrupt_or_truncated_snapshot_is_rejected() -> None:
     table = ProducerTable()
     table.update(_header(5, 3), 10)
-    data = table.store.freeze().packed().snapshot.data
+    data = table.store.freeze().packed().snapshot.encode()
     for position in range(len(data)):
         broken = bytearray(data)
         broken[position] ^= 0x10

@@ -10,6 +10,7 @@ import crc32c
 import pytest
 
 from pegel_broker.log import columns
+from pegel_broker.log.producers import snapshot_part
 from pegel_broker.log.producers.producer import ProducedBatch, Producer
 from pegel_broker.log.producers.snapshot import EMPTY_SNAPSHOT, Snapshot
 from pegel_broker.log.producers.store import ProducerStore
@@ -20,6 +21,7 @@ ENTRY = struct.Struct(">qhiqiqiq")
 @pytest.fixture(autouse=True)
 def short_slices(monkeypatch):
     monkeypatch.setattr(columns, "_SLICE", 3)
+    monkeypatch.setattr(snapshot_part, "PART_ENTRIES", 7)
 
 
 def _change(producer, rng, offset):
@@ -56,7 +58,7 @@ def test_the_store_matches_a_dictionary_in_whatever_order_it_is_packed(seed):
             assert dict(packed.items()) == then
             store.adopt(packed)
         elif kind == "reload":
-            snapshot = Snapshot.decode(store.freeze().packed().snapshot.data)
+            snapshot = Snapshot.decode(store.freeze().packed().snapshot.encode())
             begun = {one.transaction_first_offset: key for key, one in model.items()}
             begun.pop(-1, None)
             assert snapshot.open_transactions() == begun
@@ -82,9 +84,16 @@ def test_a_producer_that_writes_while_it_is_being_expired_stays():
     assert (store.get(7), len(store)) == (Producer(3, last_timestamp=200), 1)
 
 
+def test_a_change_copies_only_its_own_part_of_a_snapshot():
+    before = EMPTY_SNAPSHOT.updated({number: Producer(0) for number in range(70)})
+    after = before.updated({99: Producer(1)}).without([0])
+    assert len(set(before._parts) & set(after._parts)) == 8
+    assert list(Snapshot.decode(after.encode()).ids()) == [*range(1, 70), 99]
+
+
 def test_the_last_entry_of_a_producer_is_the_one_that_kafka_writes():
     batches = [ProducedBatch(0, 1, 10, 11, 500), ProducedBatch(2, 4, 20, 22, 600)]
-    data = EMPTY_SNAPSHOT.updated({7: Producer(3, batches, 700, 9, 10)}).data
+    data = EMPTY_SNAPSHOT.updated({7: Producer(3, batches, 700, 9, 10)}).encode()
     last = {entry[0]: entry for entry in ENTRY.iter_unpack(data[10:])}
     assert last == {7: (7, 3, 4, 22, 2, 700, 9, 10)}
 

@@ -4,41 +4,29 @@ Every start of a program gets a new producer id, so a log may know millions. As 
 take ten times the memory, and seconds to load or save. The entries of a snapshot are sorted by id
 instead, and searched where they are.
 
-Kafka writes one entry for each producer, with its last batch. Pegel writes one for each of its kept
-batches, oldest first, so that all retries are recognized after a restart or a truncation. Readers
-that expect one entry keep the last of an id, which is the one that Kafka would have written.
+In memory, the entries are in parts, and a changed snapshot shares the parts that did not change.
+Ids grow with time, so new producers change only the last part, and expired ones mostly the first.
 """
 
 from __future__ import annotations
 
 import operator
-import re
 import struct
 from array import array
-from bisect import bisect_left, bisect_right
-from collections.abc import Iterable, Iterator, Mapping
-from functools import partial
-from itertools import groupby
+from bisect import bisect_left
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from itertools import chain, groupby
 
 import crc32c
 
-from pegel_broker.log.columns import column, positions_after, positions_where
-from pegel_broker.log.producers.producer import (
-    LAST_SEQUENCE,
-    NO_SEQUENCE,
-    ProducedBatch,
-    Producer,
-)
+from pegel_broker.log.columns import column, positions_after
+from pegel_broker.log.producers.producer import Producer
+from pegel_broker.log.producers.snapshot_part import ENTRY, SnapshotPart, encode_producer, split
 
 _VERSION = 1
 _HEAD = struct.Struct(">hIi")  # version, CRC-32C of everything after it, number of entries
 _CRC_END = 6
-# Producer id, epoch, last sequence, last offset, offset delta, timestamp, coordinator epoch, first
-# offset of the open transaction.
-_ENTRY = struct.Struct(">qhiqiqiq")
-_ID_AT, _TIMESTAMP_AT, _TRANSACTION_AT = 0, 26, 38
-_NOT_NEGATIVE = re.compile(rb"[\x00-\x7f]")
-_NO_BATCH = ProducedBatch(NO_SEQUENCE, NO_SEQUENCE, -1, -1, -1)
+_EMPTY_PART = SnapshotPart(b"", array("q"))
 
 
 class SnapshotError(ValueError):
@@ -46,17 +34,15 @@ class SnapshotError(ValueError):
 
 
 class Snapshot:
-    """Producers by id. It never changes, so any thread may read it.
+    """Producers by id. It never changes, so any thread may read it."""
 
-    Attributes:
-        data: the content of the file.
-    """
+    __slots__ = ("_entries", "_last_ids", "_parts", "_producers")
 
-    __slots__ = ("_ids", "_producers", "data")
-
-    def __init__(self, data: bytes, ids: array[int], producers: int) -> None:
-        self.data = data
-        self._ids = ids  # the producer id of each entry
+    def __init__(self, parts: Sequence[SnapshotPart], producers: int) -> None:
+        self._parts = parts or [_EMPTY_PART]
+        # The last part also gets all later ids, so it has no bound here.
+        self._last_ids = [part.ids[-1] for part in self._parts[:-1]]
+        self._entries = sum(len(part.ids) for part in parts)
         self._producers = producers
 
     @classmethod
@@ -75,22 +61,31 @@ class Snapshot:
             raise SnapshotError(f"{entries} entries do not fit {len(data)} bytes")
         if crc32c.crc32c(memoryview(data)[_CRC_END:]) != crc:
             raise SnapshotError("wrong checksum")
-        ids = column(data, _HEAD.size + _ID_AT, _ENTRY.size, entries, "q")
+        ids = column(data, _HEAD.size, ENTRY.size, entries, "q")
         repeated = 0
         for entry in positions_after(ids, operator.ge):
             if ids[entry - 1] > ids[entry]:  # Kafka's entries are not sorted
                 order = sorted(range(entries), key=ids.__getitem__)
-                pieces = (data[_position(n) : _position(n + 1)] for n in order)
-                return cls.decode(_with_head([*pieces], entries))
+                pieces = [data[_position(n) : _position(n + 1)] for n in order]
+                return cls.decode(_with_head(pieces, entries))
             repeated += 1
-        return cls(data, ids, entries - repeated)
+        return cls(list(split(memoryview(data)[_HEAD.size :], ids)), entries - repeated)
+
+    def encode(self) -> bytes:
+        """Return the content of the file."""
+        return _with_head([part.entries for part in self._parts], self._entries)
+
+    @property
+    def size(self) -> int:
+        """The size of the file, in bytes."""
+        return _HEAD.size + self._entries * ENTRY.size
 
     def __len__(self) -> int:
         """The number of producers."""
         return self._producers
 
     def __contains__(self, producer_id: int) -> bool:
-        start, end = self._entries_of(producer_id)
+        start, end = self._parts[bisect_left(self._last_ids, producer_id)].entries_of(producer_id)
         return start < end
 
     @property
@@ -99,37 +94,28 @@ class Snapshot:
 
         If so, every producer has an entry for each kept batch.
         """
-        return len(self._ids) > self._producers
+        return self._entries > self._producers
 
     def ids(self) -> Iterator[int]:
         """Yield the producer ids in ascending order."""
-        return (producer_id for producer_id, _ in groupby(self._ids))
+        of_entries = chain.from_iterable(part.ids for part in self._parts)
+        return (producer_id for producer_id, _ in groupby(of_entries))
 
     def get(self, producer_id: int) -> Producer | None:
-        start, end = self._entries_of(producer_id)
-        return _decode(self.data[_position(start) : _position(end)]) if start < end else None
+        return self._parts[bisect_left(self._last_ids, producer_id)].get(producer_id)
 
     def open_transactions(self) -> dict[int, int]:
         """Return the producer id of each open transaction, by the transaction's first offset."""
-        # The offset is -1 without a transaction, which its first byte is enough to tell.
-        first_bytes = self.data[_HEAD.size + _TRANSACTION_AT :: _ENTRY.size]
-        entries = (match.start() for match in _NOT_NEGATIVE.finditer(first_bytes))
-        found = (_ENTRY.unpack_from(self.data, _position(entry)) for entry in entries)
-        return {first_offset: producer_id for producer_id, *_, first_offset in found}
+        return dict(chain.from_iterable(part.open_transactions().items() for part in self._parts))
 
     def silent_since(self, time_ms: int) -> Iterator[int]:
         """The ids of producers that wrote nothing after ``time_ms``, and have no transaction."""
-        ids, timestamps = self._ids, self._column(_TIMESTAMP_AT)
-        in_transaction = set(self.open_transactions().values())
-        for entry in positions_where(timestamps, partial(operator.ge, time_ms)):
-            is_last = entry + 1 == len(ids) or ids[entry + 1] != ids[entry]
-            if is_last and ids[entry] not in in_transaction:
-                yield ids[entry]
+        return chain.from_iterable(part.silent_since(time_ms) for part in self._parts)
 
     def updated(self, producers: Mapping[int, Producer]) -> Snapshot:
         """A snapshot in which these producers are added or replaced."""
         return self._spliced(
-            (producer_id, _encode(producer_id, producers[producer_id]))
+            (producer_id, encode_producer(producer_id, producers[producer_id]))
             for producer_id in sorted(producers)
         )
 
@@ -138,78 +124,27 @@ class Snapshot:
         return self._spliced((producer_id, b"") for producer_id in producer_ids)
 
     def _spliced(self, changes: Iterable[tuple[int, bytes]]) -> Snapshot:
-        """Replace the entries of some ids, in ascending order; copy the rest in whole stretches."""
-        data, pieces = memoryview(self.data), list[bytes | memoryview]()
-        ids, producers = array("q"), self._producers
-        copied = 0
-        for producer_id, entries in changes:
-            start, end = self._entries_of(producer_id)
-            if copied < start:
-                pieces.append(data[_position(copied) : _position(start)])
-                ids += self._ids[copied:start]
-            copied = end
-            if entries:
-                pieces.append(entries)
-                ids.extend([producer_id] * (len(entries) // _ENTRY.size))
-            producers += bool(entries) - (start < end)
-        if not pieces and not copied:
+        """Replace the entries of some ids, which must be in ascending order."""
+        replaced: dict[int, list[SnapshotPart]] = {}
+        producers = self._producers
+        for number, own in groupby(changes, lambda change: bisect_left(self._last_ids, change[0])):
+            replaced[number], added = self._parts[number].spliced(own)
+            producers += added
+        if not replaced:
             return self
-        pieces.append(data[_position(copied) :])
-        ids += self._ids[copied:]
-        return Snapshot(_with_head(pieces, len(ids)), ids, producers)
-
-    def _entries_of(self, producer_id: int) -> tuple[int, int]:
-        start = bisect_left(self._ids, producer_id)
-        return start, bisect_right(self._ids, producer_id, start)
-
-    def _column(self, at: int) -> array[int]:
-        return column(self.data, _HEAD.size + at, _ENTRY.size, len(self._ids), "q")
+        parts = (replaced.get(number, [part]) for number, part in enumerate(self._parts))
+        return Snapshot(list(chain.from_iterable(parts)), producers)
 
 
 def _position(entry: int) -> int:
-    return _HEAD.size + entry * _ENTRY.size
+    return _HEAD.size + entry * ENTRY.size
 
 
-def _with_head(pieces: list[bytes | memoryview], entries: int) -> bytes:
+def _with_head(pieces: list[bytes], entries: int) -> bytes:
     crc = crc32c.crc32c(_HEAD.pack(0, 0, entries)[_CRC_END:])
     for piece in pieces:
         crc = crc32c.crc32c(piece, crc)
     return b"".join([_HEAD.pack(_VERSION, crc, entries), *pieces])
 
 
-def _encode(producer_id: int, producer: Producer) -> bytes:
-    """Encode a producer. The timestamp of its last entry decides when the producer expires.
-
-    If the producer's timestamp differs from that of its last batch, that batch gets a second entry.
-    """
-    batches = producer.batches
-    if not batches or batches[-1].timestamp != producer.last_timestamp:
-        last = batches[-1] if batches else _NO_BATCH
-        batches = [*batches, last._replace(timestamp=producer.last_timestamp)]
-    return b"".join(
-        _ENTRY.pack(
-            producer_id,
-            producer.epoch,
-            batch.last_sequence,
-            batch.last_offset,
-            batch.last_offset - batch.first_offset,
-            batch.timestamp,
-            producer.coordinator_epoch,
-            producer.transaction_first_offset,
-        )
-        for batch in batches
-    )
-
-
-def _decode(entries: bytes) -> Producer:
-    batches: list[ProducedBatch] = []
-    for entry in _ENTRY.iter_unpack(entries):
-        _, epoch, sequence, offset, delta, timestamp, coordinator_epoch, transaction = entry
-        if offset > (batches[-1].last_offset if batches else -1):
-            # A coordinator's batches have no sequence numbers; others wrap around.
-            first = NO_SEQUENCE if sequence == NO_SEQUENCE else (sequence - delta) & LAST_SEQUENCE
-            batches.append(ProducedBatch(first, sequence, offset - delta, offset, timestamp))
-    return Producer(epoch, batches, timestamp, coordinator_epoch, transaction)
-
-
-EMPTY_SNAPSHOT = Snapshot(_with_head([], 0), array("q"), 0)
+EMPTY_SNAPSHOT = Snapshot([], 0)

@@ -72,7 +72,7 @@ class ProducerStore:
     @property
     def snapshot_bytes(self) -> int:
         """The size of the last snapshot."""
-        return len(self._frozen.snapshot.data)
+        return self._frozen.snapshot.size
 
     def get(self, producer_id: int) -> Producer | None:
         """Return the producer, which the caller must not change."""

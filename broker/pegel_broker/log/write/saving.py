@@ -94,7 +94,7 @@ class SavePoint:
             save_unsaved(disk, segment, self.unsaved)
             save_aborted(disk, segment, self.aborted)
         packed = self.producers.packed()
-        disk.write_file(snapshot_path(segment.folder, self.offset), packed.snapshot.data)
+        disk.write_file(snapshot_path(segment.folder, self.offset), packed.snapshot.encode())
         return packed
 
 

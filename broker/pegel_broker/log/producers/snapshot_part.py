@@ -1,0 +1,138 @@
+"""A part of a producer snapshot: the entries of some neighbouring producer ids.
+
+Kafka writes one entry for each producer, with its last batch. Pegel writes one for each of its kept
+batches, oldest first, so that all retries are recognized after a restart or a truncation. Readers
+that expect one entry keep the last of an id, which is the one that Kafka would have written.
+"""
+
+from __future__ import annotations
+
+import operator
+import re
+import struct
+from array import array
+from bisect import bisect_left, bisect_right
+from collections.abc import Iterable, Iterator
+from functools import partial
+
+from pegel_broker.log.columns import column, positions_where
+from pegel_broker.log.producers.producer import (
+    LAST_SEQUENCE,
+    NO_SEQUENCE,
+    ProducedBatch,
+    Producer,
+)
+
+# Producer id, epoch, last sequence, last offset, offset delta, timestamp, coordinator epoch, first
+# offset of the open transaction.
+ENTRY = struct.Struct(">qhiqiqiq")
+# A part ends with the producer that has this entry, which makes it about 1.5 MB.
+PART_ENTRIES = 1 << 15
+_TIMESTAMP_AT, _TRANSACTION_AT = 26, 38
+_NOT_NEGATIVE = re.compile(rb"[\x00-\x7f]")
+_NO_BATCH = ProducedBatch(NO_SEQUENCE, NO_SEQUENCE, -1, -1, -1)
+
+
+class SnapshotPart:
+    """Entries that are sorted by id. It has all entries of its producers, and never changes.
+
+    Attributes:
+        ids: the producer id of each entry.
+    """
+
+    __slots__ = ("entries", "ids")
+
+    def __init__(self, entries: bytes, ids: array[int]) -> None:
+        self.entries = entries
+        self.ids = ids
+
+    def entries_of(self, producer_id: int) -> tuple[int, int]:
+        """Return the numbers of the producer's first entry, and of the one after its last."""
+        start = bisect_left(self.ids, producer_id)
+        return start, bisect_right(self.ids, producer_id, start)
+
+    def get(self, producer_id: int) -> Producer | None:
+        start, end = self.entries_of(producer_id)
+        if start == end:
+            return None
+        return _decode_producer(self.entries[start * ENTRY.size : end * ENTRY.size])
+
+    def open_transactions(self) -> dict[int, int]:
+        """Return the producer id of each open transaction, by the transaction's first offset."""
+        # The offset is -1 without a transaction, which its first byte is enough to tell.
+        first_bytes = self.entries[_TRANSACTION_AT :: ENTRY.size]
+        numbers = (match.start() for match in _NOT_NEGATIVE.finditer(first_bytes))
+        found = (ENTRY.unpack_from(self.entries, number * ENTRY.size) for number in numbers)
+        return {first_offset: producer_id for producer_id, *_, first_offset in found}
+
+    def silent_since(self, time_ms: int) -> Iterator[int]:
+        """Yield the producers that wrote nothing after ``time_ms``, and have no transaction."""
+        ids = self.ids
+        timestamps = column(self.entries, _TIMESTAMP_AT, ENTRY.size, len(ids), "q")
+        in_transaction = set(self.open_transactions().values())
+        for entry in positions_where(timestamps, partial(operator.ge, time_ms)):
+            is_last = entry + 1 == len(ids) or ids[entry + 1] != ids[entry]
+            if is_last and ids[entry] not in in_transaction:
+                yield ids[entry]
+
+    def spliced(self, changes: Iterable[tuple[int, bytes]]) -> tuple[list[SnapshotPart], int]:
+        """Replace the entries of some ids, in ascending order; copy the rest in whole stretches.
+
+        Returns the parts that take this one's place, and how many more producers they have.
+        """
+        old, pieces = memoryview(self.entries), list[bytes | memoryview]()
+        ids, added, copied = array("q"), 0, 0
+        for producer_id, entries in changes:
+            start, end = self.entries_of(producer_id)
+            pieces += old[copied * ENTRY.size : start * ENTRY.size], entries
+            ids += self.ids[copied:start]
+            ids.extend([producer_id] * (len(entries) // ENTRY.size))
+            added += bool(entries) - (start < end)
+            copied = end
+        pieces.append(old[copied * ENTRY.size :])
+        ids += self.ids[copied:]
+        return list(split(b"".join(pieces), ids)), added
+
+
+def split(entries: bytes | memoryview, ids: array[int]) -> Iterator[SnapshotPart]:
+    """Cut sorted entries into parts, none of which is empty."""
+    start = 0
+    while start < len(ids):
+        end = bisect_right(ids, ids[min(start + PART_ENTRIES, len(ids)) - 1], start)
+        yield SnapshotPart(bytes(entries[start * ENTRY.size : end * ENTRY.size]), ids[start:end])
+        start = end
+
+
+def encode_producer(producer_id: int, producer: Producer) -> bytes:
+    """Encode a producer. The timestamp of its last entry decides when the producer expires.
+
+    If the producer's timestamp differs from that of its last batch, that batch gets a second entry.
+    """
+    batches = producer.batches
+    if not batches or batches[-1].timestamp != producer.last_timestamp:
+        last = batches[-1] if batches else _NO_BATCH
+        batches = [*batches, last._replace(timestamp=producer.last_timestamp)]
+    return b"".join(
+        ENTRY.pack(
+            producer_id,
+            producer.epoch,
+            batch.last_sequence,
+            batch.last_offset,
+            batch.last_offset - batch.first_offset,
+            batch.timestamp,
+            producer.coordinator_epoch,
+            producer.transaction_first_offset,
+        )
+        for batch in batches
+    )
+
+
+def _decode_producer(entries: bytes) -> Producer:
+    batches: list[ProducedBatch] = []
+    for entry in ENTRY.iter_unpack(entries):
+        _, epoch, sequence, offset, delta, timestamp, coordinator_epoch, transaction = entry
+        if offset > (batches[-1].last_offset if batches else -1):
+            # A coordinator's batches have no sequence numbers; others wrap around.
+            first = NO_SEQUENCE if sequence == NO_SEQUENCE else (sequence - delta) & LAST_SEQUENCE
+            batches.append(ProducedBatch(first, sequence, offset - delta, offset, timestamp))
+    return Producer(epoch, batches, timestamp, coordinator_epoch, transaction)
