@@ -207,7 +207,8 @@ def test_generated_messages_confirm_each_verdict_of_compatible(first: int) -> No
 def test_a_file_that_declares_confluents_options_itself_gets_no_import():
     text = """
         syntax = "proto3"; package confluent; import "google/protobuf/descriptor.proto";
-        extend google.protobuf.FieldOptions { string field_meta = 1088; }
-        message M { int32 a = 1 [(confluent.field_meta) = "x"]; }
+        message Meta { string doc = 1; }
+        extend google.protobuf.FieldOptions { Meta field_meta = 1088; }
+        message M { int32 a = 1 [(confluent.field_meta) = {doc: "x"}]; }
     """
     assert "meta.proto" not in parse("PROTOBUF", text, {}).text
