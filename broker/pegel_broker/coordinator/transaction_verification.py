@@ -163,7 +163,10 @@ def _granting(
 def split_into_requests(
     questions: Sequence[_PendingVerification],
 ) -> list[list[_PendingVerification]]:
-    """Split into requests with one claim per transactional id: responses identify nothing else."""
+    """Split the questions so that each request has only one producer per transactional id.
+
+    A response names the transactional id, but not the producer id or epoch that was asked about.
+    """
     found: list[tuple[dict[str, TransactionalProducer], list[_PendingVerification]]] = []
     for question in questions:
         producer = question.producer

@@ -300,8 +300,9 @@ class _Cause:
 
 
 def _with_who_is_needed(change: PartitionChangeRecord) -> PartitionChangeRecord:
-    """Add to the record which broker has to return first, because no list that people
-    see names it.
+    """If the ISR and the ELR are both empty, say in ``detail`` which broker has to return first.
+
+    Operators cannot tell that from the two empty lists.
     """
     if change.isr or change.elr or not change.last_known_elr:
         return change

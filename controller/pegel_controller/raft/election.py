@@ -38,8 +38,9 @@ class Election:
         self.campaign(now, pre_vote=True)
 
     def on_vote_saved(self, took: float, now: float) -> None:
-        """Start the time for responses, now that this node's vote is synced, which took ``took``
-        seconds. Messages that depend on the vote are only sent now.
+        """Restart the election timeout, because messages that depend on the vote are only sent now.
+
+        ``took``: the seconds that this node needed to sync its vote.
         """
         if took > 0 and self._role.leader_id is None:
             self._timeouts.on_vote_saved(took)

@@ -93,7 +93,8 @@ class Role:
         if not pre_vote:
             server.enter_term(server.term + 1)
             server.vote = server.node_id
-        # While a cluster is being formed, there is no leader to wait for, even after a split vote.
+        # Term 0 selects the short timeout: a cluster that is being formed has no leader to wait
+        # for, even if a split vote has already raised the term.
         term = 0 if server.is_empty else server.term
         deadline = self._timeouts.deadline(term, now, votes=not pre_vote)
         state = (PreCandidate if pre_vote else Candidate)(

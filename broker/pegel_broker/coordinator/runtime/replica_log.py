@@ -145,6 +145,6 @@ class ReplicaLog(LocalReplicaLog):
     def delete_before(self, offset: int) -> None:
         try:
             self.replica.log.delete_records_before(offset)
-        except LogError:  # it fails now; there will be another call
+        except LogError:  # the runtime tries again when the high watermark next advances
             return
         self.replica.on_log_start()

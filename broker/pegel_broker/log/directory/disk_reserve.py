@@ -97,8 +97,9 @@ class DiskReserve:
         self.spare -= size
 
     def look(self, total: int, free: int, unwritten: int) -> None:
-        """Take over the disk's figures; ``unwritten`` bytes were accepted but are not
-        written yet.
+        """Update the free space and the reserve from a new measurement of the disk.
+
+        ``unwritten``: bytes that were accepted but are not written yet.
         """
         self.free = free - unwritten
         self.reserve = reserve_of(total, self._setting)

@@ -12,7 +12,7 @@ from pegel_broker.log.state import LogState
 
 
 def note_gaps(state: LogState, directory: LogDirectory) -> None:
-    """Write the mark if gaps are possible, before there are any.
+    """Write the file that marks this log as one that may have gaps, before the first gap appears.
 
     This is done in the write queue, so later appends are written after it. A damaged log is left
     unchanged: it may be missing offsets that it should have.

@@ -64,8 +64,8 @@ PARTITION_BACK_OFF = 0.020
 PARTITION_BACK_OFF_MAX = 0.500
 # Seconds to delay a partition if the local disk is full.
 NO_ROOM_BACK_OFF = 1.0
-# The least time between two fetches that bring a full follower nothing. Leaders of 0.2.0 do not
-# delay such fetches.
+# Minimum seconds between fetches that return nothing while this follower's disk is full. The
+# follower has to pause by itself, because leaders running release 0.2.0 answer them at once.
 NO_ROOM_FETCH_INTERVAL = 0.5
 # Seconds to wait before a request is interrupted, so that partitions which are added together (a
 # new topic, a failover) are sent in one request.

@@ -39,8 +39,8 @@ def fetch(
 
     ``respond`` builds the response from the results, which are in the order of the items.
 
-    ``is_first``: a consumer's first fetch also finds records that were acknowledged but not yet
-    sent to followers.
+    ``is_first``: this is the first attempt at the request. If acknowledged records were held back
+    from followers, a consumer's fetch then waits briefly for their replication, and reads again.
     """
     reader = (FollowerReader if plan.replica_id >= 0 else ConsumerReader)(source, plan)
     results: Results = []
