@@ -28,7 +28,7 @@ GroupProtocol = Literal["auto", "classic", "consumer"]
 
 DEFAULT_PORT = 9092
 _EXAMPLE = "host:port, such as localhost:9092"
-# A security protocol, or the name of a listener. The scheme of a URL is a mistake.
+# Matches a security protocol or a listener name, but not ``HTTP://``, which is a mistake.
 _PROTOCOL = re.compile(r"^((?i:(SASL_)?(PLAINTEXT|SSL))|(?!HTTPS?:)[A-Z][A-Z0-9_-]*)://")
 # The largest frame that brokers accept, minus room for the request around the records.
 MAX_BATCH_BYTES = 95 * 1024 * 1024
@@ -37,7 +37,7 @@ MAX_BATCH_BYTES = 95 * 1024 * 1024
 def parse_bootstrap(text: str | Sequence[str]) -> tuple[tuple[str, int], ...]:
     """Parse ``"host:port,…"`` into pairs; the port defaults to 9092, IPv6 addresses need brackets.
 
-    A list of addresses is accepted too, as other clients have them.
+    A list of addresses is accepted too, as in other clients.
 
     The name of a listener, as in ``PLAINTEXT://host:port``, is ignored, as in Kafka's clients.
 
@@ -76,14 +76,14 @@ class ClientOptions:
             cluster, not every broker knows a newly created topic immediately.
         auto_create_topics: ask the broker to create an unknown topic when writing to it.
         heartbeat_thread: send the heartbeats of group members from a separate thread, so that code
-            that blocks the event loop does not cost the member its session. ``False`` if nothing
-            else runs on the loop.
+            that blocks the event loop does not cost the member its session. Set this to ``False``
+            if nothing else runs on the loop.
         credentials: for brokers that require authentication.
         tls: TLS settings for connections; ``None``: no encryption.
         on_outage: called with the error when no broker has responded for a second, and with
-            ``None`` when one does again; both are also logged. It runs in the event loop (that of
-            the synchronous client is in a thread of its own), so it must not block or call the
-            client.
+            ``None`` when one does again; both are also logged. The callback runs in the event loop
+            (which the synchronous client runs in a separate thread), so it must not block or call
+            the client.
     """
 
     client_id: str = "pegel"
@@ -120,7 +120,7 @@ TEXT_MAX_BYTES = 32_767
 
 
 def _check_texts(options: object, *names: str) -> None:
-    """Check strings that many requests contain: with an invalid one, none could be encoded."""
+    """Check strings that go into many requests; an invalid string would make them all fail."""
     for name in names:
         value = getattr(options, name)
         if value is None:
@@ -135,7 +135,7 @@ _REQUEST_SECONDS_MAX = (2**31 - 1) / 1000
 
 
 def _check_times(options: object, *names: str, most: float = math.inf) -> None:
-    """Raises TypeError, ValueError: not a duration."""
+    """Check that the named options are durations; raise TypeError or ValueError if not."""
     for name in names:
         check_number(name, getattr(options, name), most=most)
 
@@ -163,8 +163,8 @@ class ProducerOptions:
         max_in_flight: unanswered requests per broker; brokers remember the last five batches.
         partitioner: chooses the partition of a key: "murmur2" as Kafka's own producer, "crc32" as
             librdkafka (confluent-kafka) by default, or a function of the key and the number of
-            partitions. All producers of a topic should use the same.
-        transactional_id: write only in transactions, with this id. It outlives the process: the
+            partitions. All producers of a topic should use the same partitioner.
+        transactional_id: write only in transactions, with this id. The id outlives the process: the
             next producer with the same id fences this one and aborts its open transaction.
         transaction_timeout: seconds after which the brokers abort an open transaction.
     """
@@ -234,7 +234,7 @@ class ProducerOptions:
 
     @property
     def required_acks(self) -> int:
-        """As in the protocol: 0, 1, or -1 for all."""
+        """``acks`` as the protocol encodes it: 0, 1, or -1 for all."""
         return -1 if self.acks == "all" else self.acks
 
     @property
@@ -248,7 +248,7 @@ class ProducerOptions:
         return Codec[self.compression.upper()]
 
 
-# Compared by identity: a program that names the same strategy asks for the classic protocol.
+# Compared by identity, so that passing the same strategy explicitly selects the classic protocol.
 DEFAULT_ASSIGNORS: tuple[AssignorName, ...] = ("cooperative-sticky",)
 _BROKERS_ASSIGNORS: list[tuple[AssignorName, ...]] = [("uniform",), ("range",)]
 _SESSION_TIMEOUT = 45.0
@@ -268,21 +268,22 @@ class ConsumerOptions:
         fetch_bytes, partition_fetch_bytes: maximum size of a response, and of one partition in it;
             a larger batch is returned alone.
         prefetch_bytes: bytes fetched ahead of the reader; when this is full, fetching pauses.
-        max_records: a batch that the reader gets has at most this many. While it processes one, new
-            members of the group wait for its partitions; smaller batches take longer in total.
+        max_records: maximum number of records in a returned batch. While the reader processes a
+            batch, new members of the group wait for the reader's partitions; smaller batches take
+            longer in total.
         rack: read from an in-sync replica in this rack if there is one (KIP-392).
         group: share the topics with the other members of this group, and store offsets there.
         commit: "batch" commits each batch soon after the reader asks for the next one, and in a
             loop over records also every 5 seconds; "manual" commits only when you call
             ``commit()``; "none" stores no offsets in the group: it only assigns partitions, which
             then start according to ``offset_reset`` or a callback.
-        group_protocol: "consumer" lets the brokers assign the partitions (KIP-848), "classic" the
-            members. "auto" is "consumer" if the brokers and the group support it, unless one of
-            ``assignors``, ``instance_id`` and ``session_timeout`` is set: these mean something else
-            there.
+        group_protocol: "consumer" lets the brokers assign the partitions (KIP-848), "classic" lets
+            the members do so. "auto" is "consumer" if the brokers and the group support it, unless
+            one of ``assignors``, ``instance_id`` and ``session_timeout`` is set: these options have
+            a different meaning in the "consumer" protocol.
         assignors: partition assignment strategies of the classic protocol, in order of preference;
-            all members must have one in common. With group_protocol="consumer", that of the
-            brokers: "uniform" or "range".
+            all members must have one in common. With group_protocol="consumer", this names the
+            brokers' assignor: "uniform" or "range".
         instance_id: makes this a static member (KIP-345): after a restart within
             ``session_timeout`` it gets its partitions back without a rebalance.
         session_timeout: seconds without a heartbeat after which a member is considered dead. With
@@ -386,10 +387,10 @@ class ConsumerOptions:
 
     @property
     def server_assignor(self) -> str | None:
-        """The brokers' assignor; ``None``: their default."""
+        """The name of the broker-side assignor, or ``None`` for the brokers' default."""
         return None if self.assignors == DEFAULT_ASSIGNORS else self.assignors[0]
 
     @property
     def isolation_level(self) -> int:
-        """As in the protocol."""
+        """``isolation`` as the protocol encodes it: 1 for "read_committed", otherwise 0."""
         return 1 if self.isolation == "read_committed" else 0

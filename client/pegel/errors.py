@@ -15,7 +15,8 @@ class PegelError(Exception):
     """Base class of all errors.
 
     Attributes:
-        code: Kafka's error code; ``UNKNOWN_SERVER_ERROR`` if it did not come from a broker.
+        code: Kafka's error code; an error that did not come from a broker has the closest code, or
+            ``UNKNOWN_SERVER_ERROR``.
         retriable: the same call may succeed later without any change.
     """
 
@@ -54,7 +55,7 @@ def is_shut_out(error: BaseException) -> bool:
 
 
 class RequestTimeoutError(PegelError):
-    """No response in time; the request may still take effect."""
+    """No response arrived in time; the request may still take effect."""
 
     default_code = ErrorCode.REQUEST_TIMED_OUT
     default_retriable = True
@@ -77,8 +78,8 @@ def is_better_reason(
     """Whether to report ``error`` instead of ``last`` if the call times out.
 
     ``left`` of ``timeout`` seconds remained when the request was sent. In the last tenth, the last
-    second, and the last half of a short call, only an error from a broker counts: that there was no
-    time to ask it again is not informative.
+    second, and the last half of a short call, only an error from a broker counts: a retry that
+    merely ran out of time says nothing about the cause.
     """
     enough = max(timeout / 10, min(timeout / 2, 1.0))
     return last is None or left > enough or isinstance(error, BrokerError)
@@ -89,7 +90,7 @@ class NoControllerError(BrokerError):
 
     Attributes:
         silent: the controllers that do not respond, with their addresses, by node id.
-        reason: how many would be needed.
+        reason: why there is no active controller, such as how many have to respond.
     """
 
     default_code = ErrorCode.REQUEST_TIMED_OUT
@@ -110,7 +111,8 @@ class NoControllerError(BrokerError):
 class TopicNotFoundError(BrokerError):
     """The topic or partition does not exist, or not yet.
 
-    ``retriable``, as in Kafka's own client: it may just have been created.
+    The error is ``retriable``, as in Kafka's own client, because the topic may just have been
+    created.
     """
 
     default_code = ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
@@ -173,14 +175,14 @@ class EncryptionError(AuthenticationError):
 
 
 class CorruptResponseError(PegelError):
-    """Records from a broker that have a wrong checksum or cannot be decoded."""
+    """Records from a broker have a wrong checksum or cannot be decoded."""
 
     default_code = ErrorCode.CORRUPT_MESSAGE
     default_retriable = False
 
 
 class UnsupportedFeatureError(PegelError):
-    """This release does not support that; the message says what to do instead."""
+    """This release does not support the feature; the message says what to do instead."""
 
     default_code = ErrorCode.INVALID_REQUEST
     default_retriable = False
@@ -225,9 +227,9 @@ class ProducerFencedError(BrokerError):
 
 
 class RecordFencedError(BrokerError):
-    """A fenced topic has refused a record: its fencing token is that of a former owner.
+    """A fenced topic has refused a record whose fencing token belongs to a former lock owner.
 
-    The program had lost the lock before it wrote this.
+    The program had lost the lock before it sent the record.
     """
 
     default_code = ErrorCode.INVALID_RECORD
@@ -258,21 +260,21 @@ class BufferFullError(PegelError):
 
 
 class LockError(PegelError):
-    """A lock or an election cannot be used like this."""
+    """A lock or an election was used incorrectly."""
 
     default_code = ErrorCode.INVALID_REQUEST
     default_retriable = False
 
 
 class LockTimeoutError(LockError):
-    """Others had the lock, or the office, for as long as this client was to wait."""
+    """The timeout expired while somebody else held the lock or led the election."""
 
     default_code = ErrorCode.REQUEST_TIMED_OUT
     default_retriable = True
 
 
 class LockLostError(LockError):
-    """The lock, or the office, may belong to somebody else by now: stop, and take it again."""
+    """The lock or leadership may have passed to somebody else: stop work, and acquire it again."""
 
     default_code = ErrorCode.UNKNOWN_MEMBER_ID
     default_retriable = True
@@ -307,22 +309,22 @@ _LATE = re.compile(rf"(?:One or more records have been rejected: )?{FENCED}")
 
 # The command that grants a missing right.
 ALLOW = "pegel rights allow"
-# Who the client that this task has used last logs in as; "" if only brokers know.
+# The user of the client that this task used last; "" if only the brokers know the user.
 client_user: ContextVar[str] = ContextVar("client_user", default="")
-# What an error of access is about there: the option, and what follows it.
+# For each authorization error: the option of that command, and a placeholder for the resource.
 _RESOURCES = {
     ErrorCode.TOPIC_AUTHORIZATION_FAILED: ("", "TOPIC"),
     ErrorCode.GROUP_AUTHORIZATION_FAILED: ("--group ", "GROUP"),
     ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED: ("--transaction ", "ID"),
     ErrorCode.CLUSTER_AUTHORIZATION_FAILED: ("--cluster", ""),
 }
-# How Pegel's brokers say it, if the response has room for a message.
+# The wording of Pegel's brokers, if the response has a field for a message.
 _LACKS = re.compile(
     r"(?:User:(?P<user>.+)|The client) lacks the right: (?P<operation>\w+) on "
     r"(?:Topic|Group|Cluster|TransactionalId) (?P<name>.*)",
     re.DOTALL,
 )
-# How Apache Kafka's say it, with the whole request instead of its name.
+# The wording of Apache Kafka's brokers, which print the whole request instead of its name.
 _NOT_AUTHORIZED = re.compile(r"Request .* is not authorized", re.DOTALL)
 
 # Clearer texts for errors whose Kafka wording addresses authors of clients rather than users.
@@ -376,7 +378,8 @@ def broker_error(
 ) -> BrokerError:
     """The error for ``code``; ``what`` names its subject, ``detail`` is the broker's message.
 
-    If access is denied, the user ``needs`` this operation on the resource of this name.
+    If access is denied, ``needs`` is the operation that the user lacks, and ``name`` is the
+    resource.
     """
     known = to_error_code(code)
     text = (detail or meaning(code)).removesuffix(".")
@@ -395,7 +398,7 @@ def allowing(right: str, user: str = "") -> str:
 
 
 def _denied(code: ErrorCode, what: str, text: str, needs: str, name: str) -> AuthorizationError:
-    """Says which right is missing, and the command that grants it."""
+    """Build an error that names the missing right and the command that grants it."""
     option, placeholder = _RESOURCES[code]
     user = ""
     if told := _LACKS.fullmatch(text):
@@ -420,12 +423,12 @@ def _denied(code: ErrorCode, what: str, text: str, needs: str, name: str) -> Aut
 class DeserializationError(PegelError):
     """The ``key_deserializer`` or ``value_deserializer`` of a consumer failed.
 
-    Its own error is the ``__cause__``.
+    The deserializer's exception is the ``__cause__``.
 
     Attributes:
-        topic, partition, offset: which record that is.
+        topic, partition, offset: the position of the record.
         data: the key or value as it was written.
-        retriable: nothing is wrong with the record: a schema registry did not respond.
+        retriable: true if the cause is temporary, as when a schema registry did not respond.
     """
 
     default_retriable = False
@@ -437,7 +440,7 @@ class DeserializationError(PegelError):
 class SchemaRegistryError(PegelError):
     """The schema registry does not have this schema, refuses it, or does not respond.
 
-    ``retriable`` if it does not respond.
+    The error is ``retriable`` if the registry does not respond.
     """
 
     default_retriable = False

@@ -19,8 +19,8 @@ if TYPE_CHECKING:
     from pegel.testing.suite.session import Session
 
 T = TypeVar("T")
-# Option, help text, default. In pyproject.toml it is kafka_brokers, as an environment variable
-# PEGEL_KAFKA_BROKERS.
+# Each row is an option, its help text and its default. The option "brokers", for example, is
+# kafka_brokers in pyproject.toml and PEGEL_KAFKA_BROKERS in the environment.
 _OPTIONS = (
     ("bootstrap", "Run the tests on the cluster at this host:port, not on Pegel.", ""),
     ("version", "Run the tests on this version of Apache Kafka (3.3 or newer; needs java).", ""),
@@ -28,10 +28,10 @@ _OPTIONS = (
     ("keep", "Seconds for which it waits for the next run, once nobody uses it.", "0"),
     ("seed", "Which request of its kind meets a fault of kafka_faults, from 0 on.", "0"),
 )
-# By owner; if a session could not be created, the reason instead.
+# The session of each owner, or the reason why the session could not be created.
 _SESSIONS = pytest.StashKey["dict[str, Session | str]"]()
-# How many requests each test made in its run without faults, by API key, or None if that failed; by
-# test name and parameters.
+# Maps a test's name and parameters to the number of requests, by API key, in its run without
+# faults, or to None if that run failed.
 _ASKED = pytest.StashKey["dict[tuple[str, str], dict[int, int] | None]"]()
 _SCOPES = ("class", "module", "package", "session")
 _FAULT, _CAUSE = "kafka_fault", "kafka_cause"  # user properties of a report
@@ -86,7 +86,7 @@ def _session(config: pytest.Config, owner: str = "") -> Session:
 
 
 def _say(config: pytest.Config, text: str) -> None:
-    """Print a line at once, although pytest captures what a test prints; not in a worker."""
+    """Print a line at once, bypassing pytest's capture; an xdist worker prints nothing."""
     terminal: Any = config.pluginmanager.get_plugin("terminalreporter")
     capture: Any = config.pluginmanager.get_plugin("capturemanager")
     if terminal is not None and capture is not None:
@@ -102,7 +102,7 @@ def _wanted(config: pytest.Config, make: type[ClusterSpec], owner: str) -> Clust
         if not equals:
             raise ValueError(f"kafka_settings has {line!r}, which is not NAME=VALUE")
         settings[name.strip()] = value.strip()
-    keep = 0.0 if owner else _number(config, "keep", float)  # no other run will ask for it
+    keep = 0.0 if owner else _number(config, "keep", float)  # no other run will reuse it
     version = _option(config, "version")
     return make(_number(config, "brokers", int), settings, keep, version, owner)
 
@@ -229,7 +229,7 @@ def _view(request: pytest.FixtureRequest, owner: str = "") -> Iterator[Kafka]:
 
 
 def _show_warning(node: Any, text: str) -> None:
-    """In pytest's summary. Not with ``warnings.warn``: under ``-W error`` the test would fail."""
+    """Add a warning to pytest's summary; ``warnings.warn`` would fail tests under ``-W error``."""
     line = (getattr(node, "location", ("", 0))[1] or 0) + 1
     message = warnings.WarningMessage(UserWarning(text), UserWarning, str(node.path), line)
     node.ihook.pytest_warning_recorded.call_historic(
@@ -310,7 +310,7 @@ class _Lines:
     def __init__(self, config: pytest.Config) -> None:
         self._config = config
         self._last_test = ""
-        self._not_run: set[tuple[str, str]] = set()  # tests of which this has been said
+        self._not_run: set[tuple[str, str]] = set()  # tests already reported as not run
 
     def _has_line(self, report: pytest.TestReport) -> bool:
         """False if pytest already prints each test's name (-v), or prints little (-qq)."""

@@ -34,31 +34,31 @@ class TopicPartition(NamedTuple):
 
 
 def as_partition(given: object) -> TopicPartition:
-    """A partition named by a user. Raises TypeError."""
+    """Convert a user's (topic, number) pair to a ``TopicPartition``, or raise TypeError."""
     match given:
         case [str(topic), SupportsIndex() as partition] if not isinstance(partition, bool):
-            # such as an integer of NumPy
+            # ``SupportsIndex`` also accepts NumPy integers.
             return TopicPartition(topic, partition.__index__())
     raise TypeError(f"a partition is a pair, (topic, number), not {given!r:.100}")
 
 
 def check_topic_name(name: object) -> None:
-    """Raises TypeError: the name of a topic must be a str."""
+    """Raise TypeError unless the topic name is a str."""
     if not isinstance(name, str):
         raise TypeError(f"a topic's name is text, not {type(name).__name__}: {name!r}")
 
 
 def check_partition_number(partition: object) -> None:
-    """Raises TypeError: partition numbers are used as keys, so they must be ints."""
+    """Raise TypeError unless the partition number is an int; it is used as a dictionary key."""
     if type(partition) is not int:
         raise TypeError(f"a partition is an int, not {type(partition).__name__}: {partition!r}")
 
 
 class CommittedOffset(NamedTuple):
-    """An offset committed by a group: that of the next record to read.
+    """A group's committed offset, which is the offset of the next record to read.
 
-    ``leader_epoch`` is that of the preceding record, -1 if unknown; it lets a consumer that resumes
-    there detect records lost in the meantime (KIP-320). ``metadata`` is free text.
+    ``leader_epoch`` is the epoch of the preceding record, or -1 if unknown; it lets a consumer that
+    resumes there detect records lost in the meantime (KIP-320). ``metadata`` is free text.
     """
 
     offset: int
@@ -123,7 +123,7 @@ class SendResult:
 
 @dataclass(frozen=True)
 class ConsumerRecord(RecordFields, Generic[K, V]):
-    """One record; ``timestamp`` in milliseconds since the epoch."""
+    """One record; ``timestamp`` is in milliseconds since the epoch."""
 
     __slots__ = ()
 
@@ -149,7 +149,7 @@ class ConsumerRecord(RecordFields, Generic[K, V]):
 
 
 class _OpenRecord(ConsumerRecord[Any, Any]):
-    """Mutable, and without a constructor that would have to be called."""
+    """A mutable record that can be created without running a Python constructor."""
 
     __slots__ = ()
     __init__ = object.__init__
@@ -158,7 +158,7 @@ class _OpenRecord(ConsumerRecord[Any, Any]):
 
 
 def record_factory(topic: str, partition: int) -> RecordFactory:
-    """What makes the ``ConsumerRecord``s of a partition."""
+    """Return the factory for the ``ConsumerRecord``s of a partition."""
     return RecordFactory(ConsumerRecord, _OpenRecord, topic, partition)
 
 
@@ -174,22 +174,22 @@ class ConsumerBatch(Generic[K, V]):
 
     @property
     def offsets(self) -> Sequence[int]:
-        """Ascending, one per record, with gaps where records are missing (compaction)."""
+        """The offset of each record, in ascending order; compaction, for example, leaves gaps."""
         return self.columns.offsets
 
     @property
     def timestamps(self) -> Sequence[int]:
-        """Milliseconds since the epoch, one per record."""
+        """The timestamp of each record, in milliseconds since the epoch."""
         return self.columns.timestamps
 
     @property
     def keys(self) -> Sequence[K | None]:
-        """One per record; ``None`` for a record without a key."""
+        """The key of each record; ``None`` for a record without a key."""
         return cast("Sequence[K | None]", self.columns.keys)
 
     @property
     def values(self) -> Sequence[V | None]:
-        """One per record; ``None`` for a tombstone."""
+        """The value of each record; ``None`` for a tombstone."""
         return cast("Sequence[V | None]", self.columns.values)
 
     @property
@@ -198,7 +198,7 @@ class ConsumerBatch(Generic[K, V]):
         return self.columns.headers
 
     def part(self, start: int, stop: int | None = None) -> ConsumerBatch[K, V]:
-        """Some of the records, by index."""
+        """Return a batch of the records from index ``start`` up to, but not including, ``stop``."""
         return ConsumerBatch(self.topic, self.partition, self.columns.part(start, stop))
 
     def __len__(self) -> int:

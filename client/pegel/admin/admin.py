@@ -148,10 +148,13 @@ class Admin(
         exist_ok: bool = False,
         timeout: float | None = None,
     ) -> uuid.UUID:
-        """Create a topic; returns its id. -1 uses the broker's default.
+        """Create a topic and return its id.
+
+        For ``partitions`` and ``replication``, -1 uses the broker's default.
 
         Args:
-            assignment: broker ids for each partition, instead of the two numbers.
+            assignment: broker ids for each partition, instead of ``partitions`` and
+                ``replication``.
             exist_ok: if the topic exists, leave it as it is, whatever its partitions and settings
                 are, and return its id.
 
@@ -159,7 +162,7 @@ class Admin(
             TopicExistsError: the topic exists, and ``exist_ok`` is not set. Also raised if a broker
                 dies after it has forwarded the request: another broker is then asked, which cannot
                 tell this from a second request.
-            InvalidTopicError, BrokerError: why it was not created.
+            InvalidTopicError, BrokerError: the topic was not created.
         """
         wait = self._timeout(timeout)
         topic = CreatableTopic(
@@ -225,7 +228,7 @@ class Admin(
 
     @soon_known
     async def grow_topic(self, name: str, partitions: int, *, timeout: float | None = None) -> None:
-        """Increase the number of partitions to ``partitions``. Keys map to other ones afterwards.
+        """Increase the number of partitions to ``partitions``; keys then map differently.
 
         Raises:
             TopicNotFoundError, BrokerError.
@@ -247,7 +250,7 @@ class Admin(
     async def list_topics(
         self, *, internal: bool = False, timeout: float | None = None
     ) -> list[TopicDescription]:
-        """All topics, by name; Kafka's internal ones only with ``internal``."""
+        """Return all topics, sorted by name; internal topics only if ``internal`` is set."""
         wait = self._timeout(timeout)
         response = await self._cluster.metadata.fetch(None, timeout=wait)
         topics = [_describe(t) for t in response.topics if internal or not t.is_internal]
@@ -257,7 +260,7 @@ class Admin(
     async def describe_topic(
         self, name: str, *, offsets: bool = False, timeout: float | None = None
     ) -> TopicDescription:
-        """Leaders, replicas and ISR of a topic; with ``offsets``, also the extent of its logs.
+        """Return a topic's leaders, replicas and ISR; ``offsets`` adds start and end offsets.
 
         Raises:
             TopicNotFoundError, BrokerError.
@@ -305,10 +308,10 @@ class Admin(
         documentation: bool = False,
         timeout: float | None = None,
     ) -> list[ConfigEntry]:
-        """All configs of a "topic", a "group", or a "broker" by its id: value and source.
+        """Return the value and source of each config of a "topic", "group" or "broker".
 
-        Of the broker "": those that are set for all brokers. Of a "broker-logger", by the broker's
-        id: its log levels.
+        A broker's ``name`` is its id, or "" for the configs that are set for all brokers. The
+        resource "broker-logger", with a broker's id, returns that broker's log levels.
 
         Raises:
             TopicNotFoundError, BrokerError.
@@ -444,7 +447,7 @@ class Admin(
     async def describe_log_dirs(
         self, *, brokers: Sequence[int] | None = None, timeout: float | None = None
     ) -> list[LogDir]:
-        """Log directories of ``brokers``, by default of all live ones, with the replicas in them.
+        """Return the log directories and replicas of ``brokers``, by default all live brokers.
 
         Raises:
             PegelError: one of the brokers does not respond.
@@ -541,7 +544,7 @@ class Admin(
 
         Args:
             topic: only events of this topic, and those of brokers, which may be their causes.
-            max_wait: seconds to wait if there are none yet.
+            max_wait: seconds to wait if there are no events yet.
 
         Raises:
             UnsupportedFeatureError: not a Pegel cluster.
@@ -560,11 +563,11 @@ class Admin(
     async def levels(self, broker: int, *, timeout: float | None = None) -> list[PartitionLevel]:
         """Log end offsets and high watermarks of the partitions that a broker leads.
 
-        Also the log end offset of each follower.
+        The result also has the log end offset of each follower.
 
         Raises:
             UnsupportedFeatureError: not a Pegel broker, or one that is too old.
-            PegelError: it does not respond.
+            PegelError: the broker does not respond.
         """
         response = await self._describe_levels(broker, DescribeLevelsRequest(), timeout)
         return list(levels_of(broker, response))
@@ -574,11 +577,12 @@ class Admin(
     ) -> set[TopicPartition]:
         """The partitions that a broker leads, and for which it accepts writes now.
 
-        While no controller leads, that may be only some of them. Brokers before 0.3.0 name none.
+        While no controller leads, a broker may accept writes for only some of its partitions. For
+        brokers before 0.3.0, the result is empty.
 
         Raises:
             UnsupportedFeatureError: not a Pegel broker, or one that is too old.
-            PegelError: it does not respond.
+            PegelError: the broker does not respond.
         """
         request = DescribeLevelsRequest(with_writable=True)
         response = await self._describe_levels(broker, request, timeout)
@@ -638,10 +642,10 @@ class Admin(
     async def topic_settings(
         self, key: str, topics: Sequence[str], *, timeout: float | None = None
     ) -> dict[str, str]:
-        """One config of many topics, by topic. Omits topics that do not exist or do not have it.
+        """Return one config of many topics; omit topics that do not exist or lack the config.
 
         Raises:
-            BrokerError: another problem, with the first topic that has one.
+            BrokerError: for the first topic that fails for any other reason.
         """
         found: dict[str, str] = {}
         wait = self._timeout(timeout)
@@ -680,7 +684,7 @@ class Admin(
     async def eligible_leader_replicas(
         self, topic: str, *, timeout: float | None = None
     ) -> dict[int, tuple[int, ...]]:
-        """By partition: the eligible leader replicas, which may lead besides the ISR (KIP-966)."""
+        """Return each partition's eligible leader replicas, which may lead too (KIP-966)."""
         wait = self._timeout(timeout)
         return await events.eligible_leader_replicas(self._cluster, topic, timeout=wait)
 
@@ -701,7 +705,7 @@ def _election_codes(response: ElectLeadersResponse) -> list[int]:
 
 
 def _config_owner(resource: ConfigResource, name: str) -> tuple[ConfigResourceType, int | None]:
-    """What the configs belong to, and the broker that has to be asked; None: any.
+    """Return the resource type and the broker to ask, or None if any broker will do.
 
     Raises:
         TypeError, ValueError: there is no such resource.

@@ -56,7 +56,7 @@ class ClusterEvent:
 class EventPage:
     """One page of a cluster's events.
 
-    ``last`` is where to continue; events before ``first`` are no longer kept.
+    Pass ``last`` as ``after`` to get the next page; events before ``first`` are no longer kept.
     """
 
     events: tuple[ClusterEvent, ...]
@@ -102,7 +102,7 @@ async def events(
 async def eligible_leader_replicas(
     cluster: Cluster, topic: str, *, timeout: float
 ) -> dict[int, tuple[int, ...]]:
-    """By partition: replicas outside the ISR that have all committed data (KIP-966)."""
+    """Return each partition's replicas outside the ISR that have all committed data (KIP-966)."""
     request = DescribeTopicPartitionsRequest(topics=[TopicRequest(name=topic)])
     eligible: dict[int, tuple[int, ...]] = {}
     while True:

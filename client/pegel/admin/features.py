@@ -25,9 +25,10 @@ class FeatureAdmin(AdminBase):
     """The part of ``Admin`` for features."""
 
     async def describe_features(self, *, timeout: float | None = None) -> list[Feature]:
-        """All features of the cluster, by name; none in Apache Kafka before 2.7.
+        """Return all features, sorted by name; Apache Kafka before 2.7 has none.
 
-        During an upgrade, brokers support different levels: these are those of the newest ones.
+        During an upgrade, brokers support different levels; the result shows the levels of the
+        newest brokers.
 
         Raises:
             PegelError: no broker responds.
@@ -70,14 +71,14 @@ class FeatureAdmin(AdminBase):
         validate_only: bool = False,
         timeout: float | None = None,
     ) -> None:
-        """Let all brokers use this level of a feature.
+        """Set the level of a feature for all brokers.
 
         Args:
-            downgrade: the level is lower than the current one.
-            unsafe: lower it even if the brokers know that something is lost.
+            downgrade: set this if the level is lower than the current level.
+            unsafe: downgrade even if the brokers know that metadata would be lost.
 
         Raises:
-            BrokerError: why the brokers refuse it.
+            BrokerError: the brokers refused the change.
         """
         wait = self._timeout(timeout)
         kind = (_UNSAFE_DOWNGRADE if unsafe else _SAFE_DOWNGRADE) if downgrade else _UPGRADE

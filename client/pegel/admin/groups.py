@@ -1,4 +1,4 @@
-"""Admin calls for groups of all kinds, and where they are."""
+"""Admin calls for groups of all kinds, and for their offsets and lag."""
 
 from __future__ import annotations
 
@@ -70,7 +70,7 @@ class GroupAdmin(AdminBase):
     async def list_groups(
         self, *, states: Sequence[str] = (), timeout: float | None = None
     ) -> list[GroupListing]:
-        """All groups of all brokers, by name.
+        """Return the groups of all brokers, sorted by name.
 
         Retries brokers that are still loading their groups, until the time-out.
 
@@ -182,10 +182,13 @@ class GroupAdmin(AdminBase):
     async def group_activity(
         self, group: str, topics: Sequence[str] = (), *, timeout: float | None = None
     ) -> GroupActivity:
-        """When the members were last heard, and since when offsets of ``topics`` are the same.
+        """Return each member's last heartbeat, and how long the offsets have been unchanged.
+
+        Only the offsets of ``topics`` are reported.
 
         Raises:
-            UnsupportedFeatureError: only Pegel's brokers tell. GroupNotFoundError, PegelError.
+            UnsupportedFeatureError: only Pegel's brokers report this. GroupNotFoundError,
+                PegelError.
         """
         try:
             response = await Coordinator(self._cluster, group).ask(
@@ -252,7 +255,7 @@ class GroupAdmin(AdminBase):
         *,
         timeout: float | None = None,
     ) -> dict[TopicPartition, CommittedOffset]:
-        """A group's committed offsets, all or for ``partitions``; empty if it does not exist.
+        """Return a group's committed offsets, all or for ``partitions``; empty for no such group.
 
         In a share group, these are its start offsets: everything before them is done.
         """
@@ -292,7 +295,7 @@ class GroupAdmin(AdminBase):
         """Set offsets of a group without members; creates the group if it does not exist.
 
         Raises:
-            GroupNotEmptyError: stop its members first. PegelError.
+            GroupNotEmptyError: stop the group's members first. PegelError.
         """
         chosen = {
             TopicPartition(*tp): o if isinstance(o, CommittedOffset) else CommittedOffset(o)
@@ -303,7 +306,7 @@ class GroupAdmin(AdminBase):
             await commit_offsets(coordinator, chosen, None, timeout=self._timeout(timeout))
         except CommitFailedError:
             raise _has_members(group) from None
-        except GroupNotFoundError:  # it is of another kind
+        except GroupNotFoundError:  # the group is of another kind
             starts = {tp: committed.offset for tp, committed in chosen.items()}
             await self._set_positions_of_other_kind(group, starts, self._timeout(timeout))
 
@@ -391,7 +394,7 @@ class GroupAdmin(AdminBase):
         leaders: Mapping[TopicPartition, int],
         wait: float,
     ) -> list[PartitionLag]:
-        """In such a group, records after its position may be done as well."""
+        """Correct the lags for a kind of group that can finish records after its position."""
         positions, progress = await asyncio.gather(
             kind.positions(group, wait), kind.progress(group, leaders, wait)
         )

@@ -37,7 +37,7 @@ class QuorumAdmin(AdminBase):
         """The controllers, their progress in the metadata log, and which one leads.
 
         Raises:
-            NoControllerError: none of them leads, as far as is known.
+            NoControllerError: no controller is known to lead.
         """
         request = DescribeQuorumRequest(
             topics=[
@@ -84,7 +84,7 @@ class QuorumAdmin(AdminBase):
     async def _first_response(
         self, request: DescribeQuorumRequest, timeout: float
     ) -> DescribeQuorumResponse:
-        """A broker that hangs does not delay this: others are asked as well."""
+        """Return the first response from any broker, so that a hung broker does not block this."""
 
         async def ask(broker: Endpoint) -> DescribeQuorumResponse:
             return await self._cluster.pool.ask(
@@ -102,7 +102,8 @@ class QuorumAdmin(AdminBase):
     ) -> DescribeQuorumResponse:
         """The response of a broker that is in contact with a leader, or else ``told``.
 
-        All other brokers are asked last from then on: the metadata of some is out of date.
+        For a while afterwards, the other brokers are asked last, because they may have stale
+        metadata.
         """
         metadata = self._cluster.metadata
 
@@ -118,7 +119,7 @@ class QuorumAdmin(AdminBase):
 
         try:
             async with asyncio.timeout(timeout):
-                if not metadata.view.brokers:  # it may know only the one that is cut off
+                if not metadata.view.brokers:  # only the cut-off broker may be known
                     await metadata.refresh(timeout=timeout)
                 informed, answer = await metadata.ask_hedged(ask)
         except (PegelError, TimeoutError):
@@ -131,12 +132,13 @@ class QuorumAdmin(AdminBase):
     async def add_controller(
         self, node_id: int, host: str, port: int, *, timeout: float | None = None
     ) -> None:
-        """Let a running controller, which listens for the others at ``host:port``, vote.
+        """Make a running controller a voter; it listens for other controllers at ``host:port``.
 
         Returns when the change is committed.
 
         Raises:
-            BrokerError: it already votes, or did not catch up with the others in time.
+            BrokerError: the controller is already a voter, or did not catch up with the others in
+                time.
         """
         wait = self._timeout(timeout)
         request = AddRaftVoterRequest(
@@ -150,10 +152,10 @@ class QuorumAdmin(AdminBase):
             raise broker_error(response.error_code, what, response.error_message, needs="alter")
 
     async def remove_controller(self, node_id: int, *, timeout: float | None = None) -> None:
-        """Remove a controller's vote. Refused if it is the last one, or if too few would remain.
+        """Remove a controller from the voters, unless it is the last or too few would remain.
 
         Raises:
-            BrokerError: says what would be possible.
+            BrokerError: the removal was refused; the message says what is possible instead.
         """
         response = await self._cluster.ask_any(
             RemoveRaftVoterRequest(voter_id=node_id),

@@ -1,4 +1,4 @@
-"""Admin calls for client quotas (KIP-546), and for which clients are being throttled."""
+"""Admin calls for client quotas (KIP-546), and for listing throttled clients."""
 
 from __future__ import annotations
 
@@ -66,11 +66,12 @@ class QuotaAdmin(AdminBase):
                 ``request_percentage``, ``controller_mutation_rate``; for an address,
                 ``connection_creation_rate``.
             user, client_id: whom the limits apply to; both together mean this user's clients with
-                that id. ``""`` is the default, for each one without a limit of its own.
+                that id. ``""`` sets the default for each user or client id without a limit of its
+                own.
             address: an IP address, or ``""``.
 
         Raises:
-            BrokerError: why the brokers reject it.
+            BrokerError: the brokers rejected the change.
         """
         names = {_USER: user, _CLIENT_ID: client_id, _ADDRESS: address}
         entity = [

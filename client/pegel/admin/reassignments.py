@@ -102,7 +102,7 @@ class ReassignmentAdmin(AdminBase):
         """Unregister a broker: no replicas are placed on it until it registers again.
 
         Raises:
-            BrokerError: for example, it is not registered.
+            BrokerError: for example, the broker is not registered.
         """
         response = await self._cluster.ask_any(
             UnregisterBrokerRequest(broker_id=node_id),

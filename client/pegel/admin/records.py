@@ -48,7 +48,8 @@ class RecordAdmin(AdminBase):
     ) -> dict[TopicPartition, int]:
         """Delete records before these offsets (-1: all); returns new log start offsets (KIP-107).
 
-        Follows leaders that move until the time-out. Repeating the deletion does no harm.
+        If a leader changes, the call retries until the time-out. Repeating the deletion does no
+        harm.
 
         Raises:
             OffsetOutOfRangeError: an offset beyond the high watermark.

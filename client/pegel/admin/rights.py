@@ -132,7 +132,7 @@ class RightsAdmin(AdminBase):
     ) -> list[Rule]:
         """The rules for a user, and those that apply to a resource, by its name or by a prefix.
 
-        Without arguments, all rules.
+        Without arguments, all rules are returned.
         """
         on = wording.named(topic, group, transaction, cluster=cluster)
         who = None if user is None else wording.principal(user)
@@ -188,7 +188,7 @@ class RightsAdmin(AdminBase):
         host: str | None = None,
         timeout: float | None = None,
     ) -> list[Rule]:
-        """Remove the rules for exactly these resources, allowing or denying; returns those removed.
+        """Remove the allow and deny rules for exactly these resources; return the removed rules.
 
         Arguments that are omitted match anything: with only a user, all of that user's rules are
         removed.

@@ -56,11 +56,11 @@ class TransactionAdmin(AdminBase):
         producer_ids: Sequence[int] = (),
         timeout: float | None = None,
     ) -> list[TransactionListing]:
-        """All transactional ids of all coordinators, by name.
+        """Return the transactional ids of all coordinators, sorted by name.
 
         Args:
-            states: only those in one of these states, such as "Ongoing".
-            producer_ids: only those of these producers.
+            states: only transactions in one of these states, such as "Ongoing".
+            producer_ids: only transactions of these producers.
 
         Raises:
             PegelError: a broker does not respond, so the list would be incomplete.
@@ -87,10 +87,10 @@ class TransactionAdmin(AdminBase):
     async def describe_transactions(
         self, transactional_ids: Sequence[str], *, timeout: float | None = None
     ) -> dict[str, TransactionDescription]:
-        """What the coordinators know, by transactional id; omits ids that no producer uses.
+        """Describe the transactions, by transactional id; omit ids that no producer uses.
 
         Raises:
-            PegelError: one cannot be described; errors never cause an omission.
+            PegelError: a transaction cannot be described; errors never cause an omission.
         """
         wait = self._timeout(timeout)
         found: dict[str, TransactionDescription] = {}
@@ -217,7 +217,7 @@ class TransactionAdmin(AdminBase):
     ) -> dict[TopicPartition, HeldBack]:
         """The oldest open transaction in each partition that has one.
 
-        ``read_committed`` consumers do not get any records from its first one on.
+        ``read_committed`` consumers do not get any records from that transaction's first offset on.
 
         Raises:
             UnsupportedVersionError: Apache Kafka before 3.0 does not report this. PegelError.
@@ -242,7 +242,7 @@ class TransactionAdmin(AdminBase):
             for tp, producer in oldest.items()
             if not _belongs(tp, known.get(producer.producer_id))
         ]
-        # It may have ended between the requests; a hanging one is still open.
+        # A transaction may have ended between the requests; a hanging transaction is still open.
         again = await self._oldest_open(unknown, wait)
         found: dict[TopicPartition, HeldBack] = {}
         for tp, producer in oldest.items():
@@ -256,9 +256,9 @@ class TransactionAdmin(AdminBase):
         """End, in one partition, a transaction that no coordinator will end.
 
         Raises:
-            ValueError: its coordinator knows it: use ``abort_transaction``, which ends it
-                everywhere.
-            PegelError: it could not be ended.
+            ValueError: the transaction is known to its coordinator; use ``abort_transaction``,
+                which ends it in all partitions.
+            PegelError: the transaction could not be ended.
         """
         if held.transaction is not None:
             raise ValueError(
@@ -350,7 +350,7 @@ def _by_topic(partitions: Iterable[TopicPartition]) -> dict[str, list[int]]:
 
 
 def _description(t: TransactionState, coordinator: int) -> TransactionDescription:
-    # Coordinators still report when the last transaction began.
+    # Coordinators report the start time even after the transaction has ended.
     is_open = t.transaction_state in OPEN_STATES and t.transaction_start_time_ms >= 0
     return TransactionDescription(
         transactional_id=t.transactional_id,

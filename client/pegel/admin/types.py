@@ -36,7 +36,10 @@ CONFIG_RESOURCES: Mapping[ConfigResource, ConfigResourceType] = {
 
 
 class ConfigSource(IntEnum):
-    """Where a value comes from, in order of precedence. GROUP: the group itself has it."""
+    """The source of a config value; from TOPIC to DEFAULT, in order of precedence.
+
+    GROUP means that the value is set on the group itself.
+    """
 
     UNKNOWN = 0
     TOPIC = 1
@@ -167,9 +170,10 @@ class GroupMember:
     """One member; ``instance_id`` is set for static members (KIP-345).
 
     Attributes:
-        type: "classic", "consumer" or "share", the group protocol that it uses.
-        epoch: its member epoch, unless the group uses the classic protocol.
-        target: the partitions that it will have after the rebalance, if the coordinator says so.
+        type: "classic", "consumer" or "share", the group protocol that the member uses.
+        epoch: the member epoch, unless the group uses the classic protocol.
+        target: the partitions that the member will have after the rebalance, if the coordinator
+            reports them.
     """
 
     member_id: str
@@ -203,21 +207,23 @@ class GroupDescription:
     epoch: int | None = None
 
     def member_names(self) -> dict[str, str]:
-        """Member id → a readable name, unique within the group."""
+        """Map each member id to a readable name that is unique within the group."""
         return disambiguate({m.member_id: m.instance_id or m.client_id for m in self.members})
 
 
 @dataclass(frozen=True, slots=True)
 class MemberActivity:
-    """When the coordinator last heard a member; all times are in seconds.
+    """When the coordinator last heard from a member; all times are in seconds.
 
     Attributes:
-        silence: since its last heartbeat, or since the coordinator took over the group.
-        session_left: until the group removes it if it stays silent; ``None`` during a rebalance.
-        heartbeat_interval: between two heartbeats; 0 if the member chooses it.
-        is_connected: false if the connection of its last heartbeat has closed.
-        was_heard: false if the coordinator has not heard it since it took over.
-        age: since the coordinator first heard it; ``None`` if unknown.
+        silence: time since the member's last heartbeat, or since the coordinator took over the
+            group.
+        session_left: time until the group removes the member if it stays silent; ``None`` during a
+            rebalance.
+        heartbeat_interval: time between two heartbeats; 0 if the member chooses it.
+        is_connected: false if the connection of the member's last heartbeat has closed.
+        was_heard: false if the coordinator has not heard from the member since taking over.
+        age: time since the coordinator first heard from the member; ``None`` if unknown.
     """
 
     silence: float
@@ -229,12 +235,12 @@ class MemberActivity:
 
     @property
     def is_lost(self) -> bool:
-        """Whether it was killed, hangs or is cut off, as far as one can tell."""
+        """Whether the member appears to have been killed, to hang or to be cut off."""
         if not self.is_connected:
             return True
         if self.session_left is None:
             return False
-        # Classic members send one every 3 s unless configured otherwise.
+        # By default, classic members send a heartbeat every 3 s.
         silence_max = 1.5 * self.heartbeat_interval or min(
             _CLASSIC_SILENCE_MAX, (self.silence + self.session_left) / 2
         )
@@ -243,9 +249,9 @@ class MemberActivity:
 
 @dataclass(frozen=True, slots=True)
 class GroupActivity:
-    """When each member of a group was last heard, and how long its offsets have not changed.
+    """When each group member was last heard from, and how long offsets have been unchanged.
 
-    ``members`` is by member id; ``unchanged`` is in seconds.
+    ``members`` is keyed by member id; ``unchanged`` is in seconds.
     """
 
     members: Mapping[str, MemberActivity]
@@ -254,7 +260,7 @@ class GroupActivity:
 
 @dataclass(frozen=True, slots=True)
 class JobError:
-    """Why a worker has failed at the job at ``offset``, ``age`` seconds ago."""
+    """The error that a worker reported for the job at ``offset``, ``age`` seconds ago."""
 
     offset: int
     text: str
@@ -263,36 +269,37 @@ class JobError:
 
 @dataclass(frozen=True, slots=True)
 class ShareProgress:
-    """What the members of a share group do in one partition.
+    """The progress of a share group in one partition.
 
     Attributes:
         held: how many records each member holds, by member id.
-        in_flight: records that were delivered and are not done, including those given back.
+        in_flight: records that were delivered and are not done, including released records.
         max_in_flight: the group's ``share.partition.max.record.locks``.
         given_up: since the broker was started, how many records were delivered as often as
             ``share.delivery.count.limit`` allows, and never accepted.
-        last_given_up: the highest offset of those; -1 if there is none.
+        last_given_up: the highest offset of a record that was given up; -1 if there is none.
         redelivered: since the broker was started, how many deliveries were not a record's first.
         rejected: since the broker was started, how many records were rejected.
         lock_timeouts: since the broker was started, how many records members have lost because they
             neither acknowledged them nor renewed their locks in time.
-        idle: seconds since a member last got a record; ``None``: unknown, or not since this broker
-            leads the partition.
-        longest: by member id, the record that it works on for longest, and for how many seconds.
-        failing: the offset of the record in flight that was delivered in vain most often, -1 if
-            there is none; ``failed_deliveries``: how often.
+        idle: seconds since a member last got a record; ``None`` if unknown, or if none has since
+            this broker became the leader.
+        longest: by member id, the offset of the record that the member has been working on longest,
+            and for how many seconds.
+        failing: the offset of the record in flight with the most failed deliveries, or -1 if there
+            is none; ``failed_deliveries`` is their number.
         max_deliveries: the group's ``share.delivery.count.limit``; 0 if unknown.
-        held_back: records that the group, which reads only committed ones, gets after the end of a
-            transaction.
+        held_back: records that an open transaction holds back, if the group reads only committed
+            records.
         skipped: records that were there when the group began at the end of the partition, if that
             was since the broker was started; ``None`` if the broker does not count them.
         dead_letter_topic: where brokers write the group's dead letters; "" if they write none.
         archiving: records that were given up or rejected, and wait for their dead letters.
-        archiving_problem: why these cannot be written; "" if nothing has failed.
+        archiving_problem: why the dead letters cannot be written; "" if nothing has failed.
         retrying: held records that have failed, and wait for another attempt; ``None`` if the
             broker does not count them.
         failed_in_a_row: attempts that have failed since a record was last accepted.
-        last_error: the latest one that a worker has reported to this broker, if the user may read
+        last_error: the latest error that a worker has reported to this broker, if the user may read
             the topic.
         workers_dead_letter_topic: where the workers write dead letters themselves; "" if unknown.
     """
@@ -341,7 +348,8 @@ class PartitionLag:
     ``None`` as well.
 
     In a share group, everything before ``committed`` is done, and ``records`` is the number of
-    those that are not. ``progress`` is ``None`` for other groups, and if the brokers do not say.
+    records that are not done. ``progress`` is ``None`` for other groups, and if the brokers do not
+    report it.
     """
 
     topic: str
@@ -356,7 +364,7 @@ class PartitionLag:
 
 @dataclass(frozen=True, slots=True)
 class Reassignment:
-    """A reassignment in progress. ``replicas`` has the target's, then those in ``removing``."""
+    """A reassignment in progress; ``replicas`` lists the target replicas, then ``removing``."""
 
     partition: TopicPartition
     replicas: tuple[int, ...]
@@ -383,9 +391,9 @@ class ReassignmentResult:
 class QuorumReplica:
     """A controller that votes, or a node that only follows the metadata log.
 
-    ``address`` is host:port if known. Times are wall clock milliseconds; -1: never, or unknown (the
-    leader fetches from nobody). A vote belongs to a node and its ``directory_id`` (KIP-853); None:
-    unknown, or no directory of the node has the vote.
+    ``address`` is host:port if known. Times are wall clock milliseconds, or -1 for never or unknown
+    (the leader fetches from nobody). A vote belongs to a node and its ``directory_id`` (KIP-853),
+    which is None if unknown, or if no directory of the node has the vote.
     """
 
     node_id: int
@@ -407,7 +415,7 @@ class QuorumDescription:
     observers: tuple[QuorumReplica, ...]
 
     def silence_ms(self, replica: QuorumReplica) -> int:
-        """For how long the leader has not heard from it; 0 if no times are reported.
+        """Milliseconds since the leader last heard from ``replica``; 0 if no times are reported.
 
         Measured by the leader's clock, taken from the latest time in its response.
         """
@@ -420,14 +428,15 @@ class QuorumDescription:
 class NodeDescription:
     """A live node's view of the other nodes.
 
-    ``clock_ahead_ms``: how far its clock is at least ahead of the active controller's (negative:
-    behind); 0 for a node that is not a broker. ``unreachable``: live nodes that do not respond to
-    it. ``version``: of its release; empty for releases before 0.2.0.
+    ``clock_ahead_ms`` is a lower bound on how far the node's clock is ahead of the active
+    controller's (negative if behind), or 0 for a node that is not a broker. ``unreachable`` lists
+    the live nodes that do not respond to this node. ``version`` is the node's release, or empty
+    before 0.2.0.
 
-    ``set_aside_count``: folders with records that it has set aside; ``set_aside`` has the paths of
-    the first five. ``second_process``: the host from which another process tries to register with
-    its id, if one does. ``slow``: the evidence that this broker keeps holding up writes, in words;
-    empty if it does not.
+    ``set_aside_count`` is the number of directories with records that the node has set aside;
+    ``set_aside`` has the paths of the first five. ``second_process`` is the host, if any, from
+    which another process tries to register with this node's id. ``slow`` describes the evidence
+    that this broker keeps holding up writes, or is empty.
     """
 
     node_id: int
@@ -442,9 +451,10 @@ class NodeDescription:
 
 @dataclass(frozen=True, slots=True, order=True)
 class Feature:
-    """Something that brokers may do in several ways: the cluster uses ``level``.
+    """A versioned feature of the brokers; ``level`` is the version that the cluster uses.
 
-    ``lowest`` and ``highest`` are the levels that the brokers' release supports; 0: not at all.
+    ``lowest`` and ``highest`` are the levels that the brokers' release supports; level 0 means that
+    the feature is off.
     """
 
     name: str
@@ -483,8 +493,8 @@ class TransactionListing:
 class TransactionDescription:
     """What a coordinator knows about a transactional id.
 
-    ``started_ms`` is ``None`` if no transaction is open; ``partitions`` are those in the open
-    transaction. The coordinator aborts it after ``timeout`` seconds.
+    ``started_ms`` is ``None`` if no transaction is open; ``partitions`` are the partitions of the
+    open transaction. The coordinator aborts a transaction after ``timeout`` seconds.
     """
 
     transactional_id: str
@@ -498,7 +508,7 @@ class TransactionDescription:
 
     @property
     def is_open(self) -> bool:
-        """Whether it has begun, and not ended in all of its partitions."""
+        """Whether a transaction has begun and has not yet ended in all of its partitions."""
         return self.state in OPEN_STATES
 
 
@@ -526,8 +536,9 @@ class ProducerDescription:
 class HeldBack:
     """A transaction that holds back ``read_committed`` consumers in a partition.
 
-    ``transaction`` is what its coordinator knows about it; ``None``: nothing, so it will never end
-    (it *hangs*). ``records``: how many records from its first one on such consumers do not get yet.
+    ``transaction`` is the coordinator's description, or ``None`` if no coordinator knows the
+    transaction, which will then never end (it *hangs*). ``records`` is the number of records, from
+    the transaction's first offset on, that such consumers do not get yet.
     """
 
     partition: TopicPartition
@@ -537,7 +548,7 @@ class HeldBack:
 
     @property
     def hangs(self) -> bool:
-        """Whether it will never end on its own."""
+        """Whether the transaction will never end on its own."""
         return self.transaction is None
 
 

@@ -40,7 +40,7 @@ class UserAdmin(AdminBase):
         """Users (``None``: all), with the mechanisms for which each has a credential.
 
         Raises:
-            BrokerError: one of them does not exist.
+            BrokerError: one of the users does not exist.
         """
         request = DescribeUserScramCredentialsRequest(
             users=None if users is None else [UserName(name=name) for name in users]
@@ -133,10 +133,10 @@ class UserAdmin(AdminBase):
     async def replace_broker_secret(self, *, timeout: float | None = None) -> None:
         """Replace the secret that brokers authenticate to each other with.
 
-        The old one becomes invalid. Clients are not affected. Only Pegel has such a secret.
+        The old secret becomes invalid. Clients are not affected. Only Pegel has such a secret.
 
         Raises:
-            BrokerError: there is none, or a broker's release cannot replace it.
+            BrokerError: there is no such secret, or a broker's release cannot replace it.
         """
         change = ScramCredentialDeletion(name=BROKER_USER, mechanism=Mechanism.SCRAM_SHA_256)
         await self._alter_users(AlterUserScramCredentialsRequest(deletions=[change]), timeout)

@@ -39,12 +39,13 @@ class Cursor(NamedTuple):
 
 
 class Fetched(NamedTuple):
-    """What a partition has from the cursor ``at`` on.
+    """The result of fetching one partition from the cursor ``at``.
 
     Attributes:
         topic_id: differs from that of earlier results if the topic was deleted and created again.
         next: where to continue.
-        batches: without markers and aborted transactions. The first may begin before ``at``.
+        batches: the batches read, without markers and aborted transactions. The first may begin
+            before ``at``.
         has_more: whether there are committed records beyond ``next``.
         is_compacted: compaction has removed records between ``at`` and ``next``.
         is_deleted: the log begins after ``at``, at ``next``.
@@ -79,8 +80,8 @@ class BatchFetcher:
         is ``retriable``, a later call looks for a new leader.
 
         Args:
-            max_bytes: in total; but each leader returns at least one batch.
-            wait: seconds for which leaders may collect records while they have less.
+            max_bytes: the limit for all leaders together, though each may return one larger batch.
+            wait: seconds for which leaders may wait for more records if they have only a few.
         """
         metadata = self._cluster.metadata
         metadata.want({tp.topic for tp in cursors})
@@ -102,7 +103,7 @@ class BatchFetcher:
     async def read(
         self, tp: TopicPartition, start: int, end: int, *, max_bytes: int = 1 << 20
     ) -> AsyncGenerator[Batch, None]:
-        """The batches that have offsets from ``start`` up to ``end``, unless they are deleted.
+        """Yield the batches with offsets from ``start`` up to ``end``, skipping deleted ones.
 
         Raises:
             PegelError: there was no progress for the client's ``request_timeout``.
@@ -127,13 +128,13 @@ class BatchFetcher:
             attempts += 1
 
     async def starts(self, partitions: Iterable[TopicPartition]) -> dict[TopicPartition, int]:
-        """The first offset of each. Raises PegelError."""
+        """Return the first offset of each partition. Raises PegelError."""
         return await self._offsets(partitions, EARLIEST, 0)
 
     async def ends(
         self, partitions: Iterable[TopicPartition], *, committed: bool = True
     ) -> dict[TopicPartition, int]:
-        """The next offset of each; if ``committed``, that of its first open transaction."""
+        """Return each partition's end offset, or with ``committed`` its last stable offset."""
         return await self._offsets(partitions, LATEST, _READ_COMMITTED if committed else 0)
 
     async def _offsets(

@@ -1,7 +1,7 @@
 """Writes ready-made batches in transactions.
 
-It never sends a batch or a commit twice. After any error, the caller starts again with a new
-producer, whose epoch fences whatever is still on its way. So any number of batches can be in
+The producer never sends a batch or a commit twice. After any error, the caller starts again with a
+new producer, whose epoch fences whatever is still on its way. So any number of batches can be in
 flight, and the protocol of KIP-98, which all brokers know, is safe without that of KIP-890.
 """
 
@@ -57,17 +57,19 @@ _Batches = Mapping[TopicPartition, Sequence[Buffer]]
 
 @dataclass(slots=True)
 class Appended:
-    """The first offset of each batch that a partition took, and why it refused the next one."""
+    """The first offset of each batch that a partition accepted, and why it refused the next."""
 
     offsets: list[int] = field(default_factory=list)
     refusal: BrokerError | None = None
 
 
 class BatchProducer:
-    """Call ``start``, and then ``send`` and ``commit`` in turns, one call at a time.
+    """Writes ready-made batches in transactions.
+
+    Call ``start``, and then ``send`` and ``commit`` in turns, one call at a time.
 
     If a call raises ``PegelError``, it is unknown whether it had an effect, and the producer must
-    not be used again. Starting another one with the same id settles the open transaction.
+    not be used again. Starting another producer with the same id settles the open transaction.
     """
 
     def __init__(
@@ -92,7 +94,7 @@ class BatchProducer:
 
     @property
     def producer_id(self) -> int:
-        """The id in its batches and markers; -1 before ``start``."""
+        """The producer id in this producer's batches and markers; -1 before ``start``."""
         return self._producer_id
 
     async def start(self) -> None:
@@ -114,8 +116,8 @@ class BatchProducer:
     async def send(self, batches: _Batches) -> dict[TopicPartition, Appended]:
         """Append batches in their order, as part of the open transaction or of a new one.
 
-        Their offsets must have no gaps. A partition that refuses a batch takes none after it; the
-        transaction can be committed all the same.
+        The offsets in each batch must have no gaps. A partition that refuses a batch takes none
+        after it; the transaction can be committed all the same.
         """
         results = {tp: Appended() for tp in batches}
         await self._join(results)
@@ -151,7 +153,7 @@ class BatchProducer:
             raise broker_error(code, what, needs="write", name=self._name)
 
     async def _join(self, results: Mapping[TopicPartition, Appended]) -> None:
-        """Add the partitions to the transaction; one that is refused keeps out all the others."""
+        """Add the partitions to the transaction; if one is refused, retry without it."""
         while new := [tp for tp, r in results.items() if not r.refusal and tp not in self._joined]:
             topics = {tp.topic: AddPartitionsToTxnTopic(name=tp.topic) for tp in new}
             for tp in new:
@@ -177,7 +179,8 @@ class BatchProducer:
                 self._joined.update(new)
 
     async def _produce(self, batches: _Batches, results: Mapping[TopicPartition, Appended]) -> None:
-        # A request can have one batch for each partition: the nth has the nth batches.
+        # A request can carry only one batch per partition, so the nth request gets each partition's
+        # nth batch.
         requests: dict[tuple[Endpoint, int], dict[TopicPartition, bytearray]] = {}
         for tp, some in batches.items():
             if not some or results[tp].refusal:
@@ -197,7 +200,7 @@ class BatchProducer:
                 self._on_answer(tp, batch, answers.get(tp), results[tp])
 
     def _own(self, batch: Buffer, sequence: int) -> bytearray:
-        """A copy of the batch as one of this producer."""
+        """Return a copy of the batch with this producer's id, epoch and sequence number."""
         header, copy = read_header(batch), bytearray(batch)
         header = header._replace(
             base_offset=0,
@@ -247,7 +250,7 @@ class BatchProducer:
         if answer is None:
             raise TransactionError(f"the broker left {tp} out of its response")
         if result.refusal is not None:
-            if not answer.error_code:  # it had forgotten the producer, which was idle for long
+            if not answer.error_code:  # the broker had forgotten the idle producer
                 raise TransactionError(f"{tp} took a batch after it had refused one")
         elif answer.error_code:
             result.refusal = _refusal(tp, answer.error_code, answer.error_message)

@@ -11,7 +11,7 @@ class ClientInfo:
     Attributes:
         client_id: as in ``ClientOptions``.
         bootstrap: host and port of the brokers that the client was given.
-        group: that of a consumer, if it has one.
+        group: the consumer's group, if it has one.
     """
 
     def __init__(
@@ -22,5 +22,5 @@ class ClientInfo:
 
     @property
     def cluster_id(self) -> str | None:
-        """``None`` until a broker has responded."""
+        """The cluster's id; ``None`` until a broker has responded."""
         return self._cluster.metadata.view.cluster_id

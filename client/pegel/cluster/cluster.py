@@ -162,7 +162,7 @@ class Cluster:
         partitions: Collection[TopicPartition],
         answer: Coroutine[Any, Any, T],
     ) -> T:
-        """A leader's ``answer``; gives up if the leader does not respond and has been replaced.
+        """Await the leader's ``answer``; give up if the leader is silent and has been replaced.
 
         Raises:
             RequestTimeoutError: one of ``partitions`` has a new leader in the meantime.

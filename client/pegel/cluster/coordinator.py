@@ -53,8 +53,7 @@ class Coordinator:
         name: the group or the transactional id.
         purpose: use a separate connection of this name. A JoinGroup waits at the broker for the
             other members, and requests behind it on the same connection wait as well.
-        needs: the operation on the group (or id) for which it is asked, to name it if access is
-            denied.
+        needs: the operation on the group (or id) to name in the error if access is denied.
 
     Attributes:
         was_asked: whether some coordinator may have received a request.
@@ -109,7 +108,7 @@ class Coordinator:
         The response may still contain any error except those of finding the coordinator.
 
         Args:
-            timeout: seconds for which problems may last.
+            timeout: seconds for which to keep retrying.
             wait: additional seconds that a healthy coordinator may take to respond.
             newest: the highest version allowed.
             every: retry after every error that may be temporary.
@@ -117,7 +116,7 @@ class Coordinator:
 
         Raises:
             BrokerError, ConnectionFailedError, RequestTimeoutError: no coordinator responded within
-                ``timeout`` seconds; the last reason.
+                ``timeout`` seconds; the last error is raised.
         """
         clock = self._cluster.clock
         deadline = clock.monotonic() + timeout
@@ -153,7 +152,7 @@ class Coordinator:
                     last = error
                 if not isinstance(error, BrokerError):
                     self._known = None
-            if asked_at is not None:  # it died while we waited: that time does not count
+            if asked_at is not None:  # the wait for a dead coordinator does not count
                 deadline += min(wait, clock.monotonic() - asked_at)
             pause = min(deadline - clock.monotonic(), self._cluster.retry_pause(attempts))
             if pause > 0:
@@ -201,7 +200,8 @@ async def find_coordinators(
     """The coordinators of many groups (or ids), in one request if supported (KIP-699).
 
     Raises:
-        BrokerError: one of them has none at the moment. ConnectionFailedError: no response.
+        BrokerError: one of the names has no coordinator at the moment. ConnectionFailedError: no
+            response.
     """
     request = FindCoordinatorRequest(key_type=kind, coordinator_keys=list(names))
     response = await cluster.ask_hedged(request, FindCoordinatorResponse, timeout=timeout)

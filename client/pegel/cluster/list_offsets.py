@@ -30,7 +30,7 @@ MAX_TIMESTAMP = -3
 class OffsetAndTime(NamedTuple):
     """An offset, with its record's timestamp (milliseconds) and leader epoch.
 
-    All are -1 if there is no such record, because none is as recent as requested.
+    All three are -1 if no record is as recent as requested.
     """
 
     offset: int
@@ -47,7 +47,7 @@ async def list_offsets(
 ) -> dict[TopicPartition, OffsetAndTime]:
     """The first offset at or after each time (milliseconds, or one of the constants above).
 
-    Follows leaders that move until the time-out.
+    If a leader changes, the call retries until the time-out.
 
     Raises:
         TopicNotFoundError, BrokerError, ConnectionFailedError: for the first partition that has no

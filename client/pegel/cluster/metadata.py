@@ -1,6 +1,6 @@
 """Keeps a client's metadata up to date.
 
-On demand, after an error or for an unknown topic, and when it reaches a certain age.
+The metadata is refreshed on demand, after an error or for an unknown topic, and at a certain age.
 """
 
 from __future__ import annotations
@@ -48,14 +48,15 @@ from pegel.types import check_topic_name
 T = TypeVar("T")
 
 _ATTEMPT_TIMEOUT = 5.0
-# On a distant link, an attempt may take so many round trips, so that it survives a lost packet.
+# On a distant link, an attempt may take this many round trips, so that it survives a lost packet.
 _ATTEMPT_ROUND_TRIPS, _ATTEMPT_TIMEOUT_MAX = 8, 15.0
 # After this many rounds in which every broker closed the connection, a client that never got a
 # response gives up.
 _SHUT_OUT_AFTER = 5
 # Minimum interval between refreshes on behalf of all callers.
 _MIN_INTERVAL = 0.02
-# Seconds for which to trust one broker while its metadata does not help: elections take less.
+# Seconds for which to keep trusting a broker whose metadata does not resolve errors; an election
+# takes less time than this.
 _DOUBT = 2.0
 # Seconds for which a broker that did not respond is asked last; by then, a hung one is not listed.
 _SUSPECTED = 10.0
@@ -77,7 +78,7 @@ class Metadata:
         self.refused: AuthenticationError | None = None
         # Why the last refresh failed; ``None`` if it succeeded.
         self.trouble: BaseException | None = None
-        self.outage: Outage | None = None  # who is told of attempts to reach a broker
+        self.outage: Outage | None = None  # is told the result of each attempt to reach a broker
         self._shut_out = 0
         self._bootstrap = [Endpoint(-1 - i, *address) for i, address in enumerate(bootstrap)]
         # Brokers that admin calls have listed, which matter when the bootstrap brokers are gone.
@@ -97,7 +98,8 @@ class Metadata:
         self._in_vain_since = self._in_vain_until = float("-inf")
         self._listeners: list[Callable[[], None]] = []
         self._closed = False
-        # Seconds that the last exchanges took. The quicker one counts: one slow one is a hiccup.
+        # Durations of the last two exchanges, in seconds. The shorter counts, so that a single slow
+        # exchange is ignored.
         self._round_trips: deque[float] = deque(maxlen=2)
 
     def listen(self, listener: Callable[[], None]) -> None:
@@ -139,11 +141,11 @@ class Metadata:
             timeout: in seconds. If shorter than ``topic_grace``, it also limits the wait for an
                 unknown topic.
             create: let the broker create the topic, if auto-creation is enabled there.
-            needs: the operation for which it is looked up, to name it if access is denied.
+            needs: the operation to name in the error if access is denied.
 
         Raises:
             TypeError: the name is not a string.
-            TopicNotFoundError: no broker knows it, for ``topic_grace`` seconds.
+            TopicNotFoundError: the topic stays unknown for ``topic_grace`` seconds.
             BrokerError: the name is invalid, or this client is not authorized.
             ConnectionFailedError, RequestTimeoutError: no broker responds.
             AuthenticationError: the cluster rejects this client's credentials.
@@ -343,7 +345,7 @@ class Metadata:
         self.notify()
 
     async def _refresh(self) -> None:
-        creating = self._creating & self._wanted.keys()  # apart: must not recreate other topics
+        creating = self._creating & self._wanted.keys()  # asked separately: do not recreate others
         asking = [(names, False) for names in in_portions(sorted(self._wanted.keys() - creating))]
         asking += [(names, True) for names in in_portions(sorted(creating))]
         for names, create in asking or [([], False)]:
@@ -351,7 +353,7 @@ class Metadata:
             request = MetadataRequest(topics=topics, allow_auto_topic_creation=create)
             response, version = await self._ask_any(request)
             self.view.apply(response, epochs_count=version >= EPOCHS_COUNT_FROM)
-            self._creating -= self.view.topics.keys()  # only once: it may be deleted again
+            self._creating -= self.view.topics.keys()  # only once: a topic may be deleted later
 
     async def fetch(
         self, topics: Iterable[str] | None, *, timeout: float, only_sure_epochs: bool = False
@@ -454,8 +456,8 @@ class Metadata:
     def endpoints(self, purpose: str = CONTROL) -> list[Endpoint]:
         """All brokers, in the order in which to ask them: connected, untried, then those that fail.
 
-        Those with an idle connection for ``purpose`` come first. If it has unanswered requests, the
-        broker may hang.
+        Brokers with an idle connection for ``purpose`` come first. If a connection has unanswered
+        requests, its broker may be hanging.
 
         If the metadata has been of no help for a while, the broker that sent it last is not asked
         first: one that is cut off from the others keeps returning old metadata.

@@ -93,8 +93,8 @@ class ClusterView:
 
     def _apply_topic(self, name: str, topic: MetadataResponseTopic, epochs_count: bool) -> None:
         if topic.topic_id not in {NULL_UUID, self._last_ids.get(name, NULL_UUID)}:
-            # Recreated, or its first known id: its leader epochs start again. Brokers older than
-            # topic ids, as during an upgrade, do not reveal that.
+            # The topic was recreated, or this is its first known id: its leader epochs start again.
+            # Brokers that predate topic ids, as during an upgrade, do not reveal that.
             self.forget(name)
             self._last_ids[name] = topic.topic_id
         old = self.topics.get(name)

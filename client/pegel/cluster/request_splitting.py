@@ -11,7 +11,7 @@ T = TypeVar("T")
 # Partitions, or topics, per request. With one topic per partition, this makes 8,000 elements, below
 # the limit of 10,000 in a request to Pegel (``MAX_REQUEST_ELEMENTS``).
 AT_ONCE = 4_000
-# Forgotten partitions in a fetch request, in addition.
+# The number of forgotten partitions that a fetch request may list in addition.
 FORGOTTEN_AT_ONCE = 500
 
 

@@ -41,7 +41,7 @@ _NAMES_ONLY = 12  # the last version of Fetch with names instead of ids
 
 
 class Seen(Protocol):
-    """What was made of the batches in a response; ``next_offset`` is where to continue."""
+    """The result of processing a response's batches; ``next_offset`` is where to continue."""
 
     @property
     def next_offset(self) -> int: ...
@@ -110,13 +110,14 @@ async def read_partitions(
                 elif outcome.next_offset > start:
                     moved = True
                     await take(tp, start, outcome)
-                    # Behind the others: only the first one gets a batch larger than the limits.
+                    # Move the partition to the end: only the first partition of a request gets a
+                    # batch larger than the limits.
                     del left[tp]
                     if outcome.next_offset < end:
                         left[tp] = outcome.next_offset, end
         if moved or not left:
             failing_since, attempts = None, 0
-        elif error is None:  # a log that has lost its end is never read up to there
+        elif error is None:  # a log that lost its tail never reaches the end offset
             tp, (start, _) = next(iter(left.items()))
             error = RequestTimeoutError(f"{tp} has no records from offset {start} on")
         if error is None or not left:
@@ -134,7 +135,7 @@ async def read_partitions(
 async def deleted_topics(
     cluster: Cluster, topics: Iterable[str], topic_ids: Mapping[str, str], timeout: float
 ) -> set[str]:
-    """Those that do not exist any more, or only under the same name."""
+    """Return the topics that were deleted, including those recreated under the same name."""
     gone = set()
     for name in sorted(topics):
         try:
@@ -156,7 +157,7 @@ async def _fetch(
     *,
     committed: bool = True,
 ) -> tuple[dict[TopicPartition, PartitionData], PegelError | None]:
-    """One response of a broker, or why there is none."""
+    """Fetch once from a broker; return the data by partition, and the error if it failed."""
     wanted = {
         tp: FetchPartition(
             partition=tp.partition, fetch_offset=left[tp][0], partition_max_bytes=_PARTITION_BYTES

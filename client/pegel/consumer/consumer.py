@@ -41,12 +41,12 @@ from pegel.types import (
     as_partition,
 )
 
-# As ``auto.commit.interval.ms`` of Kafka's own consumer.
+# The default of ``auto.commit.interval.ms`` in Kafka's own consumer, in seconds.
 _COMMIT_INTERVAL = 5.0
 _CLOSE_TIMEOUT = 5.0
 # While there is data, reading never waits; a reader that takes longer than this lets others run.
 _LONGEST_TURN = 0.005
-# The type of keys in a mapping is exact, and users write pairs.
+# A mapping's key type is invariant, and users write plain pairs, so both types are listed.
 Offsets = (
     Mapping[TopicPartition, int | CommittedOffset] | Mapping[tuple[str, int], int | CommittedOffset]
 )
@@ -63,10 +63,10 @@ class Consumer(Generic[K, V]):
     With a group, its members share the partitions. A rebalance can change which ones this consumer
     reads, but only between two batches or records, never while one is being processed.
 
-    What a loop was given counts as processed when the same loop asks for more. If the loop ends
-    early, by ``break``, an exception, or because the consumer is closed, the current record or
-    batch is not committed, and a new loop (or the partition's next owner) starts with it. Call
-    ``commit()`` before a ``break`` if it has been processed.
+    A record or batch counts as processed when the same loop asks for more. If the loop ends early,
+    by ``break``, an exception, or because the consumer is closed, the current record or batch is
+    not committed, and a new loop (or the partition's next owner) starts with it. Call ``commit()``
+    before a ``break`` if it has been processed.
     """
 
     def __init__(
@@ -173,10 +173,10 @@ class Consumer(Generic[K, V]):
             self._group.start()
 
     def stop(self) -> None:
-        """End all loops over this consumer once they ask for more; from any thread, or a signal.
+        """End all loops over this consumer at their next step; safe in any thread or signal.
 
-        So the record or batch that a loop has is processed, and is committed when the consumer is
-        closed. A loop that waits for records ends at once, ``next_batch`` returns ``None``.
+        A loop finishes its current record or batch, which is committed when the consumer is closed.
+        A loop that is waiting for records ends at once, and ``next_batch`` returns ``None``.
         """
         self._stopped = True
         self._progress.interrupt()
@@ -234,11 +234,11 @@ class Consumer(Generic[K, V]):
         return self._group.core.counts.generations if isinstance(self._group, GroupSession) else 0
 
     async def wait_for_assignment(self, timeout: float | None = None) -> list[TopicPartition]:
-        """The assigned partitions, once the group's rebalance is complete.
+        """Wait until the group's rebalance is complete, and return the assigned partitions.
 
         Raises:
-            RequestTimeoutError: it was not complete within ``timeout`` seconds.
-            GroupError, PegelError: why it will not be.
+            RequestTimeoutError: the rebalance was not complete within ``timeout`` seconds.
+            GroupError, PegelError: the rebalance cannot complete.
         """
         ends = None if timeout is None else asyncio.get_running_loop().time() + timeout
         fetcher, buffer = await self._started(timeout)
@@ -260,7 +260,7 @@ class Consumer(Generic[K, V]):
 
     @property
     def _is_new(self) -> bool:
-        """Whether it is not known yet which partitions this consumer reads."""
+        """Whether this consumer's partitions are still unknown."""
         if self._subscription.states:
             return False
         group = self._group
@@ -269,7 +269,7 @@ class Consumer(Generic[K, V]):
         )
 
     async def _assigned(self, timeout: float | None = None) -> list[TopicPartition]:
-        """The assigned partitions; a new member of a group waits for its first ones."""
+        """Return the assigned partitions; a new group member waits for its first assignment."""
         if not self._is_new:
             return self.assignment
         wait = self._cluster.options.request_timeout if timeout is None else timeout
@@ -278,7 +278,7 @@ class Consumer(Generic[K, V]):
     # -- reading
 
     def __aiter__(self) -> AsyncIterator[ConsumerRecord[K, V]]:
-        """All records, endlessly. A new loop starts with the one that an earlier loop left."""
+        """Iterate over records endlessly, starting with the record an earlier loop left, if any."""
         return Loop(self._next_record)
 
     async def __anext__(self) -> ConsumerRecord[K, V]:
@@ -306,7 +306,7 @@ class Consumer(Generic[K, V]):
         return self._progress.next_record(reader)
 
     def batches(self) -> AsyncIterator[ConsumerBatch[K, V]]:
-        """All records in batches, endlessly; the fastest way to read.
+        """Iterate over batches of records endlessly; this is the fastest way to read.
 
         A batch counts as processed when the loop asks for the next one. A new loop starts with the
         batch that an earlier one did not finish. To wait for a limited time, use ``next_batch``.
@@ -323,7 +323,7 @@ class Consumer(Generic[K, V]):
         """The next batch, or ``None`` if there is none within ``timeout`` seconds.
 
         Calling this means that the batch or record returned by the previous call has been
-        processed. Whatever a loop did not finish is returned first, again.
+        processed. Records that a loop did not finish are returned again first.
 
         Raises:
             OffsetOutOfRangeError, LogTruncationError, NoOffsetError: with ``offset_reset="none"``,
@@ -393,7 +393,7 @@ class Consumer(Generic[K, V]):
                     raise ClosedError("the consumer is closed")
                 if self._stopped:
                     return None
-                self._put_back_rest(buffer)  # of another task that has waited as well
+                self._put_back_rest(buffer)  # left by another task that was also waiting
                 batch = buffer.next_batch()
                 if batch is None:
                     await fetcher.wait(ends)
@@ -414,7 +414,7 @@ class Consumer(Generic[K, V]):
             buffer.put_back(*rest)
 
     def _commit_records(self, before: tuple[TopicPartition, CommittedOffset] | None) -> None:
-        """A loop over records may take minutes for a batch; commit what it has processed so far."""
+        """Commit what a loop over records has processed so far; one batch may take minutes."""
         self._committing = None
         if not self._progress.busy or self._closed:
             return
@@ -432,10 +432,10 @@ class Consumer(Generic[K, V]):
     # -- committed offsets
 
     async def commit(self, offsets: Offsets | None = None, *, timeout: float | None = None) -> None:
-        """Commit the consumer's position, or the given offsets, each that of the next record.
+        """Commit the consumer's position, or the given offsets (of the next records to read).
 
         Without ``offsets``, everything returned so far counts as processed, including the current
-        batch or record; if the loop then ends, a new one does not get it again.
+        batch or record; if the loop then ends, a new loop does not get that batch or record again.
 
         Raises:
             TypeError, ValueError: an invalid offset (they start at 0), or an open transaction,
@@ -485,7 +485,7 @@ class Consumer(Generic[K, V]):
         await commit_offsets(coordinator, offsets, who, timeout)
 
     async def _keeper(self, timeout: float | None) -> GroupSession | StandaloneGroup | None:
-        """The group; also for hooks that run while the consumer is being closed."""
+        """Return the group, even to hooks that run while the consumer is being closed."""
         if not self._departing:
             await self._started(timeout)
         return self._group
@@ -528,7 +528,7 @@ class Consumer(Generic[K, V]):
     def seek(self, partition: TopicPartition | tuple[str, int], offset: int) -> None:
         """Continue reading from ``offset``, also after an error that stopped the partition.
 
-        A paused partition stays paused. One that the group has taken away is ignored. With
+        A paused partition stays paused. A partition that the group has revoked is ignored. With
         ``commit="batch"``, seeking to a record of the current batch means that the records before
         it have been processed.
 
@@ -568,7 +568,7 @@ class Consumer(Generic[K, V]):
             timestamp: a datetime, or milliseconds since 1970.
 
         Raises:
-            ValueError: it is negative, or looks like seconds.
+            ValueError: the timestamp is negative, or appears to be in seconds.
         """
         await self._seek_to_time(to_milliseconds(timestamp), partitions)
 
@@ -595,9 +595,9 @@ class Consumer(Generic[K, V]):
         return self._progress.position(state)
 
     def lag(self, partition: TopicPartition | tuple[str, int]) -> int | None:
-        """Records between the position and the partition's end.
+        """Return the number of records between the position and the partition's end.
 
-        ``None`` before a response, and for a partition that the group has taken away.
+        The result is ``None`` until a broker has responded, and for a revoked partition.
         """
         if self._is_revoked(partition):
             return None
@@ -611,7 +611,7 @@ class Consumer(Generic[K, V]):
     def reached(self, ends: Mapping[TopicPartition, int]) -> bool:
         """Whether every partition in ``ends`` has been read up to that offset.
 
-        Always False for partitions that are not assigned to this consumer, or not yet.
+        The result is False if one of the partitions is not, or not yet, assigned to this consumer.
 
         In a loop that checks this, call ``next_batch`` with a time-out. If a partition has no more
         records, its position is known only after a broker has responded, and that does not produce
@@ -637,9 +637,10 @@ class Consumer(Generic[K, V]):
         return await self._offsets(dict.fromkeys(await self._assigned(), LATEST))
 
     async def offsets_at(self, timestamp: int | datetime) -> dict[TopicPartition, int]:
-        """Offset of the first record in each assigned partition not older than this.
+        """Return each assigned partition's first offset at or after ``timestamp``.
 
-        If there is none, the end of the partition. For ``timestamp``, see ``seek_to_time``.
+        A partition without such a record gets its end offset. For ``timestamp``, see
+        ``seek_to_time``.
         """
         time = to_milliseconds(timestamp)
         await self._started()
@@ -653,8 +654,8 @@ class Consumer(Generic[K, V]):
         """Return no records of these partitions until ``resume``.
 
         That includes records already fetched, and the rest of a batch that is being read record by
-        record. The consumer stays in its group and keeps the partitions. Those that the group has
-        taken away are ignored.
+        record. The consumer stays in its group and keeps the partitions. Partitions that the group
+        has revoked are ignored.
 
         Raises:
             KeyError: a partition that is not assigned.
@@ -666,7 +667,7 @@ class Consumer(Generic[K, V]):
     def resume(self, *partitions: TopicPartition | tuple[str, int]) -> None:
         """Continue with these partitions where they were paused, or stopped by an error.
 
-        Those that the group has taken away are ignored.
+        Partitions that the group has revoked are ignored.
 
         Raises:
             KeyError: a partition that is not assigned.
@@ -723,12 +724,12 @@ class Consumer(Generic[K, V]):
         return self._fetcher, self._buffer
 
     def _on_metadata(self) -> None:
-        """A topic has new partitions: read them from their beginning."""
+        """Start reading any new partitions of the topics, from their beginning."""
         if self._group is None:
             self._add_partitions(EARLIEST)
 
     def _on_topics(self, names: tuple[str, ...]) -> None:
-        """Other topics match the patterns now."""
+        """Switch to the topics that now match the patterns."""
         self._names = names
         for tp in self.assignment:
             if tp.topic not in names:

@@ -23,41 +23,45 @@ T = TypeVar("T")
 class SchemaDeserializer(ABC, Generic[T]):
     """A deserializer that gets the schemas of its data from elsewhere.
 
-    When it is called as a function, it waits for them. A consumer must not wait in its event loop:
-    it has them fetched in a thread before it returns the data.
+    When called as a function, the deserializer waits for the schemas. A consumer must not block its
+    event loop, so it fetches the schemas in a thread before it returns the data.
     """
 
-    # Whether calling it as a function can wait.
+    # Whether calling the deserializer as a function can block.
     may_block = True
 
     def with_schema_id(self, data: bytes, headers: Headers, field: str) -> bytes:
-        """What the other methods get for a "key" or "value" whose schema a header may name."""
+        """Return the input for the other methods; a header may name the schema of ``field``."""
         return data
 
     @abstractmethod
     def __call__(self, data: bytes) -> T:
-        """May block."""
+        """Deserialize ``data``, fetching its schema if necessary. May block."""
 
     @abstractmethod
     def missing(self, column: Iterable[bytes | None]) -> Collection[bytes]:
-        """What identifies the schemas that have to be fetched for this data."""
+        """Return the identifiers of the schemas that must be fetched for this data."""
 
     @abstractmethod
     def fetch(self, missing: Collection[bytes]) -> None:
-        """Blocks. Errors are raised by ``read``, and these schemas are not missing for a while."""
+        """Fetch the schemas, blocking until done.
+
+        A failure is raised later by ``read``; for a while, ``missing`` does not report the schemas
+        that failed.
+        """
 
     @abstractmethod
     def read(self, data: bytes) -> T:
-        """Never blocks. Raises whatever is wrong with the data or its schema."""
+        """Deserialize ``data`` without blocking; raise an error for bad data or a bad schema."""
 
 
 class Deserializers(Generic[K, V]):
-    """What converts keys and values; ``None`` leaves them as they are."""
+    """The key and value deserializers of a consumer; ``None`` leaves the bytes unchanged."""
 
     def __init__(
         self, key: Callable[[bytes], K] | None, value: Callable[[bytes], V] | None
     ) -> None:
-        """Raises TypeError: not a function."""
+        """Store the deserializers; raise TypeError if one is not callable."""
         for name, function in (("key_deserializer", key), ("value_deserializer", value)):
             if function is not None and not callable(function):
                 raise TypeError(f"{name} is a function of bytes, not {function!r}")
@@ -69,7 +73,7 @@ class Deserializers(Generic[K, V]):
             if isinstance(function, SchemaDeserializer)
         }
         self._is_fetching = False
-        self._tried: RecordColumns | None = None  # the latest whose schemas were requested
+        self._tried: RecordColumns | None = None  # the last columns whose fetch has ended
 
     def __bool__(self) -> bool:
         return self.key is not None or self.value is not None
@@ -120,12 +124,12 @@ class DeserializedBatch(ConsumerBatch[K, V]):
 
     @cached_property
     def keys(self) -> Sequence[K | None]:
-        """Raises DeserializationError: one of them cannot be converted."""
+        """The converted keys. Raises DeserializationError if a key cannot be converted."""
         return self._column("key", self.columns.keys, self._deserializers.key)
 
     @cached_property
     def values(self) -> Sequence[V | None]:
-        """Raises DeserializationError: one of them cannot be converted."""
+        """The converted values. Raises DeserializationError if a value cannot be converted."""
         return self._column("value", self.columns.values, self._deserializers.value)
 
     def part(self, start: int, stop: int | None = None) -> ConsumerBatch[K, V]:
@@ -182,7 +186,7 @@ _VALUE: Any = RecordFields.__dict__["value"]
 
 
 class _Unreadable(ConsumerRecord[Any, Any]):
-    """Has an error in place of its key, its value or both."""
+    """A record with an error in place of its key, its value or both."""
 
     __slots__ = ()
     __eq__ = object.__eq__

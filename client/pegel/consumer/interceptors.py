@@ -18,30 +18,33 @@ _log = logging.getLogger("pegel.consumer")
 
 
 class ConsumerInterceptor(Generic[K, V]):
-    """Override what you need. An exception is logged, and has no effect on the consumer.
+    """A hook that sees what a consumer reads and commits.
+
+    Override the methods that you need. An exception from ``on_consume`` or ``on_commit`` is logged,
+    and has no effect on the consumer.
 
     The methods run inside the calls of the consumer, so they must neither block nor call the
     client.
     """
 
     def configure(self, client: ClientInfo) -> None:
-        """Called once for each consumer that gets this interceptor. Errors are raised there."""
+        """Called once for each consumer with this interceptor; an error here fails its creation."""
 
     def on_consume(self, batch: ConsumerBatch[K, V]) -> None:
-        """Called with what is about to be returned: a batch, or one record, as a batch of one.
+        """Called with each batch before it is returned; a single record comes as a batch of one.
 
-        What is returned again, because a loop ended early, is shown again.
+        Records that are returned again because a loop ended early are also passed here again.
         """
 
     def on_commit(self, offsets: Mapping[TopicPartition, CommittedOffset]) -> None:
         """Called when offsets have been committed, automatically or by ``commit``.
 
-        Those that a transaction commits are not included.
+        Offsets that a transaction commits are not included.
         """
 
 
 class _ShownProgress(Progress):
-    """Shows records that are read singly."""
+    """Passes records that are read one at a time to the interceptors."""
 
     def __init__(
         self,
@@ -67,7 +70,7 @@ class InterceptedConsumer(Consumer[K, V]):
         info: ClientInfo,
         **settings: Any,
     ) -> None:
-        """Raises TypeError: not an interceptor."""
+        """Configure each interceptor; raise TypeError if one is not a ``ConsumerInterceptor``."""
         self._interceptors = tuple(interceptors)
         for one in self._interceptors:
             if not isinstance(one, ConsumerInterceptor):

@@ -167,7 +167,7 @@ def watch_consumer(consumer: Reader) -> ConsumerStats:
 
 
 def retire(stats: ProducerStats | ConsumerStats) -> None:
-    """The owner was closed; its counts remain in the totals. Safe to call twice."""
+    """Move the counts of a closed producer or consumer to the totals. Safe to call twice."""
     with _process.lock:
         if isinstance(stats, ProducerStats):
             if _process.producers.pop(stats, 0) is None:
@@ -190,7 +190,7 @@ def readings() -> Iterator[Reading]:
 
 
 def _lags() -> list[tuple[tuple[str, str], float]]:
-    """If two consumers read the same partition, the larger lag is reported."""
+    """Return the lag of each partition; the larger lag if two consumers read the same one."""
     found: dict[tuple[str, str], float] = {}
     for consumer in _process.open_consumers():
         for topic, partition in consumer.assignment:

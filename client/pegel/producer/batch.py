@@ -43,20 +43,21 @@ class ProducerBatch:
     """The records of a batch for one partition, stored as columns.
 
     Attributes:
-        size: bytes that it takes from the producer's memory.
+        size: bytes that the batch takes from the producer's memory.
         sequence: sequence number of the first record, ``NO_SEQUENCE`` until it is first sent.
             Retries keep it: otherwise the broker could not detect a duplicate.
-        deadline: loop time at which it fails.
-        done: it was acknowledged, was split, or has failed.
-        error: why it failed.
+        deadline: loop time at which the batch fails.
+        done: the batch was acknowledged, was split, or has failed.
+        error: why the batch failed.
         alone: records without a delivery; the call that sent them is waiting for them.
         awaited: records whose delivery somebody has awaited.
-        callbacks: those of its records, if there are any, until they are called.
-        loss: once it has failed, counts the records whose failure nobody has been told about.
-        number, span: its place in the order of the partition; halves share the span.
+        callbacks: the delivery callbacks of its records, if any, until they are called.
+        loss: once the batch has failed, counts the records whose failure nobody has been told
+            about.
+        number, span: the batch's place in the order of the partition; halves share the span.
         maybe_written: an attempt with the current identity and sequence ended with an unknown
             result.
-        halves: what it was split into because the broker found it too large.
+        halves: the two parts of a batch that was split because the broker found it too large.
     """
 
     __slots__ = (
@@ -172,7 +173,7 @@ class ProducerBatch:
         self._reserved_from, self._reserved_at = len(self.values), now
 
     def settle(self, left: int) -> int:
-        """End the reservation, of which so many bytes are ``left``; returns them."""
+        """End the reservation, and return ``left``, the number of its unused bytes."""
         self.size -= left
         first, self._reserved_from = self._reserved_from, len(self.values)
         if first < self._reserved_from:
@@ -213,7 +214,7 @@ class ProducerBatch:
 
     @property
     def was_sent(self) -> bool:
-        """Whether a broker may have received it; False for a batch that only waited."""
+        """Whether a broker may have received the batch; False for a batch that only waited."""
         return self.encoded is not None or self.sequence != NO_SEQUENCE
 
     def assign(self, identity: ProducerIdentity, sequence: int) -> None:
@@ -270,7 +271,7 @@ class ProducerBatch:
         return waiter
 
     def leave(self, waiter: asyncio.Future[None]) -> None:
-        """Nobody awaits this one any more."""
+        """Remove a waiter that nobody awaits any more."""
         self._waiters.pop(waiter, None)
 
     async def outcome(self) -> BatchResult:
@@ -336,7 +337,7 @@ async def acknowledged(batch: ProducerBatch, index: int) -> RecordMetadata:
 async def acknowledged_within(
     batch: ProducerBatch, index: int, ends: float, timeout: float
 ) -> RecordMetadata:
-    """As ``acknowledged``. Raises RequestTimeoutError: ``timeout`` has expired, at ``ends``."""
+    """Like ``acknowledged``, but raise RequestTimeoutError at the loop time ``ends``."""
     try:
         async with asyncio.timeout_at(ends):
             found = await acknowledged(batch, index)
@@ -395,7 +396,7 @@ def deliver(batch: ProducerBatch, index: int) -> Delivery:
     return delivery
 
 
-# Callbacks that are async functions and still run: the event loop alone would not keep them.
+# The tasks of async callbacks that are still running; the event loop has only weak references.
 _callbacks: set[asyncio.Task[None]] = set()
 
 # Called with the error, or with ``None`` and the record's metadata.
@@ -494,7 +495,7 @@ def tell(batch: ProducerBatch, index: int, on_delivery: OnDelivery, context: Con
 def call_back(
     on_delivery: OnDelivery, error: Exception | None, metadata: RecordMetadata | None
 ) -> None:
-    """Call the user's function, whose errors concern nobody else; an async one runs in a task."""
+    """Call the user's callback and log its errors; an async callback runs in a task."""
     try:
         result = on_delivery(error, metadata)
     except Exception:
@@ -573,11 +574,11 @@ class ManyDelivery:
 
     @property
     def count(self) -> int:
-        """How many records it includes."""
+        """The number of records in the call."""
         return sum(part.count for part in self._parts)
 
     def tell(self, each: Sequence[OnDelivery | None]) -> None:
-        """Call each of these with the outcome of its record."""
+        """Call each callback with the outcome of the record at the same index."""
         start, context = 0, copy_context()
         for part in self._parts:
             for index, on_delivery in enumerate(each[start : start + part.count], part.first):
@@ -597,7 +598,7 @@ class ManyDelivery:
         return self._wait().__await__()
 
     async def _wait(self) -> SendResult:
-        """Wait for all, then raise the first error (its ``acknowledged`` says what was written)."""
+        """Wait for all records; raise the first error, noting how many were acknowledged."""
         for part in self._parts:
             part.on_awaited()
         ranges: list[OffsetRange] = []

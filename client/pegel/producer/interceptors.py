@@ -16,19 +16,23 @@ _log = logging.getLogger("pegel.producer")
 
 
 class ProducerInterceptor(Generic[K, V]):
-    """Override what you need. An exception is logged, and has no effect on the record.
+    """A hook that sees each record before it is sent, and its outcome.
+
+    Override the methods that you need. An exception from ``on_send`` or ``on_acknowledgement`` is
+    logged, and has no effect on the record.
 
     The methods run inside the calls of the producer, so they must neither block nor call the
     client. With the synchronous client, they run in different threads.
     """
 
     def configure(self, client: ClientInfo) -> None:
-        """Called once for each producer that gets this interceptor. Errors are raised there."""
+        """Called once for each producer with this interceptor; an error here fails its creation."""
 
     def on_send(self, record: ProducerRecord[K, V]) -> ProducerRecord[K, V]:
         """Called before a record is serialized; returns the record to send in its place.
 
-        It must be one for the same topic. Use ``dataclasses.replace`` to change the other fields.
+        The returned record must have the same topic. Use ``dataclasses.replace`` to change the
+        other fields.
         """
         return record
 
@@ -49,7 +53,7 @@ class Interceptors(Generic[K, V]):
     """All interceptors of one producer, in their order."""
 
     def __init__(self, each: Sequence[ProducerInterceptor[K, V]], client: ClientInfo) -> None:
-        """Raises TypeError: not an interceptor."""
+        """Configure each interceptor; raise TypeError if one is not a ``ProducerInterceptor``."""
         self._each = tuple(each)
         for one in self._each:
             if not isinstance(one, ProducerInterceptor):
@@ -59,7 +63,7 @@ class Interceptors(Generic[K, V]):
     def on_send(
         self, record: ProducerRecord[K, V], on_delivery: OnDelivery | None = None
     ) -> Intercepted[K, V]:
-        """Show all interceptors the record; ``on_delivery`` is the user's."""
+        """Pass the record through all interceptors; ``on_delivery`` is the user's callback."""
         seen: list[ProducerRecord[K, V]] = []
         for one in self._each:
             try:
@@ -71,7 +75,7 @@ class Interceptors(Generic[K, V]):
 
 
 def _checked(new: ProducerRecord[K, V], old: ProducerRecord[K, V]) -> ProducerRecord[K, V]:
-    """``new``, unless it is so wrong that sending it would fail."""
+    """Return ``new``, or raise an error if it cannot be sent in place of ``old``."""
     if not isinstance(new, ProducerRecord):
         raise TypeError(f"on_send returns a ProducerRecord, not {new!r:.100}")
     if new.topic != old.topic:
@@ -102,7 +106,7 @@ class Intercepted(DeliveryWatcher, Generic[K, V]):
             call_back(self._on_delivery, error, metadata)
 
     def refused(self, error: BaseException) -> None:
-        """The call that was to send it raised ``error``, so ``on_delivery`` is not called."""
+        """Tell the interceptors that the send raised ``error``; ``on_delivery`` is not called."""
         reason: Any = error
         if not isinstance(error, Exception):
             reason = PegelError(f"the call was interrupted: {error!r}; the record may be written")

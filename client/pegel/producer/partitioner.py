@@ -22,7 +22,7 @@ _MASK: Final = 0xFFFFFFFF
 # Keys whose hash is cached: hashing in Python takes microseconds, and keys repeat.
 _REMEMBERED_KEYS: Final = 16384
 STAY = 0.01
-# So many keys of the same length are hashed one by one.
+# Up to this many keys of the same length are hashed one by one.
 _FEW = 4
 
 
@@ -56,7 +56,7 @@ def murmur2_of_many(keys: Sequence[bytes]) -> tuple[int, ...]:
     mask = ones * _MASK
 
     def column(start: int, end: int) -> int:
-        """These bytes of each key, as little-endian numbers."""
+        """Return the bytes from ``start`` to ``end`` of each key, as little-endian numbers."""
         lanes = bytearray(8 * count)
         for i in range(start, end):
             lanes[i - start :: 8] = joined[i::length]
@@ -145,12 +145,12 @@ def grouped(targets: Sequence[int | None], first: int = 0) -> dict[int | None, l
 
 
 def _crc32(key: bytes, partitions: int) -> int | None:
-    """As librdkafka's default, ``consistent_random``, which ignores empty keys."""
+    """Hash like librdkafka's default, ``consistent_random``, which ignores empty keys."""
     return crc32(key) % partitions if key else None
 
 
 def key_partitioner(name: str | Callable[[bytes, int], int]) -> KeyPartitioner:
-    """The partitioner that the producer's option names, or is."""
+    """Return the partitioner for the producer's option, which is a name or a function."""
     if callable(name):
         return KeyPartitioner(name)
     return KeyPartitioner(_crc32) if name == "crc32" else Murmur2Partitioner()
@@ -159,14 +159,14 @@ def key_partitioner(name: str | Callable[[bytes, int], int]) -> KeyPartitioner:
 class StickyPartitioner:
     """Fills one partition's batch with records without a key, then moves on to another (KIP-480).
 
-    Each producer visits the partitions of a topic in an order of its own, again and again. So each
+    Each producer visits the partitions of a topic in its own repeating order. So each partition
     gets its share, and the batches of one large call go to as many partitions as there are batches.
-    Those without a leader are skipped, as in Kafka's producer: the others can take the records at
-    once.
+    Partitions without a leader are skipped, as in Kafka's producer, because the others can take the
+    records at once.
 
     A caller that waits for each record before sending the next would wake up a different broker
-    every time, which takes half as long again. Such records stay with one partition for ``STAY``
-    seconds, as in librdkafka.
+    every time, which takes 50% longer. Such records stay with one partition for ``STAY`` seconds,
+    as in librdkafka.
 
     Args:
         leader: returns the leader of a topic's partition, or ``None``.

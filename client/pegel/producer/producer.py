@@ -88,7 +88,7 @@ class Producer(Generic[K, V]):
         transactor = None if options.transactional_id is None else Transactor(cluster, options)
         self._transactor = transactor
         self._sender = Sender(cluster, options) if transactor is None else transactor.sender
-        # Without references to this producer: it has to notice when it is lost.
+        # These callbacks must not refer to the producer, or dropping it would not run ``__del__``.
         find_topic = partial(
             cluster.metadata.topic, create=cluster.options.auto_create_topics, needs="write"
         )
@@ -157,7 +157,7 @@ class Producer(Generic[K, V]):
 
         Raises:
             TopicNotFoundError, RecordTooLargeError, DeliveryTimeoutError, BufferFullError,
-                BrokerError: why it was not acknowledged.
+                BrokerError: the record was not acknowledged.
             TypeError, ValueError: a value that no record can contain.
         """
         self._check_loop()
@@ -191,7 +191,7 @@ class Producer(Generic[K, V]):
     async def _send(
         self, record: SerializedRecord, size: int, ends: float | None, timeout: float | None
     ) -> RecordMetadata:
-        """The rest of ``send``, whose ``timeout`` expires at the loop time ``ends``."""
+        """Finish ``send``, whose ``timeout`` expires at the loop time ``ends``."""
         queue, batch, index = self._put_now(record, size) or await self._put_later(
             record, size, None if ends is None else ends - self._loop.time()
         )
@@ -220,15 +220,15 @@ class Producer(Generic[K, V]):
 
         Args:
             on_delivery: called with the error, or with ``None`` and the ``RecordMetadata``, in the
-                event loop (the synchronous client has one in its own thread). It must not block,
-                but may call ``send_soon``. If it is an async function, ``flush`` does not wait for
-                its end.
+                event loop (which the synchronous client runs in a separate thread). The callback
+                must not block, but may call ``send_soon``. If it is an async function, ``flush``
+                does not wait for it to finish.
 
         Raises:
             TopicNotFoundError, RecordTooLargeError, BufferFullError, ClosedError.
         """
         reservations = self._reservations
-        # Reservations only exist while this loop runs, and asking for the running one is slow.
+        # Reservations exist only while this loop runs; ``get_running_loop`` would be slower.
         if get_ident() != reservations.thread or not self._loop_runs():
             self._check_loop()
         data: Any = value
@@ -237,7 +237,7 @@ class Producer(Generic[K, V]):
             if self.serializers.depend_on_topics:
                 await self._find_serializers(topic, (value,), (key,), None)
             data, key_data = self.serializers.record(topic, value, key)
-        if timestamp is None and reservations.thread:  # it usually follows another record
+        if timestamp is None and reservations.thread:  # the common case: a record follows another
             if self._chooses and partition is None and key_data is not None:
                 partition = self._partition_of(topic, key_data)
             delivery = reservations.put(topic, data, key_data, partition, headers, on_delivery)
@@ -268,7 +268,7 @@ class Producer(Generic[K, V]):
         keys: Iterable[K | None],
         timeout: float | None,
     ) -> None:
-        """Wait until these can be serialized at once; calls keep their order."""
+        """Wait until the records can be serialized without blocking; calls keep their order."""
         is_held = self._serializers_found.hold(topic)
         if self.serializers.lack(topic, values, keys) or is_held:
             transaction = self._transaction()
@@ -281,7 +281,7 @@ class Producer(Generic[K, V]):
             raise other_loop()
 
     def _partition_of(self, topic: str, key: Any) -> int | None:
-        """The partition for a key; ``None``: any, or the topic or the key needs a closer look."""
+        """Return the key's partition; ``None`` if any will do, or topic or key need checking."""
         known = self._view.topics.get(topic)
         if known is None or type(key) is not bytes:
             return None
@@ -468,12 +468,12 @@ class Producer(Generic[K, V]):
     async def _turn(
         self, topic: str, sizes: Sequence[int] | None, timeout: float
     ) -> AsyncIterator[int]:
-        """A block that puts records into batches; yields the number of the topic's partitions.
+        """Enter a block that puts records into batches; yield the topic's partition count.
 
         If the block may have to pause, later calls for the topic wait until it has ended.
 
         Args:
-            sizes: of the records; ``None`` if they are not known yet.
+            sizes: the sizes of the records; ``None`` if they are not known yet.
         """
         count = self._partitions_now(topic)
         size = inf if sizes is None or len(sizes) > AT_ONCE else sum(sizes)
@@ -517,7 +517,7 @@ class Producer(Generic[K, V]):
         return self._chooses
 
     def _choose_now(self, topic: str, key: bytes) -> int | None:
-        """The partition for a key; ``None``: any, or the topic has to be looked up first.
+        """Return the key's partition; ``None`` if any will do, or the topic is not known yet.
 
         Raises:
             Exception: whatever the user's function raises.
@@ -526,7 +526,7 @@ class Producer(Generic[K, V]):
         return None if count is None else self._keys.partition(key, count)
 
     def _watch_arriving(self, count: Callable[[], int]) -> None:
-        """``count`` tells how many records another thread still has for this producer."""
+        """Register ``count``, which returns how many records another thread has yet to pass on."""
         self._sender.arriving = count
 
     async def _look_up(self, topic: str) -> int:
@@ -539,10 +539,10 @@ class Producer(Generic[K, V]):
         return await self._partitions(topic, self._options.delivery_timeout)
 
     async def _put_row(self, row: Row) -> None:
-        """Put the records of ``row`` into batches, and note there where they are.
+        """Put the records of ``row`` into batches, and store their places in ``row``.
 
         Raises:
-            PegelError: some of them are in no batch.
+            PegelError: some of the records could not be put into a batch.
         """
         ends = self._loop.time() + self._delivery_timeout
         transaction = self._transaction()
@@ -562,7 +562,7 @@ class Producer(Generic[K, V]):
         row.tell()
 
     def _lose_row(self, row: Row, error: PegelError) -> None:
-        """The records of ``row`` that are in no batch have failed."""
+        """Fail the records of ``row`` that were not put into a batch."""
         row.error = error
         told = 0
         for on_delivery in row.tell():
@@ -618,7 +618,7 @@ class Producer(Generic[K, V]):
         self._raise_lost()
 
     async def _close_with_client(self) -> None:
-        """Close a producer that may have been forgotten. Records that are left then are logged."""
+        """Close a producer that may have been forgotten, and log any undelivered records."""
         if self._closed:
             return
         is_finished = False
@@ -633,13 +633,13 @@ class Producer(Generic[K, V]):
     # Transactions
 
     def transaction(self, consumer: Consumer[Any, Any] | None = None) -> Transaction:
-        """A block whose records become visible together, or not at all::
+        """Return a block whose records become visible together, or not at all::
 
             async with producer.transaction(consumer):
                 await producer.send_many("invoices", bills)
 
-        It is committed at the end of the block. An exception in the block aborts it, and is passed
-        on.
+        The transaction is committed at the end of the block. An exception in the block aborts the
+        transaction and propagates.
 
         Args:
             consumer: commits what this consumer has read since its last commit to its group, as
@@ -648,7 +648,7 @@ class Producer(Generic[K, V]):
                 transactions.
 
         Raises (when entering or leaving the block):
-            TransactionAbortedError: it could not be committed; it can be retried.
+            TransactionAbortedError: the transaction could not be committed, and can be retried.
             ProducerFencedError: another producer now uses the ``transactional_id``.
             TransactionError: another transaction is open. PegelError: the coordinator is
                 unreachable.
@@ -657,15 +657,16 @@ class Producer(Generic[K, V]):
         return Transaction(self._needs_transactions(), consumer)
 
     async def begin_transaction(self, consumer: Consumer[Any, Any] | None = None) -> None:
-        """Like ``async with transaction(consumer)``, when a block does not fit the code."""
+        """Begin a transaction without a block; otherwise like ``transaction(consumer)``."""
         await self._needs_transactions().begin(consumer)
 
     async def commit_transaction(self) -> None:
         """Commit the transaction that ``begin_transaction`` started.
 
         Raises:
-            TransactionAbortedError: it was aborted instead; it can be retried.
-            TransactionError: none is open. ProducerFencedError, PegelError: as ``transaction``.
+            TransactionAbortedError: the transaction was aborted instead, and can be retried.
+            TransactionError: no transaction is open. ProducerFencedError, PegelError: as
+                ``transaction``.
         """
         await self._needs_transactions().commit()
 
@@ -673,7 +674,8 @@ class Producer(Generic[K, V]):
         """Abort the transaction that ``begin_transaction`` started.
 
         Raises:
-            TransactionError: none is open. ProducerFencedError, PegelError: as ``transaction``.
+            TransactionError: no transaction is open. ProducerFencedError, PegelError: as
+                ``transaction``.
         """
         await self._needs_transactions().abort()
 
@@ -692,10 +694,11 @@ class Producer(Generic[K, V]):
         return 0 if self._transactor is None else self._transactor.check_takes_records()
 
     def _check_goes_on(self, transaction: int, size: int = 0) -> None:
-        """Records of ``size`` had to wait: the producer or the transaction may have ended.
+        """Check, after a wait, that the producer and the transaction are still open.
 
         Raises:
-            ClosedError, TransactionError: it has.
+            ClosedError, TransactionError: either has ended; ``size`` bytes of buffer memory are
+                released.
         """
         try:
             if self._closed:

@@ -15,14 +15,14 @@ Field = Literal["key", "value"]
 
 
 class TopicSerializer(ABC, Generic[T]):
-    """A serializer that needs to know what it converts, such as those with a schema registry."""
+    """A serializer that depends on the topic and field, such as one that uses a schema registry."""
 
     @abstractmethod
     def for_topic(self, topic: str, field: Field) -> Callable[[T], bytes]:
-        """The function for the keys or the values of a topic.
+        """Return the function that serializes the keys or the values of a topic.
 
-        Called when there is the first one to convert, and again only if that raised an error.
-        It may block: asynchronous producers call it in a thread.
+        This method is called when the first key or value has to be converted, and again only if it
+        raised an error. It may block: asynchronous producers call it in a thread.
         """
 
 
@@ -30,7 +30,7 @@ Serializer = Callable[[T], bytes] | TopicSerializer[T]
 
 
 _Function = Callable[[Any], bytes] | None
-# Functions are kept for so many topics; names come from users, and may be wrong.
+# Functions are cached for at most this many topics, since names come from users and may be wrong.
 _TOPICS_MAX = 10_000
 
 
@@ -44,7 +44,7 @@ class _ForTopic:
         self.found: Callable[[Any], bytes] | None = None
 
     def find(self) -> Callable[[Any], bytes]:
-        """May block."""
+        """Return the function, looking it up on first use. May block."""
         if self.found is None:
             self.found = self._find()
         return self.found
@@ -54,13 +54,13 @@ class _ForTopic:
 
 
 class Serializers(Generic[K, V]):
-    """What converts keys and values; ``None`` means that they are bytes already.
+    """The key and value serializers of a producer; ``None`` means that the data is already bytes.
 
     ``None`` as a value is a tombstone, so it is never converted.
     """
 
     def __init__(self, key: Serializer[K] | None, value: Serializer[V] | None) -> None:
-        """Raises TypeError: not a function."""
+        """Store the serializers; raise TypeError if one is not callable."""
         for name, function in (("key_serializer", key), ("value_serializer", value)):
             if isinstance(function, TopicSerializer) or function is None:
                 continue
@@ -95,7 +95,7 @@ class Serializers(Generic[K, V]):
         return found
 
     def lack(self, topic: str, values: Iterable[V | None], keys: Iterable[K | None]) -> bool:
-        """Whether ``find`` has to be awaited first, so that converting these does not block."""
+        """Whether ``find`` must be awaited first, so that serializing these does not block."""
         of_key, of_value = self._by_topic.get(topic) or self._functions(topic)
         missing = [
             function
@@ -108,7 +108,7 @@ class Serializers(Generic[K, V]):
         return bool(missing)
 
     async def find(self, topic: str) -> None:
-        """Find what records of this topic lack. Raises whatever ``for_topic`` raises."""
+        """Look up the topic's missing functions. Raises whatever ``for_topic`` raises."""
         while missing := self._to_find.pop(topic, None):
             try:
                 for each in missing:
@@ -124,7 +124,7 @@ class Serializers(Generic[K, V]):
         keys: Iterable[K | None] | None,
         first: int = 0,
     ) -> tuple[Any, Any]:
-        """As ``record``, for many; ``first`` is the index of the first one in its call."""
+        """Like ``record``, for many records; ``first`` is their starting index in the call."""
         if not self.are_needed:
             return values, keys
         of_key, of_value = self._by_topic.get(topic) or self._functions(topic)

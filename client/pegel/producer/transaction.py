@@ -37,5 +37,5 @@ class Transaction:
             await transactor.abort()
         except PegelError as ending:
             if isinstance(error, PegelError) and error.code in FENCED:
-                raise ending from error  # it explains more
+                raise ending from error  # the abort's error says more
             error.add_note(f"and on aborting the transaction: {ending}")

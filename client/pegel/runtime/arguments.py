@@ -6,13 +6,13 @@ import math
 
 
 def check_text(name: str, value: object) -> None:
-    """Raises TypeError: not a string."""
+    """Raise TypeError unless ``value`` is a string."""
     if not isinstance(value, str):
         raise _other_type(name, "text", value)
 
 
 def check_number(name: str, value: object, *, least: float = 0, most: float = math.inf) -> None:
-    """Raises TypeError, ValueError: not a duration. NaN fails the range check too."""
+    """Raise TypeError or ValueError unless ``value`` is a number in the range; NaN is not."""
     if isinstance(value, bool) or not isinstance(value, int | float):
         raise _other_type(name, "a number", value)
     if not least <= value <= most:
@@ -21,7 +21,7 @@ def check_number(name: str, value: object, *, least: float = 0, most: float = ma
 
 
 def check_whole(name: str, value: object, *, least: int | None = 0) -> None:
-    """Raises TypeError, ValueError: not an integer from ``least`` up."""
+    """Raise TypeError or ValueError unless ``value`` is an integer of at least ``least``."""
     if isinstance(value, bool) or not isinstance(value, int):
         raise _other_type(name, "a whole number", value)
     if least is not None and value < least:
@@ -29,7 +29,7 @@ def check_whole(name: str, value: object, *, least: int | None = 0) -> None:
 
 
 def check_function(name: str, value: object) -> None:
-    """Raises TypeError: not callable, perhaps because it has already been called."""
+    """Raise TypeError unless ``value`` is callable; the user may have passed a call's result."""
     if not callable(value):
         raise TypeError(f"{name} is a function that is called later, not {value!r:.200}")
 

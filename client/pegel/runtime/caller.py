@@ -1,7 +1,7 @@
 """Identifies the thread or task that is calling the client.
 
 The synchronous client's event loop runs each call in a task of its own, so there the current task
-does not say it.
+does not identify the caller.
 """
 
 from __future__ import annotations
@@ -20,8 +20,8 @@ calling_thread: ContextVar[threading.Thread | None] = ContextVar("calling_thread
 def calling_task() -> asyncio.Task[object] | None:
     """The current task, or the one that waits for it in ``asyncio.wait_for``.
 
-    Before Python 3.12, ``wait_for`` runs what it is given in a task of its own, and says only in
-    private attributes for whom.
+    Before Python 3.12, ``wait_for`` runs what it is given in a task of its own, and only private
+    attributes show which task is waiting.
     """
     task: Any = asyncio.current_task()
     while sys.version_info < (3, 12):

@@ -38,7 +38,7 @@ def key_in(text: str) -> str | None:
 
 
 def _in_lines(pem: str) -> str:
-    """With the line breaks that OpenSSL needs: configs have it on one line, editors indent it."""
+    """Restore the line breaks that OpenSSL needs; configs drop them, and editors indent lines."""
     _, begin, data, end, _ = pem.split("-----")
     data = "".join(data.split())
     lines = (data[i : i + 64] for i in range(0, len(data), 64))
@@ -96,7 +96,7 @@ def present(context: ssl.SSLContext, chain: str, key: str, password: str = "") -
 
 @contextmanager
 def _as_file(text: str) -> Iterator[str]:
-    """OpenSSL reads keys only from files; where possible, this one exists only in memory."""
+    """Yield the path of a file with ``text``, in memory if possible; OpenSSL needs a file."""
     if hasattr(os, "memfd_create"):
         descriptor = os.memfd_create("pegel")
         try:

@@ -69,7 +69,7 @@ class DeprecatedAlias:
 
 
 def deprecated_plumbing(*names: str) -> Callable[[_Class], _Class]:
-    """For members that a release had without their leading underscore; those names still work."""
+    """Keep ``names`` as deprecated aliases of members that now have a leading underscore."""
 
     def decorate(cls: _Class) -> _Class:
         for name in names:

@@ -66,7 +66,7 @@ class File(Protocol):
         """Return when everything written is on stable storage (fdatasync; F_FULLFSYNC on macOS).
 
         Raises:
-            SyncError: some of it may be lost, and a later sync would not report that.
+            SyncError: some of the data may be lost, and a later sync would not report that.
         """
         ...
 
@@ -91,7 +91,7 @@ class LockedError(BlockingIOError):
 
     @property
     def advice(self) -> str:
-        """Which process it is and how to stop it; follows "is used by"."""
+        """Text that names the process and how to stop it; it follows the words "is used by"."""
         if not self.holder:
             return "another process: stop that first"
         return f"another process, pid {self.holder}: stop that first (kill {self.holder})"
@@ -125,7 +125,7 @@ class Disk(Protocol):
     def read_file(self, path: str) -> bytes: ...
 
     def read_small(self, path: str) -> bytes:
-        """A file that people edit. Raises OSError if larger than ``SMALL_FILE_MAX`` bytes."""
+        """Read a hand-edited file. Raises OSError if larger than ``SMALL_FILE_MAX`` bytes."""
         ...
 
     def write_file(self, path: str, data: bytes) -> None:
@@ -157,7 +157,7 @@ class Disk(Protocol):
         ...
 
     def allocate(self, path: str, size: int) -> None:
-        """Create a file at ``path`` that occupies ``size`` bytes on disk without any content."""
+        """Create a file at ``path`` that reserves ``size`` bytes of disk space, without content."""
         ...
 
     def lock(self, path: str) -> Lock:
@@ -309,7 +309,7 @@ class RealFile:
             return False
         except OSError:  # not supported by this file system
             if self._flags and _has_no_device(os.fstat(self._fd).st_dev):
-                self._flags = 0  # nor needed
+                self._flags = 0  # and not needed, since no read can block
                 return self.fill_nowait(offset, buffer)
             self._nowait = False
             return False

@@ -47,8 +47,8 @@ class _Job:
     Attributes:
         insists: retry after temporary shortages.
         overtakes: do not wait for calls that are being retried.
-        waits: it must wait for its turn; set on the queue's thread, before the loop learns of the
-            first attempt.
+        waits: the job must wait for its turn; set on the queue's thread, before the loop learns of
+            the first attempt.
     """
 
     __slots__ = ("call", "done", "insists", "overtakes", "waits")
@@ -136,7 +136,11 @@ class RetryingDiskQueue:
         self._under_way += 1
 
     def _attempt(self, job: _Job) -> Any:
-        """On the queue's thread. If it must wait, returns why; None: for earlier calls."""
+        """Run the job on the queue's thread, and return its result.
+
+        If the job has to wait, return the error that caused this, or None if it waits for earlier
+        calls.
+        """
         if self._waiting and not job.overtakes:
             job.waits = True
             self._waiting.append(job)

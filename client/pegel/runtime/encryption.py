@@ -57,7 +57,7 @@ class EncryptedTransport(asyncio.Protocol, asyncio.Transport):
         """``server_name``: the host name expected of the peer; ``None`` if the peer is the client.
 
         Raises:
-            ValueError: it is not a valid server name.
+            ValueError: ``server_name`` is not a valid server name.
         """
         super().__init__()
         self._incoming, self._outgoing = ssl.MemoryBIO(), ssl.MemoryBIO()
@@ -157,7 +157,7 @@ class EncryptedTransport(asyncio.Protocol, asyncio.Transport):
         settled(self, error)
 
     def expire(self) -> None:
-        """The handshake took too long, or its place is needed."""
+        """End a handshake that took too long, or whose slot is needed for a new one."""
         if self._shaking:
             self._give_up(HandshakeError(Cause.TOO_SLOW))
             self.abort()
@@ -261,7 +261,7 @@ class EncryptedTransport(asyncio.Protocol, asyncio.Transport):
             self._loop.call_soon(self._go_on)
 
     def _go_on(self) -> None:
-        """Data received before the pause comes first."""
+        """Resume reading, starting with the data received before the pause."""
         self._deliver()
         if self._below_paused and not self._paused and not self._closing:
             assert self._below is not None
@@ -336,7 +336,7 @@ class EncryptedTransport(asyncio.Protocol, asyncio.Transport):
 
 
 def _ignore(_: EncryptedTransport, __: HandshakeError | None) -> None:
-    """The result has been reported already."""
+    """Do nothing, because the result has been reported already."""
 
 
 class EncryptedNetwork:
@@ -406,7 +406,7 @@ class EncryptedNetwork:
 
 
 class OptionallyEncryptedNetwork(EncryptedNetwork):
-    """Its listeners accept unencrypted connections as well."""
+    """An ``EncryptedNetwork`` whose listeners accept unencrypted connections as well."""
 
     listen = EncryptedNetwork.listen_to_both
 
@@ -420,7 +420,7 @@ async def shown_certificate(network: Network, host: str, port: int) -> bytes:
     """The certificate of the server at this address, in DER, without verifying it or sending data.
 
     Raises:
-        HandshakeError: it does not use TLS, or requires a client certificate first.
+        HandshakeError: the server does not use TLS, or requires a client certificate first.
         OSError: nothing is listening there.
     """
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
@@ -457,7 +457,7 @@ class _Accepting:
         on_refused: Callable[[str, HandshakeError], None] | None,
     ) -> None:
         self._factory, self._new_context, self._on_refused = factory, new_context, on_refused
-        # With the timer of each, oldest first.
+        # The handshakes in progress with their timers, oldest first.
         self._under_way: dict[EncryptedTransport, asyncio.TimerHandle] = {}
         self._undecided: dict[_Undecided, None] = {}
 

@@ -9,28 +9,31 @@ import msgpack
 
 
 def to_json(value: object) -> bytes:
-    """Compact JSON in UTF-8.
+    """Serialize a value as compact JSON in UTF-8.
 
     Raises:
-        TypeError, ValueError: JSON has no such value; that includes infinity and NaN.
+        TypeError, ValueError: JSON cannot represent the value; that includes infinity and NaN.
     """
     text = json.dumps(value, ensure_ascii=False, allow_nan=False, separators=(",", ":"))
     return text.encode()
 
 
 def from_json(data: bytes) -> Any:
-    """Raises ValueError: not JSON."""
+    """Parse JSON. Raises ValueError if the data is not JSON."""
     return json.loads(data)
 
 
 def to_msgpack(value: object) -> bytes:
-    """Raises TypeError, ValueError: MessagePack has no such value."""
+    """Serialize a value as MessagePack. Raises TypeError or ValueError for unsupported values."""
     packed: bytes = msgpack.packb(value)
     return packed
 
 
 def from_msgpack(data: bytes) -> Any:
-    """Keys of maps must be text or bytes: numbers could be chosen so that reading takes for ever.
+    """Parse MessagePack.
+
+    Keys of maps must be text or bytes, because numeric keys could be chosen to make parsing
+    extremely slow.
 
     Raises:
         ValueError: not MessagePack, or a map with other keys.

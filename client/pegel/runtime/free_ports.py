@@ -28,7 +28,7 @@ class Ports:
         self.close()
 
     def find(self, count: int) -> list[int]:
-        """Different ports on which nothing listens, and which nobody has reserved.
+        """Reserve and return ``count`` distinct ports that nobody listens on or has reserved.
 
         Raises:
             OSError: there are not enough.

@@ -7,7 +7,7 @@ from enum import Enum
 
 
 class Cause(Enum):
-    """What was wrong; those who report it add advice for their readers."""
+    """The cause of a failed handshake; the code that reports it adds advice for its readers."""
 
     UNKNOWN_AUTHORITY = "its certificate is not signed by a trusted CA"
     WRONG_NAME = "its certificate is for other names"

@@ -12,7 +12,7 @@ _SECONDS = (86_400, 3_600, 60, 1)
 
 
 def duration_ms(text: str) -> int:
-    """Of an ISO 8601 duration such as PT1H30M or P7D. Raises ValueError."""
+    """Convert an ISO 8601 duration such as PT1H30M or P7D to milliseconds. Raises ValueError."""
     found = _DURATION.fullmatch(text)
     if found is None or not any(found.groups()):
         raise ValueError(f"{text} is not a duration such as PT1H30M or P7D")

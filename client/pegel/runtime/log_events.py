@@ -126,7 +126,10 @@ class _JournalFormatter(logging.Formatter):
 
 
 def _is_journal(stream: TextIO | str) -> bool:
-    """Children inherit ``JOURNAL_STREAM`` but may write elsewhere; see systemd.exec(5)."""
+    """Whether ``stream`` is systemd's journal.
+
+    Children inherit ``JOURNAL_STREAM`` but may write elsewhere; see systemd.exec(5).
+    """
     if isinstance(stream, str) or "JOURNAL_STREAM" not in os.environ:
         return False
     try:
@@ -142,7 +145,8 @@ def set_up_logging(
     """Log in UTC to a stream or to a file with that name; replaces any earlier configuration.
 
     If the file is moved, as logrotate does, the next line creates a new one. Lines for systemd's
-    journal carry their priority, and as text no time: the journal adds its own.
+    journal carry their priority, and in the text format they have no timestamp, because the journal
+    adds its own.
     """
     assert log_format in FORMATS
     handler: logging.Handler = (

@@ -34,7 +34,7 @@ _TCP_OPTIONS = {
     "TCP_KEEPCNT": KEEPALIVE_PROBES,
 }
 
-# So many retransmissions in a row take 1.4 s on a fast network. The pause doubles after each.
+# This many retransmissions in a row take 1.4 s on a fast network. The pause doubles after each.
 _RETRANSMISSIONS = 3
 _RETRANSMITS_AT = 2  # the byte of ``tcpi_retransmits`` in Linux's ``struct tcp_info``
 
@@ -81,9 +81,10 @@ def discard_unsent(transport: asyncio.BaseTransport) -> None:
 
 
 def _set_option(sock: socket.socket, level: int, option: int, value: int | bytes) -> None:
-    """macOS refuses options once the peer has reset the connection (setsockopt(2), EINVAL).
+    """Set a socket option, tolerating a connection that the peer has reset.
 
-    They no longer matter then, and the next read reports the reset.
+    macOS refuses options after a reset (setsockopt(2), EINVAL). The options no longer matter then,
+    and the next read reports the reset.
     """
     try:
         sock.setsockopt(level, option, value)
@@ -132,7 +133,7 @@ class Network(Protocol):
         ...
 
 
-# Seconds; until then, connections wait in the kernel's queue.
+# Seconds before a failed ``accept`` is retried; meanwhile, connections wait in the kernel's queue.
 ACCEPT_RETRY = 0.1
 # Seconds between warnings while no connections can be accepted.
 COMPLAINT_INTERVAL = 60.0
@@ -285,15 +286,16 @@ async def _connect(address: Address) -> socket.socket:
 
 
 _ABSENT = (errno.EADDRNOTAVAIL, errno.EAFNOSUPPORT, errno.EPROTONOSUPPORT)
-# For port 0: one that is free in one family may be taken in the other.
+# Attempts to find a port for port 0: a port that is free in one family may be taken in the other.
 _PORT_ATTEMPTS = 10
-# Wildcard listeners, by the family that they took without naming it, and their port. They give it
-# back to a listener that names it: Kafka allows one listener for each family on a port (KIP-797).
+# Wildcard listeners that also bound the other address family, by that family and port. Such a
+# listener gives the family up to a listener that names it explicitly, because Kafka allows one
+# listener for each family on a port (KIP-797).
 _borrowed: WeakValueDictionary[tuple[int, int], _RealListener] = WeakValueDictionary()
 
 
 def is_this_host(host: str) -> bool:
-    """Whether it has an address of this machine. Blocks during the look-up, and sends nothing."""
+    """Whether ``host`` resolves to this machine. Blocks during the look-up, and sends nothing."""
     try:
         found = socket.getaddrinfo(host, 0, type=socket.SOCK_STREAM)
     except (OSError, UnicodeError):  # in Kubernetes, a pod's own name may not be known yet
@@ -327,7 +329,7 @@ def _listen_on_one_port(
 def _listen_on_all(
     addresses: Sequence[Address], port: int, optional: Sequence[Address] = ()
 ) -> list[socket.socket]:
-    """``optional``: addresses that another program may have."""
+    """Listen on all addresses; an ``optional`` address is skipped if it is in use."""
     sockets: list[socket.socket] = []
     errors: list[OSError] = []
     with ExitStack() as on_failure:

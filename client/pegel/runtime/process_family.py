@@ -28,7 +28,7 @@ class ProcessFamily:
         self.leader, self.mark = leader, mark
 
     def members(self) -> list[int]:
-        """Those that are alive, parents before their children."""
+        """Return the pids of the living members, parents before their children."""
         children: dict[int, list[int]] = {}
         found = []
         for pid, parent in _processes():
@@ -42,7 +42,8 @@ class ProcessFamily:
 
     def send(self, number: int) -> None:
         """Signal each member once. SIGKILL and SIGSTOP also reach those born meanwhile."""
-        # First, while their parents are alive and show that they belong to it.
+        # List the members before signalling, while their parents still show who belongs to the
+        # family.
         members = self.members()
         with suppress(ProcessLookupError, PermissionError):
             os.killpg(self.leader, number)
@@ -54,7 +55,7 @@ class ProcessFamily:
                     if os.getpgid(pid) != self.leader:
                         os.kill(pid, number)
             if number not in {signal.SIGKILL, signal.SIGSTOP}:
-                return  # what they start now may be their way to clean up
+                return  # new processes may be part of their cleanup
             members = [pid for pid in self.members() if pid not in reached]
 
     def _is_marked(self, pid: int) -> bool:
@@ -101,13 +102,13 @@ class Guard:
         return self._process.poll() is None
 
     def dismiss(self) -> None:
-        """The family will not be killed."""
+        """End the guard, so that the family will not be killed."""
         self._process.kill()
         self._process.communicate()
 
 
 def _wait_for_end(guarded: int) -> None:
-    """The input ends when the guarded process does, unless a fork of it keeps the pipe open."""
+    """Wait until ``guarded`` exits; also poll, because a fork of it may keep the pipe open."""
     while os.getppid() == guarded and not select.select([sys.stdin], [], [], 1.0)[0]:
         pass
 

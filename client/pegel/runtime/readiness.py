@@ -19,7 +19,8 @@ def readable(files: Iterable[File], timeout: float | None = None) -> list[File]:
     """Wait until one of the files can be read, and return those that can; none after ``timeout``.
 
     ``select.select`` fails for descriptors above 1,023, which a process with many open files has.
-    ``poll`` has no such limit, but on macOS it does not support terminals, so it serves only then.
+    ``poll`` has no such limit, but on macOS it does not support terminals, so it is used only for
+    such descriptors.
     """
     files = list(files)
     highest = max((one if isinstance(one, int) else one.fileno() for one in files), default=0)

@@ -12,7 +12,7 @@ from typing import Any
 
 
 class _Sigterm:
-    """There is one for the process, as there is one handler."""
+    """The SIGTERM handler; a process has only one handler, and so only one instance."""
 
     def __init__(self) -> None:
         self.has_come = False

@@ -81,12 +81,12 @@ class BroadcastEvent:
         try:
             await (waiter if timeout is None else within(waiter, timeout))
         finally:
-            if waiter in self._waiters:  # it may have rung in the same iteration of the loop
+            if waiter in self._waiters:  # it may have been woken in the same loop iteration
                 self._waiters.remove(waiter)
 
 
 def retrieve(task: asyncio.Future[T]) -> None:
-    """Whoever waited for this task may have given up: then its error does not matter."""
+    """Mark the task's error as retrieved, because whoever waited for it may have given up."""
     if not task.cancelled():
         task.exception()
 

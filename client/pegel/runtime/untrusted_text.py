@@ -71,8 +71,8 @@ class Utf8Stream:
     """Converts a stream of text to UTF-8, according to its byte order mark.
 
     Args:
-        encoding: of the text. None: according to the mark; without one, nothing is changed, so
-            lines may contain any bytes.
+        encoding: the text's encoding, or None to follow the mark; without a mark, nothing is
+            changed, so lines may contain any bytes.
     """
 
     def __init__(self, encoding: str | None = None) -> None:
@@ -85,7 +85,8 @@ class Utf8Stream:
         """The text that can be converted so far; call with empty ``data`` at the end.
 
         Raises:
-            UnicodeError: it does not have the given encoding, or seems to be UTF-16 without a mark.
+            UnicodeError: the text does not have the given encoding, or seems to be UTF-16 without a
+                mark.
         """
         at_end = not data
         if not self._begun:

@@ -21,8 +21,8 @@ class WebError(Exception):
     """There was no response, or an error response.
 
     Attributes:
-        status: of the response; 0 if there is none.
-        body: of an error response.
+        status: the HTTP status of the response; 0 if there is none.
+        body: the body of an error response.
     """
 
     def __init__(self, message: str, status: int = 0, body: bytes = b"") -> None:

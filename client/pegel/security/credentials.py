@@ -12,7 +12,7 @@ from pegel.errors import AuthenticationError, NoTokenError, PegelError
 
 
 class Credentials:
-    """Use one of the subclasses. Secrets are never printed."""
+    """Base class of credentials; use one of the subclasses. Secrets are never printed."""
 
     __slots__ = ()
 
@@ -92,7 +92,7 @@ class OAuthBearer(Credentials):
     mechanism = "OAUTHBEARER"
 
     def __init__(self, token: TokenSource | str) -> None:
-        """A string is used as the token for the client's whole lifetime."""
+        """Take a function that returns tokens, or a string as the client's only token."""
         if not callable(token) and not isinstance(token, str):
             raise TypeError(
                 f"expected a token, or a function that returns one, not {type(token).__name__}"

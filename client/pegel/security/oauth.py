@@ -30,7 +30,7 @@ class ClientCredentials:
     def __init__(
         self, token_endpoint: str, client_id: str, client_secret: str, scope: str = ""
     ) -> None:
-        """The secret is never printed.
+        """Store the settings; the secret is never printed.
 
         Raises:
             ValueError: the endpoint is not safe to send a secret to, or a value is empty.
@@ -41,7 +41,7 @@ class ClientCredentials:
             raise ValueError("the client id or the client secret is empty")
         self.token_endpoint, self.client_id, self.scope = token_endpoint, client_id, scope
         self._secret = client_secret
-        # Clients with different event loops may share it; each calls it from a thread.
+        # Clients with different event loops may share this object; each calls it from a thread.
         self._lock = threading.Lock()
         self._token, self._renew_at, self._ends_at = "", 0.0, 0.0
 

@@ -51,8 +51,9 @@ class Tls:
         ca: PEM file with the CA certificates to trust; ``None``: those of the system.
         certificate: PEM file with the client certificate, for brokers that require one; followed by
             its chain.
-        key: PEM file with the certificate's private key; ``None``: it is in the same file.
-        key_password: if the key is encrypted. It is never printed.
+        key: PEM file with the certificate's private key; ``None`` if the key is in the
+            certificate's file.
+        key_password: the password of an encrypted key; it is never printed.
         check_names: whether a broker's certificate must match the host name.
     """
 
@@ -185,7 +186,7 @@ def connecting_context(authorities: str | None, *, check_names: bool) -> ssl.SSL
     """A client's TLS context; ``authorities`` are CA certificates in PEM, ``None``: the system's.
 
     Raises:
-        PemError: they are not valid.
+        PemError: the certificates are not valid.
     """
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.minimum_version = ssl.TLSVersion.TLSv1_2

@@ -65,10 +65,13 @@ class Admin:
         exist_ok: bool = False,
         timeout: float | None = None,
     ) -> uuid.UUID:
-        """Create a topic; returns its id. -1 uses the broker's default.
+        """Create a topic and return its id.
+
+        For ``partitions`` and ``replication``, -1 uses the broker's default.
 
         Args:
-            assignment: broker ids for each partition, instead of the two numbers.
+            assignment: broker ids for each partition, instead of ``partitions`` and
+                ``replication``.
             exist_ok: if the topic exists, leave it as it is, whatever its partitions and settings
                 are, and return its id.
 
@@ -76,7 +79,7 @@ class Admin:
             TopicExistsError: the topic exists, and ``exist_ok`` is not set. Also raised if a broker
                 dies after it has forwarded the request: another broker is then asked, which cannot
                 tell this from a second request.
-            InvalidTopicError, BrokerError: why it was not created.
+            InvalidTopicError, BrokerError: the topic was not created.
         """
         return self._portal.call(
             self._inner.create_topic(
@@ -100,7 +103,7 @@ class Admin:
         return self._portal.call(self._inner.delete_topic(name, timeout=timeout))
 
     def grow_topic(self, name: str, partitions: int, *, timeout: float | None = None) -> None:
-        """Increase the number of partitions to ``partitions``. Keys map to other ones afterwards.
+        """Increase the number of partitions to ``partitions``; keys then map differently.
 
         Raises:
             TopicNotFoundError, BrokerError.
@@ -110,13 +113,13 @@ class Admin:
     def list_topics(
         self, *, internal: bool = False, timeout: float | None = None
     ) -> list[TopicDescription]:
-        """All topics, by name; Kafka's internal ones only with ``internal``."""
+        """Return all topics, sorted by name; internal topics only if ``internal`` is set."""
         return self._portal.call(self._inner.list_topics(internal=internal, timeout=timeout))
 
     def describe_topic(
         self, name: str, *, offsets: bool = False, timeout: float | None = None
     ) -> TopicDescription:
-        """Leaders, replicas and ISR of a topic; with ``offsets``, also the extent of its logs.
+        """Return a topic's leaders, replicas and ISR; ``offsets`` adds start and end offsets.
 
         Raises:
             TopicNotFoundError, BrokerError.
@@ -131,10 +134,10 @@ class Admin:
         documentation: bool = False,
         timeout: float | None = None,
     ) -> list[ConfigEntry]:
-        """All configs of a "topic", a "group", or a "broker" by its id: value and source.
+        """Return the value and source of each config of a "topic", "group" or "broker".
 
-        Of the broker "": those that are set for all brokers. Of a "broker-logger", by the broker's
-        id: its log levels.
+        A broker's ``name`` is its id, or "" for the configs that are set for all brokers. The
+        resource "broker-logger", with a broker's id, returns that broker's log levels.
 
         Raises:
             TopicNotFoundError, BrokerError.
@@ -174,7 +177,7 @@ class Admin:
     def describe_log_dirs(
         self, *, brokers: Sequence[int] | None = None, timeout: float | None = None
     ) -> list[LogDir]:
-        """Log directories of ``brokers``, by default of all live ones, with the replicas in them.
+        """Return the log directories and replicas of ``brokers``, by default all live brokers.
 
         Raises:
             PegelError: one of the brokers does not respond.
@@ -215,7 +218,7 @@ class Admin:
 
         Args:
             topic: only events of this topic, and those of brokers, which may be their causes.
-            max_wait: seconds to wait if there are none yet.
+            max_wait: seconds to wait if there are no events yet.
 
         Raises:
             UnsupportedFeatureError: not a Pegel cluster.
@@ -235,11 +238,11 @@ class Admin:
     def levels(self, broker: int, *, timeout: float | None = None) -> list[PartitionLevel]:
         """Log end offsets and high watermarks of the partitions that a broker leads.
 
-        Also the log end offset of each follower.
+        The result also has the log end offset of each follower.
 
         Raises:
             UnsupportedFeatureError: not a Pegel broker, or one that is too old.
-            PegelError: it does not respond.
+            PegelError: the broker does not respond.
         """
         return self._portal.call(self._inner.levels(broker, timeout=timeout))
 
@@ -248,11 +251,12 @@ class Admin:
     ) -> set[TopicPartition]:
         """The partitions that a broker leads, and for which it accepts writes now.
 
-        While no controller leads, that may be only some of them. Brokers before 0.3.0 name none.
+        While no controller leads, a broker may accept writes for only some of its partitions. For
+        brokers before 0.3.0, the result is empty.
 
         Raises:
             UnsupportedFeatureError: not a Pegel broker, or one that is too old.
-            PegelError: it does not respond.
+            PegelError: the broker does not respond.
         """
         return self._portal.call(self._inner.writable_partitions(broker, timeout=timeout))
 
@@ -268,23 +272,24 @@ class Admin:
     def topic_settings(
         self, key: str, topics: Sequence[str], *, timeout: float | None = None
     ) -> dict[str, str]:
-        """One config of many topics, by topic. Omits topics that do not exist or do not have it.
+        """Return one config of many topics; omit topics that do not exist or lack the config.
 
         Raises:
-            BrokerError: another problem, with the first topic that has one.
+            BrokerError: for the first topic that fails for any other reason.
         """
         return self._portal.call(self._inner.topic_settings(key, topics, timeout=timeout))
 
     def eligible_leader_replicas(
         self, topic: str, *, timeout: float | None = None
     ) -> dict[int, tuple[int, ...]]:
-        """By partition: the eligible leader replicas, which may lead besides the ISR (KIP-966)."""
+        """Return each partition's eligible leader replicas, which may lead too (KIP-966)."""
         return self._portal.call(self._inner.eligible_leader_replicas(topic, timeout=timeout))
 
     def describe_features(self, *, timeout: float | None = None) -> list[Feature]:
-        """All features of the cluster, by name; none in Apache Kafka before 2.7.
+        """Return all features, sorted by name; Apache Kafka before 2.7 has none.
 
-        During an upgrade, brokers support different levels: these are those of the newest ones.
+        During an upgrade, brokers support different levels; the result shows the levels of the
+        newest brokers.
 
         Raises:
             PegelError: no broker responds.
@@ -301,14 +306,14 @@ class Admin:
         validate_only: bool = False,
         timeout: float | None = None,
     ) -> None:
-        """Let all brokers use this level of a feature.
+        """Set the level of a feature for all brokers.
 
         Args:
-            downgrade: the level is lower than the current one.
-            unsafe: lower it even if the brokers know that something is lost.
+            downgrade: set this if the level is lower than the current level.
+            unsafe: downgrade even if the brokers know that metadata would be lost.
 
         Raises:
-            BrokerError: why the brokers refuse it.
+            BrokerError: the brokers refused the change.
         """
         return self._portal.call(
             self._inner.update_feature(
@@ -324,7 +329,7 @@ class Admin:
     def list_groups(
         self, *, states: Sequence[str] = (), timeout: float | None = None
     ) -> list[GroupListing]:
-        """All groups of all brokers, by name.
+        """Return the groups of all brokers, sorted by name.
 
         Retries brokers that are still loading their groups, until the time-out.
 
@@ -357,10 +362,13 @@ class Admin:
     def group_activity(
         self, group: str, topics: Sequence[str] = (), *, timeout: float | None = None
     ) -> GroupActivity:
-        """When the members were last heard, and since when offsets of ``topics`` are the same.
+        """Return each member's last heartbeat, and how long the offsets have been unchanged.
+
+        Only the offsets of ``topics`` are reported.
 
         Raises:
-            UnsupportedFeatureError: only Pegel's brokers tell. GroupNotFoundError, PegelError.
+            UnsupportedFeatureError: only Pegel's brokers report this. GroupNotFoundError,
+                PegelError.
         """
         return self._portal.call(self._inner.group_activity(group, topics, timeout=timeout))
 
@@ -379,7 +387,7 @@ class Admin:
         *,
         timeout: float | None = None,
     ) -> dict[TopicPartition, CommittedOffset]:
-        """A group's committed offsets, all or for ``partitions``; empty if it does not exist.
+        """Return a group's committed offsets, all or for ``partitions``; empty for no such group.
 
         In a share group, these are its start offsets: everything before them is done.
         """
@@ -396,7 +404,7 @@ class Admin:
         """Set offsets of a group without members; creates the group if it does not exist.
 
         Raises:
-            GroupNotEmptyError: stop its members first. PegelError.
+            GroupNotEmptyError: stop the group's members first. PegelError.
         """
         return self._portal.call(self._inner.alter_group_offsets(group, offsets, timeout=timeout))
 
@@ -433,27 +441,28 @@ class Admin:
         """The controllers, their progress in the metadata log, and which one leads.
 
         Raises:
-            NoControllerError: none of them leads, as far as is known.
+            NoControllerError: no controller is known to lead.
         """
         return self._portal.call(self._inner.describe_quorum(timeout=timeout))
 
     def add_controller(
         self, node_id: int, host: str, port: int, *, timeout: float | None = None
     ) -> None:
-        """Let a running controller, which listens for the others at ``host:port``, vote.
+        """Make a running controller a voter; it listens for other controllers at ``host:port``.
 
         Returns when the change is committed.
 
         Raises:
-            BrokerError: it already votes, or did not catch up with the others in time.
+            BrokerError: the controller is already a voter, or did not catch up with the others in
+                time.
         """
         return self._portal.call(self._inner.add_controller(node_id, host, port, timeout=timeout))
 
     def remove_controller(self, node_id: int, *, timeout: float | None = None) -> None:
-        """Remove a controller's vote. Refused if it is the last one, or if too few would remain.
+        """Remove a controller from the voters, unless it is the last or too few would remain.
 
         Raises:
-            BrokerError: says what would be possible.
+            BrokerError: the removal was refused; the message says what is possible instead.
         """
         return self._portal.call(self._inner.remove_controller(node_id, timeout=timeout))
 
@@ -477,11 +486,12 @@ class Admin:
                 ``request_percentage``, ``controller_mutation_rate``; for an address,
                 ``connection_creation_rate``.
             user, client_id: whom the limits apply to; both together mean this user's clients with
-                that id. ``""`` is the default, for each one without a limit of its own.
+                that id. ``""`` sets the default for each user or client id without a limit of its
+                own.
             address: an IP address, or ``""``.
 
         Raises:
-            BrokerError: why the brokers reject it.
+            BrokerError: the brokers rejected the change.
         """
         return self._portal.call(
             self._inner.set_quota(
@@ -525,7 +535,7 @@ class Admin:
         """Unregister a broker: no replicas are placed on it until it registers again.
 
         Raises:
-            BrokerError: for example, it is not registered.
+            BrokerError: for example, the broker is not registered.
         """
         return self._portal.call(self._inner.unregister_broker(node_id, timeout=timeout))
 
@@ -548,7 +558,8 @@ class Admin:
     ) -> dict[TopicPartition, int]:
         """Delete records before these offsets (-1: all); returns new log start offsets (KIP-107).
 
-        Follows leaders that move until the time-out. Repeating the deletion does no harm.
+        If a leader changes, the call retries until the time-out. Repeating the deletion does no
+        harm.
 
         Raises:
             OffsetOutOfRangeError: an offset beyond the high watermark.
@@ -640,7 +651,7 @@ class Admin:
     ) -> list[Rule]:
         """The rules for a user, and those that apply to a resource, by its name or by a prefix.
 
-        Without arguments, all rules.
+        Without arguments, all rules are returned.
         """
         return self._portal.call(
             self._inner.rules(
@@ -665,7 +676,7 @@ class Admin:
         host: str | None = None,
         timeout: float | None = None,
     ) -> list[Rule]:
-        """Remove the rules for exactly these resources, allowing or denying; returns those removed.
+        """Remove the allow and deny rules for exactly these resources; return the removed rules.
 
         Arguments that are omitted match anything: with only a user, all of that user's rules are
         removed.
@@ -723,11 +734,11 @@ class Admin:
         producer_ids: Sequence[int] = (),
         timeout: float | None = None,
     ) -> list[TransactionListing]:
-        """All transactional ids of all coordinators, by name.
+        """Return the transactional ids of all coordinators, sorted by name.
 
         Args:
-            states: only those in one of these states, such as "Ongoing".
-            producer_ids: only those of these producers.
+            states: only transactions in one of these states, such as "Ongoing".
+            producer_ids: only transactions of these producers.
 
         Raises:
             PegelError: a broker does not respond, so the list would be incomplete.
@@ -739,10 +750,10 @@ class Admin:
     def describe_transactions(
         self, transactional_ids: Sequence[str], *, timeout: float | None = None
     ) -> dict[str, TransactionDescription]:
-        """What the coordinators know, by transactional id; omits ids that no producer uses.
+        """Describe the transactions, by transactional id; omit ids that no producer uses.
 
         Raises:
-            PegelError: one cannot be described; errors never cause an omission.
+            PegelError: a transaction cannot be described; errors never cause an omission.
         """
         return self._portal.call(
             self._inner.describe_transactions(transactional_ids, timeout=timeout)
@@ -777,7 +788,7 @@ class Admin:
     ) -> dict[TopicPartition, HeldBack]:
         """The oldest open transaction in each partition that has one.
 
-        ``read_committed`` consumers do not get any records from its first one on.
+        ``read_committed`` consumers do not get any records from that transaction's first offset on.
 
         Raises:
             UnsupportedVersionError: Apache Kafka before 3.0 does not report this. PegelError.
@@ -788,9 +799,9 @@ class Admin:
         """End, in one partition, a transaction that no coordinator will end.
 
         Raises:
-            ValueError: its coordinator knows it: use ``abort_transaction``, which ends it
-                everywhere.
-            PegelError: it could not be ended.
+            ValueError: the transaction is known to its coordinator; use ``abort_transaction``,
+                which ends it in all partitions.
+            PegelError: the transaction could not be ended.
         """
         return self._portal.call(self._inner.abort_hanging(held, timeout=timeout))
 
@@ -800,7 +811,7 @@ class Admin:
         """Users (``None``: all), with the mechanisms for which each has a credential.
 
         Raises:
-            BrokerError: one of them does not exist.
+            BrokerError: one of the users does not exist.
         """
         return self._portal.call(self._inner.describe_users(users, timeout=timeout))
 
@@ -840,9 +851,9 @@ class Admin:
     def replace_broker_secret(self, *, timeout: float | None = None) -> None:
         """Replace the secret that brokers authenticate to each other with.
 
-        The old one becomes invalid. Clients are not affected. Only Pegel has such a secret.
+        The old secret becomes invalid. Clients are not affected. Only Pegel has such a secret.
 
         Raises:
-            BrokerError: there is none, or a broker's release cannot replace it.
+            BrokerError: there is no such secret, or a broker's release cannot replace it.
         """
         return self._portal.call(self._inner.replace_broker_secret(timeout=timeout))

@@ -85,8 +85,8 @@ class Client:
     def close(self) -> None:
         """Close the client's producers, consumers and queues, and then all connections.
 
-        So records are flushed, and members leave their groups. Locks that this client still has go
-        to the next in their queues.
+        Records are flushed, and members leave their groups. Each lock that this client still holds
+        passes to the next waiter.
         """
         if self._portal.foreign:
             return
@@ -190,7 +190,8 @@ class Client:
     ) -> Producer[K, V]:
         """Create a producer with its own settings (see ``ProducerOptions``).
 
-        With a ``transactional_id`` it writes in transactions: ``Producer.transaction``.
+        With a ``transactional_id`` the producer writes in transactions; see
+        ``Producer.transaction``.
 
         Args:
             key_serializer, value_serializer: convert keys and values to bytes, except ``None``. The
@@ -247,12 +248,12 @@ class Client:
         """Create a consumer of ``topics`` or of ``partitions``; see ``ConsumerOptions``.
 
         A pattern, ``re.compile("orders-.*")`` or ``"^orders-.*"``, subscribes to all topics whose
-        names begin with a match, also to those created later.
+        names begin with a match, including topics created later.
 
-        With ``group`` and topics, it shares their partitions with the other members of the group
-        and starts from the committed offsets. With ``group`` and partitions, it only stores their
-        offsets in the group. Otherwise, or if the group has no committed offset, it starts
-        according to ``offset_reset``, unless you ``seek``.
+        With ``group`` and topics, the consumer shares their partitions with the other members of
+        the group and starts from the committed offsets. With ``group`` and partitions, it only
+        stores their offsets in the group. Otherwise, or if the group has no committed offset, it
+        starts according to ``offset_reset``, unless you ``seek``.
 
         Args:
             on_assigned, on_revoked, on_lost: called with the partitions that were assigned, that
@@ -310,11 +311,11 @@ class Client:
         ``share.auto.offset.reset`` says otherwise. The worker logs a warning if that skips any.
 
         Args:
-            prefetch: how many jobs to take at a time. The others wait until the first is done,
-                while other workers may be idle.
+            prefetch: how many jobs to take at a time. Prefetched jobs wait for the current job to
+                finish, even if other workers are idle.
             dead_letters: a topic for jobs that are rejected, or that failed ``attempts`` times.
-            attempts: at most, and by default, one less than the group's
-                ``share.delivery.count.limit`` (5), after which brokers give a job up.
+            attempts: how often a job is tried. The default and maximum is one less than the group's
+                ``share.delivery.count.limit`` (5), at which brokers give up on a job.
 
         Raises:
             ValueError: no topics, a pattern, or an invalid option.
@@ -349,32 +350,36 @@ class Client:
     ) -> None:
         """Call ``handler(job)`` for each job of a queue, until SIGTERM or ``stop``.
 
-        A job is done when the handler returns. If it raises, takes too long or calls
-        ``job.release()``, the job is tried again after a pause, and others go on meanwhile. After
-        the last attempt or ``job.reject()`` it is given up. A new group begins with the oldest job.
+        A job is done when the handler returns. If the handler raises, takes too long or calls
+        ``job.release()``, the job is tried again after a pause, and other jobs continue meanwhile.
+        After the last attempt or ``job.reject()`` the job is given up. A new group begins with the
+        oldest job.
 
         On SIGTERM, if the main thread is in this call, the jobs in progress are finished and the
-        call returns. Ctrl-C or a cancellation gives them back.
+        call returns. Ctrl-C or a cancellation returns them to the queue.
 
         Args:
             topics: the name of a topic, or several.
-            handler: an ``async def`` runs in the client's event loop, others run in threads.
+            handler: an ``async def`` runs in the client's event loop, a plain function runs in
+                threads.
             concurrency: how many jobs run at a time.
             attempts: how often a job may fail in this worker.
             backoff: seconds before the second attempt and before the last one; the pauses between
                 them grow by a constant factor.
             timeout: seconds after which an attempt has failed. A child process is killed then, and
-                a task is cancelled. A thread runs on, and the job is done if it returns in the end.
+                a task is cancelled. A thread keeps running, and the job is done if the handler
+                eventually returns.
             dead_letters: an existing topic for the jobs that are given up.
-            prefetch: fetch so many jobs at a time, even if fewer can start.
+            prefetch: fetch this many jobs at a time, even if fewer can start.
             value_deserializer: converts ``job.value``. If it fails, the job is given up at once.
             stop: an event of ``threading`` or ``asyncio`` that has the effect of SIGTERM.
             processes: run the handler in this many child processes, each with one job at a time,
-                instead of ``concurrency``. They import the handler and the deserializer by name.
+                instead of ``concurrency``. The processes import the handler and the deserializer by
+                name.
 
         Raises:
-            PegelError: the group or a topic cannot be used, or a child process cannot start.
-                Outages are waited out.
+            PegelError: the group or a topic cannot be used, or a child process cannot start. During
+                an outage, the call waits instead of raising.
             TypeError, ValueError: an invalid argument.
         """
         with SIGTERM.watched():
@@ -396,15 +401,15 @@ class Client:
             )
 
     def lock(self, name: str, *, ttl: float = 10.0, timeout: float | None = None) -> Lock:
-        """A lock that one program, thread or task has at a time; see ``Lock``.
+        """Create a lock that one program, thread or task holds at a time; see ``Lock``.
 
-        Those who wait get it in the order in which they came.
+        Waiters acquire the lock in the order in which they asked for it.
 
         Args:
-            ttl: seconds after which others get it if this process dies, or cannot reach the
-                cluster; at least 1.
-            timeout: seconds to wait for it while others have it (``LockTimeoutError``); 0: not at
-                all. By default, as long as it takes.
+            ttl: seconds after which others can acquire the lock if this process dies, or cannot
+                reach the cluster; at least 1.
+            timeout: seconds to wait while others hold the lock, before ``LockTimeoutError`` is
+                raised; 0 means no waiting. By default there is no limit.
         """
         return Lock(
             self._portal, self._portal.run(self._inner.lock, name, ttl=ttl, timeout=timeout)
@@ -413,10 +418,11 @@ class Client:
     def election(
         self, name: str, *, me: str | None = None, ttl: float = 10.0, timeout: float | None = None
     ) -> Election:
-        """An office that one of several candidates has at a time; see ``Election``.
+        """Create an election, in which one candidate leads at a time; see ``Election``.
 
         Args:
-            me: what others see as the leader; by default, this host and process.
+            me: the name under which others see this candidate when it leads; by default, this host
+                and process.
             ttl, timeout: as for ``lock``.
         """
         return Election(

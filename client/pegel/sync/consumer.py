@@ -59,10 +59,10 @@ class Consumer(ABC, Generic[K, V]):
         return self._portal.call(self._inner.start())
 
     def stop(self) -> None:
-        """End all loops over this consumer once they ask for more; from any thread, or a signal.
+        """End all loops over this consumer at their next step; safe in any thread or signal.
 
-        So the record or batch that a loop has is processed, and is committed when the consumer is
-        closed. A loop that waits for records ends at once, ``next_batch`` returns ``None``.
+        A loop finishes its current record or batch, which is committed when the consumer is closed.
+        A loop that is waiting for records ends at once, and ``next_batch`` returns ``None``.
         """
         self._inner.stop()
 
@@ -96,16 +96,16 @@ class Consumer(ABC, Generic[K, V]):
         return self._portal.run(lambda: self._inner.rebalances)
 
     def wait_for_assignment(self, timeout: float | None = None) -> list[TopicPartition]:
-        """The assigned partitions, once the group's rebalance is complete.
+        """Wait until the group's rebalance is complete, and return the assigned partitions.
 
         Raises:
-            RequestTimeoutError: it was not complete within ``timeout`` seconds.
-            GroupError, PegelError: why it will not be.
+            RequestTimeoutError: the rebalance was not complete within ``timeout`` seconds.
+            GroupError, PegelError: the rebalance cannot complete.
         """
         return self._portal.call(self._inner.wait_for_assignment(timeout))
 
     def __iter__(self) -> Iterator[ConsumerRecord[K, V]]:
-        """All records, endlessly. A new loop starts with the one that an earlier loop left."""
+        """Iterate over records endlessly, starting with the record an earlier loop left, if any."""
         loop = Reader()
         try:
             while True:
@@ -128,7 +128,7 @@ class Consumer(ABC, Generic[K, V]):
                 raise StopIteration from None
 
     def batches(self) -> Iterator[ConsumerBatch[K, V]]:
-        """All records in batches, endlessly; the fastest way to read.
+        """Iterate over batches of records endlessly; this is the fastest way to read.
 
         A batch counts as processed when the loop asks for the next one. A new loop starts with the
         batch that an earlier one did not finish. To wait for a limited time, use ``next_batch``.
@@ -144,7 +144,7 @@ class Consumer(ABC, Generic[K, V]):
         """The next batch, or ``None`` if there is none within ``timeout`` seconds.
 
         Calling this means that the batch or record returned by the previous call has been
-        processed. Whatever a loop did not finish is returned first, again.
+        processed. Records that a loop did not finish are returned again first.
 
         Raises:
             OffsetOutOfRangeError, LogTruncationError, NoOffsetError: with ``offset_reset="none"``,
@@ -157,10 +157,10 @@ class Consumer(ABC, Generic[K, V]):
         return self._portal.call(self._inner.next_batch(timeout))
 
     def commit(self, offsets: Offsets | None = None, *, timeout: float | None = None) -> None:
-        """Commit the consumer's position, or the given offsets, each that of the next record.
+        """Commit the consumer's position, or the given offsets (of the next records to read).
 
         Without ``offsets``, everything returned so far counts as processed, including the current
-        batch or record; if the loop then ends, a new one does not get it again.
+        batch or record; if the loop then ends, a new loop does not get that batch or record again.
 
         Raises:
             TypeError, ValueError: an invalid offset (they start at 0), or an open transaction,
@@ -186,7 +186,7 @@ class Consumer(ABC, Generic[K, V]):
     def seek(self, partition: TopicPartition | tuple[str, int], offset: int) -> None:
         """Continue reading from ``offset``, also after an error that stopped the partition.
 
-        A paused partition stays paused. One that the group has taken away is ignored. With
+        A paused partition stays paused. A partition that the group has revoked is ignored. With
         ``commit="batch"``, seeking to a record of the current batch means that the records before
         it have been processed.
 
@@ -212,7 +212,7 @@ class Consumer(ABC, Generic[K, V]):
             timestamp: a datetime, or milliseconds since 1970.
 
         Raises:
-            ValueError: it is negative, or looks like seconds.
+            ValueError: the timestamp is negative, or appears to be in seconds.
         """
         return self._portal.call(self._inner.seek_to_time(timestamp, *partitions))
 
@@ -221,16 +221,16 @@ class Consumer(ABC, Generic[K, V]):
         return self._portal.call(self._inner.position(partition))
 
     def lag(self, partition: TopicPartition | tuple[str, int]) -> int | None:
-        """Records between the position and the partition's end.
+        """Return the number of records between the position and the partition's end.
 
-        ``None`` before a response, and for a partition that the group has taken away.
+        The result is ``None`` until a broker has responded, and for a revoked partition.
         """
         return self._portal.run(self._inner.lag, partition)
 
     def reached(self, ends: Mapping[TopicPartition, int]) -> bool:
         """Whether every partition in ``ends`` has been read up to that offset.
 
-        Always False for partitions that are not assigned to this consumer, or not yet.
+        The result is False if one of the partitions is not, or not yet, assigned to this consumer.
 
         In a loop that checks this, call ``next_batch`` with a time-out. If a partition has no more
         records, its position is known only after a broker has responded, and that does not produce
@@ -250,9 +250,10 @@ class Consumer(ABC, Generic[K, V]):
         return self._portal.call(self._inner.end_offsets())
 
     def offsets_at(self, timestamp: int | datetime) -> dict[TopicPartition, int]:
-        """Offset of the first record in each assigned partition not older than this.
+        """Return each assigned partition's first offset at or after ``timestamp``.
 
-        If there is none, the end of the partition. For ``timestamp``, see ``seek_to_time``.
+        A partition without such a record gets its end offset. For ``timestamp``, see
+        ``seek_to_time``.
         """
         return self._portal.call(self._inner.offsets_at(timestamp))
 
@@ -260,8 +261,8 @@ class Consumer(ABC, Generic[K, V]):
         """Return no records of these partitions until ``resume``.
 
         That includes records already fetched, and the rest of a batch that is being read record by
-        record. The consumer stays in its group and keeps the partitions. Those that the group has
-        taken away are ignored.
+        record. The consumer stays in its group and keeps the partitions. Partitions that the group
+        has revoked are ignored.
 
         Raises:
             KeyError: a partition that is not assigned.
@@ -271,7 +272,7 @@ class Consumer(ABC, Generic[K, V]):
     def resume(self, *partitions: TopicPartition | tuple[str, int]) -> None:
         """Continue with these partitions where they were paused, or stopped by an error.
 
-        Those that the group has taken away are ignored.
+        Partitions that the group has revoked are ignored.
 
         Raises:
             KeyError: a partition that is not assigned.

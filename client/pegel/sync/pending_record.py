@@ -12,7 +12,7 @@ from pegel.types import RecordMetadata
 class PendingRecord:
     """The ``Pending`` of a record that was handed over.
 
-    It is registered as a ``Pending``, because a compiled class cannot derive from that one.
+    It is registered as a ``Pending``, because a compiled class cannot derive from ``Pending``.
     """
 
     __slots__ = ("_index", "_portal", "_row")

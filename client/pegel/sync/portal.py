@@ -46,7 +46,7 @@ _portals: weakref.WeakSet[Portal] = weakref.WeakSet()
 
 @atexit.register
 def _end_threads() -> None:
-    """When the process exits: uvloop crashes if it wakes up after the interpreter is gone."""
+    """End the threads at exit, because uvloop crashes if it wakes after the interpreter ends."""
     unclosed.at_exit()  # needs the threads, and is registered earlier, so it would run later
     for portal in list(_portals):
         portal.end_thread()
@@ -113,7 +113,7 @@ class Portal(Caller):
     """Runs coroutines of the asynchronous client, and waits for them from any other thread.
 
     Attributes:
-        has_thread: not after ``end_thread``.
+        has_thread: false once ``end_thread`` has ended the thread.
     """
 
     def __init__(self) -> None:
@@ -186,7 +186,7 @@ class Portal(Caller):
             del call  # otherwise an error would refer to itself, through its traceback
 
     def _wait(self, call: _Call[Any]) -> None:
-        """Wait until ``call`` has ended. Raises ClosedError: the thread that runs it has."""
+        """Wait until ``call`` has ended; raise ClosedError if the client's thread ends first."""
         is_served = True
         while not call.ended.acquire(timeout=_LOOK_AGAIN):
             if not is_served:
@@ -198,7 +198,7 @@ class Portal(Caller):
     ) -> T:
         """As ``call``, for a result that has to be given back.
 
-        If this thread is interrupted just when the result arrives, nobody else would do that.
+        If this thread is interrupted just when the result arrives, ``give_back`` gets the result.
         """
         taken: list[T] = []
 
@@ -293,7 +293,7 @@ class Portal(Caller):
         self.has_thread = self._thread.is_alive()
 
     def finish_sends(self) -> None:
-        """After ``end_thread``, nobody would send what a call has only put into batches."""
+        """Send the buffered records if ``end_thread`` has ended the thread that would do so."""
         if self.has_thread or threading.current_thread() is not threading.main_thread():
             return
         if not self._loop.is_running():
@@ -318,7 +318,7 @@ class Portal(Caller):
 
         done = asyncio.run_coroutine_threadsafe(wind_up(), self._loop)
         try:
-            for _ in range(2):  # while this process stands still, one of them ends in vain
+            for _ in range(2):  # a pause of this process may use up one of the waits
                 with suppress(TimeoutError):
                     done.result(_STOP_TIMEOUT / 2)
                     break
@@ -354,8 +354,9 @@ class Pending(ABC, Generic[T]):
         """Wait until the record is acknowledged.
 
         Raises:
-            RequestTimeoutError: not within ``timeout`` seconds; it may still be written.
-            PegelError: why it was not written.
+            RequestTimeoutError: the record was not acknowledged within ``timeout`` seconds; it may
+                still be written.
+            PegelError: the record could not be delivered.
         """
         return self._portal.call(outcome_within(self._outcome, timeout))
 

@@ -65,7 +65,7 @@ class Producer(ABC, Generic[K, V]):
 
         Raises:
             TopicNotFoundError, RecordTooLargeError, DeliveryTimeoutError, BufferFullError,
-                BrokerError: why it was not acknowledged.
+                BrokerError: the record was not acknowledged.
             TypeError, ValueError: a value that no record can contain.
         """
         return self._portal.call_within(
@@ -100,9 +100,9 @@ class Producer(ABC, Generic[K, V]):
 
         Args:
             on_delivery: called with the error, or with ``None`` and the ``RecordMetadata``, in the
-                event loop (the synchronous client has one in its own thread). It must not block,
-                but may call ``send_soon``. If it is an async function, ``flush`` does not wait for
-                its end.
+                event loop (which the synchronous client runs in a separate thread). The callback
+                must not block, but may call ``send_soon``. If it is an async function, ``flush``
+                does not wait for it to finish.
 
         Raises:
             TopicNotFoundError, RecordTooLargeError, BufferFullError, ClosedError.
@@ -199,13 +199,13 @@ class Producer(ABC, Generic[K, V]):
         return self._portal.call(self._inner.close(left))
 
     def transaction(self, consumer: Consumer[Any, Any] | None = None) -> Transaction:
-        """A block whose records become visible together, or not at all::
+        """Return a block whose records become visible together, or not at all::
 
             with producer.transaction(consumer):
                 producer.send_many("invoices", bills)
 
-        It is committed at the end of the block. An exception in the block aborts it, and is passed
-        on.
+        The transaction is committed at the end of the block. An exception in the block aborts the
+        transaction and propagates.
 
         Args:
             consumer: commits what this consumer has read since its last commit to its group, as
@@ -214,7 +214,7 @@ class Producer(ABC, Generic[K, V]):
                 transactions.
 
         Raises (when entering or leaving the block):
-            TransactionAbortedError: it could not be committed; it can be retried.
+            TransactionAbortedError: the transaction could not be committed, and can be retried.
             ProducerFencedError: another producer now uses the ``transactional_id``.
             TransactionError: another transaction is open. PegelError: the coordinator is
                 unreachable.
@@ -228,7 +228,7 @@ class Producer(ABC, Generic[K, V]):
         )
 
     def begin_transaction(self, consumer: Consumer[Any, Any] | None = None) -> None:
-        """Like ``with transaction(consumer)``, when a block does not fit the code."""
+        """Begin a transaction without a block; otherwise like ``transaction(consumer)``."""
         return self._portal.call(
             self._inner.begin_transaction(None if consumer is None else consumer._inner)
         )
@@ -237,8 +237,9 @@ class Producer(ABC, Generic[K, V]):
         """Commit the transaction that ``begin_transaction`` started.
 
         Raises:
-            TransactionAbortedError: it was aborted instead; it can be retried.
-            TransactionError: none is open. ProducerFencedError, PegelError: as ``transaction``.
+            TransactionAbortedError: the transaction was aborted instead, and can be retried.
+            TransactionError: no transaction is open. ProducerFencedError, PegelError: as
+                ``transaction``.
         """
         return self._portal.call(self._inner.commit_transaction())
 
@@ -246,7 +247,8 @@ class Producer(ABC, Generic[K, V]):
         """Abort the transaction that ``begin_transaction`` started.
 
         Raises:
-            TransactionError: none is open. ProducerFencedError, PegelError: as ``transaction``.
+            TransactionError: no transaction is open. ProducerFencedError, PegelError: as
+                ``transaction``.
         """
         return self._portal.call(self._inner.abort_transaction())
 

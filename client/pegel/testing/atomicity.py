@@ -1,4 +1,4 @@
-"""Checks the atomicity of transactions: all that one wrote and read takes effect, or nothing does.
+"""Checks that the writes and reads of a transaction take effect together, or not at all.
 
 Each transaction reads a range of offsets from some source partitions and writes unique values to
 several other partitions. Its expected outcome is what its producer was told; if the producer was

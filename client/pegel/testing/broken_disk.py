@@ -134,7 +134,7 @@ class BreakableDisk:
 
 
 class _BreakableFile:
-    """A file on such a disk. Data in the page cache can be read even while the disk hangs."""
+    """A file on a ``BreakableDisk``. Data in the page cache can be read while the disk hangs."""
 
     def __init__(self, file: File, disk: BreakableDisk) -> None:
         self._file = file

@@ -45,7 +45,7 @@ class BreakableNetwork:
 
 
 class _Link(asyncio.Transport, asyncio.Protocol):
-    """Sits between a protocol and its transport, and acts as the other one towards each of them.
+    """Sits between a protocol and its transport, acting as a transport and as a protocol.
 
     The delay of both directions is applied to what is sent: the round trip is the same.
     """

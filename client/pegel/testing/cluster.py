@@ -25,16 +25,16 @@ from pegel.runtime.plurals import span
 from pegel.runtime.readiness import readable
 from pegel.security.credentials import Scram512
 
-# Seconds, for machines that are busy with other tests too. The first two are longer than those of
-# `pegel up`, which says what is wrong.
+# Timeouts in seconds, generous for machines that are busy with other tests. The first two are
+# longer than the timeouts of `pegel up`, so that `pegel up` can report what is wrong.
 READY_TIMEOUT = 150.0
 STOP_TIMEOUT = 60.0
 LEADER_TIMEOUT = 60.0
 # Ports of this machine are never behind a proxy. On macOS, merely looking up the proxy settings is
 # not possible in a forked process.
 _LOCAL = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-# The ports of the last stopped clusters whose directories remain: each may be started again, which
-# would fail if others had taken one of them.
+# The ports of the most recently stopped clusters whose directories remain. Such a cluster may be
+# started again, which would fail if another program had taken one of its ports.
 HELD_MAX = 4
 _held: deque[Ports] = deque()
 
@@ -45,7 +45,7 @@ class ClusterError(RuntimeError):
 
 @dataclass(slots=True)
 class NodeProcess:
-    """One node; addresses are host:port. ``process`` is set once it was restarted from here."""
+    """One node; addresses are host:port. ``process`` is set once the test has restarted it."""
 
     node_id: int
     pid: int
@@ -230,22 +230,22 @@ class LocalCluster:
     # -- individual nodes
 
     def kill(self, node_id: int) -> None:
-        """SIGKILL: the process dies, but the page cache survives."""
+        """Kill the node with SIGKILL: the process dies, but the page cache survives."""
         self._signal(node_id, signal.SIGKILL)
         self._wait_gone(self.nodes[node_id])
 
     def terminate(self, node_id: int, timeout: float = STOP_TIMEOUT) -> None:
-        """SIGTERM, then wait until the process has exited."""
+        """Send SIGTERM to the node, and wait until the process has exited."""
         self._signal(node_id, signal.SIGTERM)
         self._wait_gone(self.nodes[node_id], timeout)
 
     def pause(self, node_id: int) -> None:
-        """SIGSTOP: the process stays alive but does nothing."""
+        """Pause the node with SIGSTOP: the process stays alive but does nothing."""
         self._signal(node_id, signal.SIGSTOP)
         self.nodes[node_id].paused = True
 
     def resume(self, node_id: int) -> None:
-        """SIGCONT, to undo ``pause``."""
+        """Resume a paused node with SIGCONT."""
         self._signal(node_id, signal.SIGCONT)
         self.nodes[node_id].paused = False
 
@@ -257,7 +257,7 @@ class LocalCluster:
         return node.alive
 
     def kill_all(self) -> None:
-        """SIGKILL every node at once, as if the host had crashed."""
+        """Kill every node at once with SIGKILL; unlike in a host crash, the page cache survives."""
         running = [node for node in self.nodes.values() if self.is_running(node.node_id)]
         for node in running:
             os.kill(node.pid, signal.SIGKILL)
@@ -417,7 +417,7 @@ def spawn(
 
 
 def _ready_line(process: subprocess.Popen[str]) -> dict[str, Any]:
-    """A start that takes long reports its progress on standard error, which renews the timeout."""
+    """Wait for the process's ready line; progress on standard error renews the timeout."""
     assert process.stdout is not None
     assert process.stderr is not None
     watched, line, heard = [process.stdout, process.stderr], "", b""

@@ -63,7 +63,7 @@ class History:
         return sent
 
     def read_to(self, reader: str, place: Place) -> int:
-        """The offset after the last one that this reader has read in any start; 0 if none."""
+        """The offset after the last that this reader has read, across restarts; 0 if none."""
         parts = self.reads.get((reader, place), ())
         return max((part[-1][0] + 1 for part in parts if part), default=0)
 
@@ -186,7 +186,7 @@ def _check_acknowledged(
             verdict.add("lost", f"{where}: {sent.value!r}, acknowledged, is nowhere")
         return
     if sent.offset < history.log_starts.get(sent.place, 0):
-        return  # deleted; ``_check_log`` checks whether rightly so
+        return  # deleted; ``_check_log`` checks whether deletion was requested
     found = log.get(sent.offset)
     if found is None:
         verdict.add("lost", f"{where}@{sent.offset}: {sent.value!r}, acknowledged, is not there")

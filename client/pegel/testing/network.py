@@ -50,8 +50,8 @@ class FaultyNetwork:
     """All proxies of a cluster, run in a separate thread; methods may be called from any thread.
 
     Nodes are identified by their ids; everybody else is ``OUTSIDE``. A rule applies to packets
-    *from* one *to* another, for one kind of listener: ``cut(1, 2)`` stops everything that 1 sends
-    to 2, both its requests and its responses to requests from 2.
+    *from* a source *to* a target, for one kind of listener: ``cut(1, 2)`` stops everything that 1
+    sends to 2, both its requests and its responses to requests from 2.
     """
 
     def __init__(self) -> None:

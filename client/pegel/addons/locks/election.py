@@ -1,4 +1,4 @@
-"""Elections: one of several candidates is in charge, and all can see which."""
+"""Elections: one of several candidates leads, and every client can see which."""
 
 from __future__ import annotations
 
@@ -15,44 +15,44 @@ from pegel.protocol.shared_state import prefix_end, queue_prefix
 
 
 class Leader(NamedTuple):
-    """Who is in charge: ``me`` as that candidate gave it, and the fencing token."""
+    """The leader of an election: the name that it passed as ``me``, and its fencing token."""
 
     me: str
     token: int
 
 
 class Election(Exclusive):
-    """An office that one of several candidates has. Use it with ``async with``::
+    """An election in which one candidate leads at a time. Use it with ``async with``::
 
         async with client.election("scheduler", me="host-1") as leadership:  # waits to be elected
             await lead()
 
-    Leaving the block resigns. If the office may be lost, the task in the block is cancelled, and
-    the block ends with a ``LockLostError``: see ``Lock``, which works the same way.
+    Leaving the block resigns. If leadership may have been lost, the task in the block is cancelled,
+    and the block ends with a ``LockLostError``: see ``Lock``, which works the same way.
     """
 
     async def campaign(self, timeout: float | None = None) -> Ownership:
-        """Wait to be elected where a block does not fit the code; ``resign()`` what it returns.
+        """Wait to be elected, without a block; call ``resign()`` on the result when done.
 
         Args:
-            timeout: seconds to wait while another candidate is in charge; by default, that of
+            timeout: seconds to wait while another candidate leads; by default, the timeout given to
                 ``client.election``.
 
         Raises:
-            LockTimeoutError: another candidate is still in charge after ``timeout`` seconds.
+            LockTimeoutError: another candidate still leads after ``timeout`` seconds.
             PegelError: the cluster refuses, or does not respond.
         """
         return await self._contender.take(self._contest, timeout)
 
     async def leader(self) -> Leader | None:
-        """Who is in charge now; ``None``: nobody."""
+        """Return the current leader, or ``None`` if there is none."""
         _, leader, _ = await self._first()
         return leader
 
     async def observe(self) -> AsyncGenerator[Leader | None, None]:
-        """Who is in charge now, and then each time that changes; needs no candidacy.
+        """Yield the current leader, and again at each change; the caller need not be a candidate.
 
-        A leader that was in charge for a moment only may be left out.
+        A leader that led only briefly may be skipped.
         """
         prefix = queue_prefix(self._contest.kind.value, self._contest.name)
         known: Leader | None = None
@@ -67,7 +67,7 @@ class Election(Exclusive):
                 await _until_changed(watch, revision + 1)
 
     async def _first(self) -> tuple[str, Leader | None, int]:
-        """The key of the one in charge, who that is, and the revision of the state."""
+        """Return the leader's key, the leader, and the revision of the state."""
         contest = self._contest
         request = places.members(contest.kind, contest.name, limit=1)
         response = await self._contender.requests.transact(request, str(contest))
@@ -78,7 +78,7 @@ class Election(Exclusive):
 
 
 async def _until_changed(watch: Watch, revision: int) -> None:
-    """Return at the first change, and after some seconds, as the broker may be behind."""
+    """Return at the first change, or after a few seconds, because the broker may be behind."""
     try:
         await watch.poll(revision)
     except OffsetOutOfRangeError:

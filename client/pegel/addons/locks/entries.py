@@ -26,9 +26,10 @@ class StateEntry(NamedTuple):
     """A key and its value.
 
     Attributes:
-        revision: that of its last change. Revisions count the changes of the whole state.
-        created: the revision of its creation.
-        version: how often it has changed since; 1 if it is new.
+        revision: the revision of the key's last change. Revisions count the changes of the whole
+            state.
+        created: the revision at which the key was created.
+        version: 1 for a new key; each change adds 1.
     """
 
     key: str
@@ -39,7 +40,7 @@ class StateEntry(NamedTuple):
 
 
 class StateChange(NamedTuple):
-    """A key that has changed: its entry now and before; ``None`` if there is none."""
+    """A change of a key: its entry now and before, each ``None`` if the key did not exist then."""
 
     revision: int
     key: str
@@ -48,13 +49,13 @@ class StateChange(NamedTuple):
 
 
 class StateSnapshot(NamedTuple):
-    """All entries with a prefix, by key, at one moment; ``watch`` goes on after ``revision``."""
+    """The entries with a prefix, by key, as of ``revision``; ``watch`` can continue after it."""
 
     revision: int
     entries: Mapping[str, StateEntry]
 
 
-# What a key has to have: this value, the entry unchanged since it was read, or no entry.
+# A condition on a key: it has this value, is unchanged since this entry was read, or is absent.
 Expected = bytes | StateEntry | None
 
 
@@ -82,13 +83,14 @@ def transaction(
     delete: Iterable[str],
     owner: tuple[str, int] | None = None,
 ) -> StateTransactionRequest:
-    """Change everything, or nothing if ``expect`` is not true.
+    """Build a request that makes all the changes, or none if ``expect`` does not hold.
 
     Args:
-        owner: the key of a lock's owner and its token. If that has gone, the response has no entry.
+        owner: the key of a lock's owner and its token. If that owner has lost the lock, the
+            response has no entry.
 
     Raises:
-        TypeError, ValueError: a key or value that cannot be.
+        TypeError, ValueError: an invalid key or value.
     """
     deleted = list(dict.fromkeys(delete))
     for key in (*put, *deleted):
@@ -113,7 +115,7 @@ def transaction(
         failure=failure,
         success=[
             *(
-                # No entry is that old: the one that is replaced stays out of the response.
+                # No entry is this old, so the response omits the replaced entry.
                 StateOperation(kind=OperationKind.PUT, key=key, value=value, created_before=1)
                 for key, value in put.items()
             ),
@@ -126,7 +128,7 @@ def transaction(
 
 
 def created_at(key: str, revision: int) -> StateComparison:
-    """The entry is still the one created at ``revision``; 0: there is none."""
+    """Require that the entry is still the one created at ``revision``; 0 requires no entry."""
     return StateComparison(
         key=key,
         target=CompareTarget.CREATE_REVISION,
@@ -136,7 +138,7 @@ def created_at(key: str, revision: int) -> StateComparison:
 
 
 def check_key(key: object) -> None:
-    """Raises TypeError, ValueError."""
+    """Raise TypeError or ValueError unless the key is a non-empty str."""
     if not isinstance(key, str):
         raise TypeError(f"a key is text, not {type(key).__name__}: {key!r:.200}")
     if not key:

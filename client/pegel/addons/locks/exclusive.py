@@ -11,7 +11,7 @@ from pegel.runtime.deprecation import deprecated_plumbing
 
 @deprecated_plumbing("abandon")
 class Exclusive:
-    """Something that one owner has at a time, for the length of an ``async with`` block."""
+    """Something that one owner holds at a time, for the duration of an ``async with`` block."""
 
     def __init__(self, contender: Contender, contest: Contest) -> None:
         self._contender, self._contest = contender, contest
@@ -28,5 +28,5 @@ class Exclusive:
         await self._contender.exit(self._contest, error)
 
     async def _abandon(self, ownership: Ownership) -> None:
-        """Give back what ``__aenter__`` has returned, as there will be no block."""
+        """Release what ``__aenter__`` returned, because the block will not run."""
         await self._contender.abandon(ownership)

@@ -17,7 +17,7 @@ from pegel.runtime.arguments import check_number, check_text
 
 
 class Locks:
-    """When ``on_close`` is closed, the locks that the client still has go to the next in line."""
+    """A client's locks and elections; closing ``on_close`` passes them to the next waiters."""
 
     def __init__(
         self, cluster: Cluster, heartbeats: Callable[[], HeartbeatRunner], on_close: AsyncExitStack

@@ -1,4 +1,4 @@
-"""What the owner of a lock has: its token, and the news that the lock may be lost."""
+"""What the owner of a lock gets: a fencing token, and an event for the loss of the lock."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from pegel.runtime.deprecation import deprecated_plumbing
 
 @deprecated_plumbing("mark_released", "mark_set")
 class Loss:
-    """An event: the lock may belong to somebody else soon. It is set before that can happen."""
+    """An event that is set when the lock may be lost, before anybody else can own the lock."""
 
     def __init__(self, session: Session) -> None:
         self._session, self._decided = session, asyncio.Event()
@@ -25,9 +25,10 @@ class Loss:
         return self._is_lost or (not self._decided.is_set() and self._session.is_over)
 
     async def wait(self, timeout: float | None = None) -> bool:
-        """Wait until it is set.
+        """Wait until the event is set.
 
-        ``False``: it is not set after ``timeout`` seconds, or the lock was released.
+        Returns ``False`` if the event is not set after ``timeout`` seconds, or if the lock was
+        released.
         """
         with suppress(TimeoutError):
             async with asyncio.timeout(timeout):
@@ -39,18 +40,18 @@ class Loss:
         self._decided.set()
 
     def _mark_released(self) -> None:
-        """It can no longer be lost: nobody has to wait for that."""
+        """Wake up the waiters, because a released lock can no longer be lost."""
         self._decided.set()
 
 
 @deprecated_plumbing("cancel_when_lost", "leave_block", "on_gone")
 class Ownership:
-    """A lock that this client has, or an office that it was elected to.
+    """A lock that this client holds, or the leadership of an election that it has won.
 
     Attributes:
-        name: of the lock or election.
-        key: its entry in shared state.
-        token: the fencing token; each owner has a higher one than all before.
+        name: the name of the lock or election.
+        key: the key of this owner's entry in shared state.
+        token: the fencing token; each owner's token is higher than all earlier tokens.
         lost: an event (``is_set``, ``wait``) that is set before anybody else can be the owner.
     """
 
@@ -66,7 +67,7 @@ class Ownership:
         self.key = place.key
         self._what, self._session, self._leave = what, session, leave
         self.is_released = self._is_gone = False
-        # Who runs the block, and how often each was being cancelled when it began.
+        # The tasks that run the block, each with its count of cancellations when the block began.
         self._tasks: dict[asyncio.Task[object], int] = {}
         self._cancelled: asyncio.Task[object] | None = None
         session.on_end(self._on_lost)
@@ -75,15 +76,15 @@ class Ownership:
         return f"<{self._what}, token {self.token}{', lost' * self.lost.is_set()}>"
 
     def check(self) -> None:
-        """Do nothing while this client is the owner; call it before each step that needs the lock.
+        """Raise an error unless this client is the owner; call before each step under the lock.
 
-        It costs no request. A process can still be stopped right after it, so let what you write to
-        check the token as well.
+        The check sends no request. A process can still be paused right after the check, so the
+        system that you write to should check the token as well.
 
         Raises:
             LockLostError: somebody else may be the owner soon, or is already.
-            LockError: it was released.
-            ClosedError: this process is a fork of the one that has the lock.
+            LockError: the lock was released.
+            ClosedError: this process is a fork of the process that holds the lock.
         """
         self._session.check_process()
         if self.is_released:
@@ -92,14 +93,15 @@ class Ownership:
             raise self._lost_error()
 
     def time_left(self) -> float:
-        """Seconds in which nobody else can be the owner, even if this client cannot reach anybody.
+        """Return the seconds in which nobody else can be the owner, even if this client is cut off.
 
-        After ``lost`` is set, this is the time to stop work in; 0: somebody else may be the owner.
+        After ``lost`` is set, this is the time left to stop work. At 0, somebody else may be the
+        owner.
         """
         return 0.0 if self.is_released or self._is_gone else self._session.time_left
 
     async def release(self) -> None:
-        """Let the next one have it. If no controller responds, that is done in the background."""
+        """Pass the lock to the next waiter; in the background if no controller responds."""
         if not self.is_released:
             self.is_released = True
             self._session.forget(self._on_lost)
@@ -107,11 +109,11 @@ class Ownership:
             await self._leave()
 
     async def resign(self) -> None:
-        """``release``, as it is called in elections."""
+        """Give up leadership; the same as ``release``."""
         await self.release()
 
     def _on_gone(self) -> LockLostError:
-        """The cluster says that somebody else may be the owner; the error for it."""
+        """Record that the cluster has ended this ownership, and return the error to raise."""
         self._is_gone = True
         self._on_lost()
         return self._lost_error()
@@ -119,13 +121,13 @@ class Ownership:
     # -- blocks
 
     def _cancel_when_lost(self, *tasks: asyncio.Task[object]) -> None:
-        """From now on, the first of ``tasks`` that goes on must not do so without the lock."""
+        """From now on, cancel the first unfinished task of ``tasks`` if the lock is lost."""
         self._tasks = {task: task.cancelling() for task in tasks}
-        if self.lost.is_set():  # the process stood still just now
+        if self.lost.is_set():  # the process was paused just now
             self._cancel()
 
     async def _leave_block(self, error: BaseException | None) -> None:
-        """The block has ended, perhaps with an error.
+        """Release the lock at the end of the block; ``error`` is the block's exception, if any.
 
         Raises:
             LockLostError: the block went on, or was cancelled, after the lock was lost.
@@ -137,7 +139,7 @@ class Ownership:
             if error is None:  # the cancellation may still be on its way
                 with suppress(asyncio.CancelledError):
                     await asyncio.sleep(0)
-            # Whether somebody else has cancelled it too.
+            # Whether somebody else has cancelled the task too.
             is_unwanted = self._cancelled.uncancel() > tasks[self._cancelled]
             was_ours = isinstance(error, asyncio.CancelledError) and not is_unwanted
         await self.release()
@@ -154,7 +156,7 @@ class Ownership:
             self._cancel()
 
     def _cancel(self) -> None:
-        """Once: ``_leave_block`` takes back one cancellation, and others are somebody else's."""
+        """Cancel the block's task only once, because ``_leave_block`` undoes one cancellation."""
         task = next((task for task in self._tasks if not task.done()), None)
         if task is not None and self._cancelled is None:
             self._cancelled = task

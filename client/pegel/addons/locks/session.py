@@ -22,17 +22,17 @@ from pegel.runtime.plurals import span
 _log = logging.getLogger("pegel.state")
 
 _PURPOSE = "state session"
-# Shares of the time to live: how long a renewal may take in all, and at most at one broker.
+# Fractions of the time to live: the timeout of a whole renewal, and of an attempt at one broker.
 _ATTEMPT = 1 / 4
 _ATTEMPT_SHARE = 1 / 10
-# Between two attempts that failed at once.
+# Seconds to wait after a failed attempt.
 _PAUSE = 0.1
 # How long closing a client waits for the controllers. After that, its sessions expire.
 _CLOSE_TIMEOUT = 3.0
 _CLOSED = "the client was closed"
 # Sessions beyond this number are closed when they keep nothing.
 _UNUSED_MAX = 8
-# Seconds; the controllers accept no others.
+# The range of the time to live that the controllers accept, in seconds.
 TTL_MIN, TTL_MAX = 1, 24 * 60 * 60
 
 
@@ -42,10 +42,10 @@ def own_name() -> str:
 
 
 class Session:
-    """One session. Its clock is read from any thread; only the heart's thread renews it.
+    """One session. Any thread may read its clock; only the heartbeat thread renews it.
 
     Attributes:
-        kept: what it keeps, in words, by key.
+        kept: a description of each lock or election that the session keeps, by key.
     """
 
     def __init__(self, cluster: Cluster, session_id: int, clock: SessionClock) -> None:
@@ -57,7 +57,7 @@ class Session:
         self._loop = asyncio.get_running_loop()
         self._on_end: list[Callable[[], None]] = []
         self._timer: asyncio.TimerHandle | None = None
-        self._is_known = False  # that it is over
+        self._is_known = False  # whether the end of the session has been noticed
         self._check_expiry()
 
     @property
@@ -72,7 +72,7 @@ class Session:
 
     @property
     def reason(self) -> str:
-        """Why it is over."""
+        """Why the session is over."""
         clock = self.clock
         unconfirmed = span(clock.trusted_until - clock.confirmed)
         return clock.reason or f"no controller has confirmed it for {unconfirmed}"
@@ -109,7 +109,7 @@ class Session:
         for callback in callbacks:
             callback()
 
-    # -- in the heart's thread
+    # -- in the heartbeat thread
 
     async def keep_alive(self, cluster: Cluster) -> None:
         """Renew the session until it is over, or nobody can use it any more."""
@@ -177,7 +177,7 @@ class Sessions:
         """The session with this time to live, in seconds; a new one if the last is over.
 
         Raises:
-            PegelError: it could not be opened.
+            PegelError: the session could not be opened.
         """
         ttl_ms = round(ttl * 1000)
         session = self._open.get(ttl_ms)
@@ -221,9 +221,9 @@ class Sessions:
         return session
 
     async def _renewed(self, session_id: int, ttl: float) -> SessionClock | None:
-        """Opening the session took long, and nobody knows when that was: ask for all of its time.
+        """Renew a session that was slow to open, since it is unknown when its time began.
 
-        ``None``: it has ended by now, as this process stood still.
+        Returns ``None`` if the session has already ended, as when this process was paused.
         """
         sent_at = self._cluster.clock.monotonic()
         request = StateSessionRequest(kind=SessionRequestKind.RENEW, session_id=session_id)
@@ -236,7 +236,7 @@ class Sessions:
         return SessionClock(ttl, sent_at)
 
     def _close_unused(self) -> None:
-        """A program may choose another time to live each time."""
+        """Close surplus unused sessions; a program may choose a new time to live for each lock."""
         unused = [ttl_ms for ttl_ms, session in self._open.items() if not session.kept]
         for ttl_ms in unused[: max(0, len(self._open) - _UNUSED_MAX + 1)]:
             session = self._open.pop(ttl_ms)

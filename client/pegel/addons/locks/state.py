@@ -30,10 +30,10 @@ T = TypeVar("T")
 
 
 class State:
-    """Small values by key, the same for everybody: flags, settings, who does what.
+    """A key-value store that all clients share, for flags, settings and assignments of work.
 
-    A read returns what was written last, whichever broker responds. The cluster keeps all of it in
-    memory, and limits its size: 64 KB a value, 10,000 keys.
+    A read returns what was written last, whichever broker responds. The cluster keeps the whole
+    store in memory, and limits it to 64 KB per value and 10,000 keys.
     """
 
     def __init__(self, requests: StateRequests, watches: Watches) -> None:
@@ -44,7 +44,7 @@ class State:
         return self._value(key)
 
     def __contains__(self, key: str) -> bool:
-        """Raises TypeError: ``in`` cannot be awaited."""
+        """Raise TypeError, because ``in`` cannot be awaited."""
         raise TypeError("`in` cannot be awaited: use `await client.state.get(key) is not None`")
 
     async def _value(self, key: str) -> bytes:
@@ -54,7 +54,7 @@ class State:
         return entry.value
 
     async def get(self, key: str, *, timeout: float | None = None) -> StateEntry | None:
-        """The entry of a key; ``None``: there is none."""
+        """Return the entry of a key, or ``None`` if there is none."""
         check_key(key)
         get = StateOperation(kind=OperationKind.GET, key=key)
         request = StateTransactionRequest(success=[get])
@@ -73,22 +73,23 @@ class State:
     async def put(
         self, key: str, value: bytes, *, lock: Ownership | None = None, timeout: float | None = None
     ) -> None:
-        """Write a value, whatever was there.
+        """Write a value, replacing any existing value.
 
         Args:
-            lock: only write while this is the owner: what ``async with client.lock(…)`` returns.
+            lock: the result of ``async with client.lock(…)``; the value is written only while that
+                lock is held.
 
         Raises:
-            RequestTimeoutError: it may have been written, or not.
+            RequestTimeoutError: the value may or may not have been written.
             LockLostError: ``lock`` is lost, and nothing was written.
-            PegelError: there is no room for it, or no right.
+            PegelError: the store has no room for the value, or the user lacks the right.
         """
         await self.transaction(put={key: value}, lock=lock, timeout=timeout)
 
     async def delete(
         self, key: str, *, lock: Ownership | None = None, timeout: float | None = None
     ) -> None:
-        """Delete an entry, if there is one. ``lock``, errors: as for ``put``."""
+        """Delete an entry if it exists; see ``put`` for ``lock`` and for errors."""
         await self.transaction(delete=(key,), lock=lock, timeout=timeout)
 
     async def compare_and_set(
@@ -100,14 +101,15 @@ class State:
         lock: Ownership | None = None,
         timeout: float | None = None,
     ) -> bool:
-        """Write ``value``, or delete the entry if it is ``None``, unless somebody was faster.
+        """Write ``value``, or delete the entry if ``value`` is ``None``, if ``expected`` holds.
 
         Args:
             expected: the entry as you have read it, its value, or ``None`` if there is none.
             lock: as for ``put``.
 
         Returns:
-            ``False``: something else is there, and nothing was changed. Read it, and try again.
+            ``False`` if the entry is not as expected; nothing is changed then. Read the entry, and
+                try again.
 
         Raises:
             PegelError: as ``put``.
@@ -127,18 +129,18 @@ class State:
         lock: Ownership | None = None,
         timeout: float | None = None,
     ) -> bool:
-        """Change several keys at once, if all of ``expect`` is true::
+        """Change several keys atomically, if every condition in ``expect`` holds::
 
             done = await client.state.transaction(
                 expect={"stock/7": b"1"}, put={"stock/7": b"0", "orders/12": b"sold"}
             )
 
         Args:
-            expect: by key, as in ``compare_and_set``.
+            expect: the expected state of each key, as in ``compare_and_set``.
             lock: as for ``put``.
 
         Returns:
-            ``False``: not all of it is true, and nothing was changed.
+            ``False`` if a condition does not hold; nothing is changed then.
 
         Raises:
             PegelError: as ``put``.
@@ -162,7 +164,7 @@ class State:
     async def watch(
         self, prefix: str = "", *, from_revision: int | None = None
     ) -> AsyncGenerator[StateChange, None]:
-        """Each change of the keys that begin with ``prefix``, in order and without gaps.
+        """Yield each change of the keys that begin with ``prefix``, in order and without gaps.
 
         Args:
             from_revision: the first revision of interest: ``snapshot.revision + 1`` after
@@ -179,7 +181,7 @@ class State:
                     yield event
 
     async def follow(self, prefix: str = "") -> AsyncGenerator[dict[str, bytes], None]:
-        """All values whose keys begin with ``prefix``, now and after each change::
+        """Yield all values whose keys begin with ``prefix``, now and after each change::
 
             async for settings in client.state.follow("billing/"):
                 apply(settings)
@@ -210,7 +212,7 @@ class State:
     ) -> AsyncGenerator[list[StateChange], None]:
         """As ``watch``; all changes of one transaction come together.
 
-        An empty list: the watch was interrupted, and the cluster responds again.
+        An empty list means that the cluster responds again after an interruption.
         """
         if from_revision is None:
             from_revision = await self._revision() + 1
@@ -231,12 +233,12 @@ class State:
                     if response.revision < at_least:
                         watch.move_on()
                 at_least = await self._retrying(self._revision)
-                # A broker cannot tell this from being behind: it would wait for that revision.
+                # A broker would assume that it is behind, and wait for that revision.
                 if at_least < from_revision - 1:
                     raise _went_back(at_least, from_revision - 1)
 
     async def _retrying(self, read: Callable[[], Awaitable[T]]) -> T:
-        """A watch outlasts any outage, and so do the reads that it depends on."""
+        """Retry ``read`` through an outage of any length, because a watch must survive one."""
         attempts = 0
         while True:
             try:
@@ -248,7 +250,7 @@ class State:
             attempts += 1
 
     async def _revision(self) -> int:
-        """That of everything that was confirmed before this call."""
+        """Return a revision that includes every change confirmed before this call."""
         request = StateTransactionRequest(success=[])
         return (await self._requests.transact(request, "reading shared state")).revision
 

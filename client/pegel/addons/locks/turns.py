@@ -79,7 +79,7 @@ class Contender:
     # -- blocks
 
     async def enter(self, contest: Contest) -> Ownership:
-        """Wait for the turn, for a ``with`` block."""
+        """Wait to become the owner, at the start of a ``with`` block."""
         thread, task = calling_thread.get(), calling_task()
         owner, entering = thread or task, asyncio.current_task()
         for block in self._blocks:
@@ -101,7 +101,7 @@ class Contender:
         return ownership
 
     async def exit(self, contest: Contest, error: BaseException | None) -> None:
-        """The end of the block. Raises LockLostError if the lock was lost meanwhile."""
+        """Leave the block. Raises LockLostError if the lock was lost meanwhile."""
         owner = calling_thread.get() or calling_task()
         mine = [block for block in self._blocks if block.contest is contest]
         # Test fixtures, for example, may leave a block in another task than that which entered it.
@@ -110,17 +110,17 @@ class Contender:
         await block.ownership._leave_block(error)
 
     async def abandon(self, ownership: Ownership) -> None:
-        """The thread was interrupted before its block could begin."""
+        """Release the lock of a thread that was interrupted before its block could begin."""
         self._blocks = [block for block in self._blocks if block.ownership is not ownership]
         await ownership.release()
 
     # -- the queue
 
     async def take(self, contest: Contest, timeout: float | None = None) -> Ownership:
-        """Wait for the turn; by default, for as long as ``contest`` says.
+        """Wait to become the owner; by default, for the timeout of ``contest``.
 
         Raises:
-            LockTimeoutError: others had it for ``timeout`` seconds.
+            LockTimeoutError: others held the lock for ``timeout`` seconds.
             PegelError: the cluster refuses, or has not responded for ``request_timeout``.
         """
         if timeout is None:
@@ -166,7 +166,7 @@ class Contender:
         return places.place_key(contest.kind, contest.name, session.session_id, joined_ms)
 
     async def _join(self, contest: Contest, session: Session, key: str) -> Place | None:
-        """The place in the queue; None: the session has ended."""
+        """Join the queue and return the place in it, or None if the session has ended."""
         request = places.join(contest.kind, contest.name, key, contest.value, session.session_id)
         try:
             response = await self.requests.transact(request, str(contest))
@@ -237,7 +237,7 @@ class Contender:
         key: str,
         joining: asyncio.Task[Place | None] | None = None,
     ) -> None:
-        """Delete the key. Also if the session counts as lost here: others may still wait for it."""
+        """Delete the key, even if the session seems lost: others may still be waiting behind it."""
         is_refused = False
         if joining is not None:  # a request to join must not arrive after this one
             (joined,) = await asyncio.gather(joining, return_exceptions=True)
@@ -249,7 +249,7 @@ class Contender:
             except ClosedError:
                 break
             except PegelError as error:
-                if is_refused and not error.retriable:  # for the same reason: it never had a place
+                if is_refused and not error.retriable:  # the join was refused too: there is no key
                     break
                 if session.is_over or not error.retriable:
                     _log.warning(

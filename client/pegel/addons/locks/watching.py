@@ -14,9 +14,9 @@ from pegel.protocol.messages.watch_state import StateRange, WatchStateRequest, W
 
 # Seconds for which a poll waits for a change.
 POLL_TIME = 5.0
-# A broker that hangs must not hide changes for long, so a poll consists of shorter requests. The
-# response may be later by the grace, which doubles with each failure in succession: the link may be
-# slow.
+# A broker that hangs must not hide changes for long, so a poll consists of shorter requests. A
+# response may be late by a grace period, which doubles with each consecutive failure because the
+# link may be slow.
 _WAIT = 2.5
 _GRACE, _GRACE_MAX = 0.75, 6.0
 
@@ -29,7 +29,7 @@ class Watches:
         self._taken: set[int] = set()
 
     def take(self) -> int:
-        """The smallest free number of a connection."""
+        """Reserve and return the smallest free connection number."""
         number = next(n for n in range(len(self._taken) + 1) if n not in self._taken)
         self._taken.add(number)
         return number
@@ -41,7 +41,7 @@ class Watches:
 class Watch:
     """One watch; use it with ``with``, so that its connection is closed or used again.
 
-    ``reads``: what to get with the changes; brokers may leave that out.
+    ``reads`` are operations whose results come with the changes; brokers may omit the results.
     """
 
     def __init__(
@@ -61,7 +61,7 @@ class Watch:
         self._watches.give_back(self._number)
 
     async def poll(self, from_revision: int) -> WatchStateResponse | None:
-        """The next changes, or none after some seconds; ``None`` if a broker failed.
+        """Return the next changes, an empty response after a few seconds, or ``None`` on failure.
 
         Raises:
             OffsetOutOfRangeError: the changes from this revision on are no longer known.

@@ -13,7 +13,7 @@ from pegel.types import RecordMetadata
 
 _log = logging.getLogger("pegel.consumer")
 
-# Characters of an error that a dead letter has at most.
+# Maximum length of the error in a dead letter, in characters.
 ERROR_MAX = 1_000
 
 
@@ -28,7 +28,7 @@ class LetterProducer(Protocol):
 
 
 def describe_error(error: BaseException) -> str:
-    """As in the last line of a traceback."""
+    """Format an error like the last line of a traceback."""
     try:
         return f"{type(error).__name__}: {error}".removesuffix(": ")
     except BaseException:  # its ``__str__`` is the user's code
@@ -36,7 +36,7 @@ def describe_error(error: BaseException) -> str:
 
 
 def letter_headers(job: Job, group: str, error: str, attempts: int) -> Headers:
-    """Pegel's own, and those that brokers write (KIP-1191): one reader understands both kinds."""
+    """Return Pegel's headers and those that brokers write (KIP-1191), for readers of either."""
     texts = {
         names.ORIGIN: job.origin,
         names.ATTEMPTS: attempts,
@@ -52,7 +52,7 @@ def letter_headers(job: Job, group: str, error: str, attempts: int) -> Headers:
 
 
 class DeadLetters:
-    """The topic for the dead letters of one group. ``new_producer`` is called for the first."""
+    """The dead-letter topic of one group; ``new_producer`` is called for the first letter."""
 
     def __init__(self, topic: str, group: str, new_producer: Callable[[], LetterProducer]) -> None:
         self.topic = topic
@@ -61,10 +61,10 @@ class DeadLetters:
         self._producer: LetterProducer | None = None
 
     async def write(self, job: Job, error: str, attempts: int) -> None:
-        """A copy of the job; if that is too large, a letter that only says where the job is.
+        """Write a copy of the job or, if that is too large, a letter with only its position.
 
         Raises:
-            PegelError: no letter may have been written.
+            PegelError: the letter may not have been written.
         """
         if self._producer is None:
             self._producer = self._new_producer()

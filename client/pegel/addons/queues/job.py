@@ -1,4 +1,4 @@
-"""One record of a queue, and what is to become of it."""
+"""A job, which is one record of a queue, and its outcome."""
 
 from __future__ import annotations
 
@@ -34,12 +34,13 @@ class Job(Generic[V]):
     """A record that a broker has locked for this worker.
 
     Attributes:
-        deliveries: how often it has been delivered, including this time.
+        deliveries: how often the job has been delivered, including this time.
         outcome: what the broker is told when the loop comes back for the next job.
-        is_settled: that has happened, and the outcome cannot be changed any more.
+        is_settled: the outcome is final, and cannot be changed any more.
         reason: what was passed to ``reject``.
-        id: a key for idempotence. No other job has it, even after the topic is created again, and
-            it stays the same for each delivery, and when the job's dead letter is sent back.
+        id: a key for idempotence. No other job has the same id, even after the topic is created
+            again. The id stays the same for each delivery, and when the job's dead letter is sent
+            back.
     """
 
     topic: str
@@ -65,18 +66,18 @@ class Job(Generic[V]):
 
     @property
     def origin(self) -> str:
-        """Where it is, such as ``jobs-0@17``. Use ``id`` to recognize a job that runs twice."""
+        """The job's position, such as ``jobs-0@17``. Use ``id`` to detect a job that runs twice."""
         return f"{self.topic}-{self.partition}@{self.offset}"
 
     def release(self) -> None:
-        """Give it back: another worker, or this one, gets it again."""
+        """Return the job to the queue, so that this or another worker gets it again."""
         self._choose(Outcome.RELEASE)
 
     def reject(self, reason: str = "") -> None:
-        """Nobody gets it again. If the queue has a topic for dead letters, it goes there.
+        """Give up on the job for good; it goes to the dead-letter topic if the queue has one.
 
         Args:
-            reason: the error in its dead letter, in the log and in ``pegel groups describe``.
+            reason: the error in the dead letter, in the log and in ``pegel groups describe``.
         """
         if not self.is_settled:
             self.reason = str(reason)
@@ -97,7 +98,7 @@ class Job(Generic[V]):
 
 
 def job_id(topic_id: uuid.UUID | str, partition: int, offset: int, headers: Headers) -> str:
-    """``Job.id`` of a record. One that was sent back has the id of the original in a header."""
+    """Return a record's ``Job.id``; a resent dead letter has the original id in a header."""
     for name, value in headers:
         if name == JOB_ID and value:
             return value.decode(errors="replace")

@@ -1,6 +1,6 @@
 """A topic as a work queue: a loop over the jobs for one worker of a share group.
 
-A job is accepted only on evidence that it was done. Without any, it is given back.
+A job is accepted only on evidence that it was done. Otherwise, the job is released.
 """
 
 from __future__ import annotations
@@ -41,25 +41,26 @@ class Queue:
                 await work(job.value)
 
     A job is done when the loop comes back for the next one, or is left with ``break`` or
-    ``return``. An exception that ends the loop gives it back, and another worker gets it; so does
-    ``job.release()``. After ``job.reject()`` nobody does. While a job takes long, its lock is
-    renewed.
+    ``return``. An exception that ends the loop, or ``job.release()``, returns the job to the queue
+    to be delivered again. After ``job.reject()``, the job is not delivered again. The lock of a
+    long-running job is renewed.
 
-    So do not hand jobs to tasks or threads: ``client.work`` runs several at a time.
+    Do not hand jobs to other tasks or threads, because they would count as done too early. To run
+    several jobs at a time, use ``client.work``.
     """
 
     def __init__(self, supply: JobSupply, *, prefetch: int) -> None:
         self._supply = supply
         self._prefetch = prefetch
         self._current: AcquiredJob | None = None  # being worked on
-        self._loop = Loop()  # that has it
+        self._loop = Loop()  # the loop that has the current job
         self._event_loop: asyncio.AbstractEventLoop | None = None  # None: it was never used
         self._is_reading = False
         self._stopped = False
         self._closing: asyncio.Task[None] | None = None
 
     def __del__(self) -> None:
-        """Otherwise its tasks would keep its jobs locked for as long as the process lives."""
+        """Close the queue, or its tasks would keep its jobs locked until the process exits."""
         if self._event_loop is not None and self._closing is None and not self._supply.is_foreign:
             with suppress(RuntimeError):  # the event loop is closed
                 self._event_loop.call_soon_threadsafe(self._start_closing, _NOT_CLOSED)
@@ -123,7 +124,7 @@ class Queue:
     # -- what became of a job
 
     def _doubt(self, if_unseen: str) -> str:
-        """Why the current job may not be done; empty if it is."""
+        """Return why the current job may not be done, or "" if it is done."""
         match self._loop.progress:
             case Progress.LEFT_BY_BREAK:
                 return ""
@@ -163,16 +164,17 @@ class Queue:
     # -- the end
 
     def stop(self) -> None:
-        """End the loop once it asks for the next job; from any thread, or a signal.
+        """End the loop when it asks for the next job; safe in any thread or signal handler.
 
-        So the job that it has is done. A loop that waits for jobs ends within a second.
+        The loop finishes its current job first. A loop that waits for jobs ends within a second.
         """
         self._stopped = True
 
     async def close(self) -> None:
-        """Tell what became of the current job, give back those that wait, and leave the group.
+        """Report the current job's outcome, release prefetched jobs, and leave the group.
 
-        While an exception is being handled, as in a ``finally`` block, the job is not done.
+        While an exception is being handled, as in a ``finally`` block, the current job does not
+        count as done.
         """
         await self._close(error=sys.exception())
 

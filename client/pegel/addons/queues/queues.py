@@ -25,7 +25,7 @@ from pegel.types import check_topic_name
 
 
 class Queues:
-    """``on_open`` gets each queue and worker, so that the client can close it."""
+    """Creates queues and workers, and passes each to ``on_open`` so the client can close it."""
 
     def __init__(
         self, cluster: Cluster, admin: Admin, *, on_open: Callable[[Queue | Worker], None]
@@ -125,7 +125,7 @@ class Queues:
 
 
 def _caller(handler: Handler, options: WorkOptions) -> Caller:
-    """Raises TypeError if child processes are wanted, and cannot get the handler."""
+    """Return the handler's caller; raise TypeError if child processes cannot get the handler."""
     if options.processes is None:
         return InProcess(handler, options.timeout)
     # Imported here, because most programs never need the modules for child processes.

@@ -55,15 +55,16 @@ class Queue:
             raise StopIteration from None
 
     def stop(self) -> None:
-        """End the loop once it asks for the next job; from any thread, or a signal.
+        """End the loop when it asks for the next job; safe in any thread or signal handler.
 
-        So the job that it has is done. A loop that waits for jobs ends within a second.
+        The loop finishes its current job first. A loop that waits for jobs ends within a second.
         """
         self._inner.stop()
 
     def close(self) -> None:
-        """Tell what became of the current job, give back those that wait, and leave the group.
+        """Report the current job's outcome, release prefetched jobs, and leave the group.
 
-        While an exception is being handled, as in a ``finally`` block, the job is not done.
+        While an exception is being handled, as in a ``finally`` block, the current job does not
+        count as done.
         """
         self.__exit__(*sys.exc_info())

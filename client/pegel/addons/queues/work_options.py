@@ -7,7 +7,8 @@ from random import Random
 
 from pegel.runtime.arguments import check_number, check_whole
 
-# Each pause differs by up to this part, so that jobs that failed together do not return together.
+# Each pause varies by up to this fraction, so that jobs that failed together are not retried
+# together.
 _JITTER = 0.1
 # Minimum and maximum retry delay, in seconds.
 _SHORTEST, _LONGEST = 0.001, 7 * 86_400
@@ -50,7 +51,7 @@ class WorkOptions:
         return self.processes or self.concurrency
 
     def pause(self, failures: int, random: Random) -> float:
-        """Seconds before the next attempt of a job that has failed so often.
+        """Return the seconds before the next attempt of a job that has failed ``failures`` times.
 
         Each pause is longer than the one before by the same factor, so that the last one is reached
         whatever the number of attempts.

@@ -32,14 +32,14 @@ from pegel.runtime.untrusted_text import visible
 
 _log = logging.getLogger("pegel.worker")
 
-# Seconds between looks at whether to stop. While jobs run, a request for more waits no longer
-# either: their outcomes and next attempts have to wait for it.
+# Seconds between checks for a stop. While jobs run, this also limits the wait of a fetch, because
+# their outcomes and next attempts have to wait for the fetch.
 _LOOK = 0.1
 # Seconds before the cluster is asked again after an error.
 _RETRY = 1.0
 # Seconds between two warnings that the worker is full of failed jobs.
 _WARN_AGAIN = 60.0
-# Calls that are still running after their timeouts.
+# Maximum number of calls that may keep running after their timeouts.
 STUCK_MAX = 100
 _STILL_RUNNING = (
     "TimeoutError: a call has exceeded its timeout and has not returned, so no other was made"
@@ -86,13 +86,13 @@ class Worker:
         self._changed = BroadcastEvent()
         self._is_stopping = False
         self._is_aborted = False  # the jobs in progress are given back
-        self._error: BaseException | None = None  # why it stops, if nobody has asked it to
+        self._error: BaseException | None = None  # why the worker stops, if not on request
         self._ended = asyncio.Event()
 
     async def run(self) -> None:
         """Work until it is stopped, and then finish the jobs in progress. Raises PegelError."""
         with SIGTERM.watched():
-            # Only those who cancel all tasks cancel this one, as ``asyncio.run`` does at its end.
+            # This task is cancelled only if all tasks are, as at the end of ``asyncio.run``.
             sentinel = asyncio.create_task(asyncio.Event().wait(), name="notice the loop's end")
             try:
                 await self._until_stopped(self._dispatch())
@@ -131,14 +131,14 @@ class Worker:
         self._error = self._error or error
 
     async def _until_stopped(self, work: Coroutine[Any, Any, None]) -> None:
-        """It may be waiting for a cluster that is down."""
+        """Run ``work`` until a stop, then cancel it: it may be waiting for a dead cluster."""
         task = self._spawn(work)
         while not self._is_stopped():
             await asyncio.wait([task], timeout=_LOOK)
         await end_tasks([task])
 
     async def _finish(self) -> None:
-        """Other workers get the jobs that wait at once, and not only after the longest one here."""
+        """Wait for running jobs; release waiting jobs at once, so other workers can take them."""
         if self._ledger.running:
             _log.info("stopping after %s in progress", counted(self._ledger.running, "job"))
         self._give_back_idle()
@@ -147,12 +147,16 @@ class Worker:
             self._give_back_idle()
 
     def _count_running(self) -> None:
-        """One of the running jobs may have ended the event loop, so this counts as a crash."""
+        """Count a failed delivery for each running job, as one may have ended the event loop."""
         for work in self._ledger.in_calls():
             self._supply.settle(work.held, Outcome.RELEASE, _LOOP_ENDED)
 
     def _give_back_idle(self) -> None:
-        """If hanging jobs have ended the worker, their deliveries count, so that they end too."""
+        """Release the jobs that are not in progress.
+
+        If hanging jobs have stopped the worker, their deliveries count, so that they are eventually
+        given up.
+        """
         self._take_fetched()
         for work in self._ledger.idle():
             held = work.held
@@ -311,7 +315,7 @@ class Worker:
             self._report_failure(work)
 
     def _report_failure(self, work: _Work) -> None:
-        """A job with an overdue call counts as running: that call may still end the worker."""
+        """Report a failure. A job whose overdue call may still end the worker counts as running."""
         self._supply.report(work.held, work.error)
         if work.is_overdue:
             self._supply.resume(work.held)

@@ -33,7 +33,7 @@ class FramingError(ValueError):
 def framed(data: bytes | None, headers: Headers = (), header: str = "") -> Framed | None:
     """Parse a key or value; ``header`` is the name of the header that may identify its schema.
 
-    None if it was written without a registry.
+    Returns None if the data was written without a registry.
     """
     if data is None:
         return None
@@ -44,7 +44,7 @@ def framed(data: bytes | None, headers: Headers = (), header: str = "") -> Frame
 
 
 def joined(data: bytes, headers: Headers, header: str) -> bytes:
-    """The data behind what identifies its schema, even if that is in a header. See ``split``."""
+    """Return the data, prefixed with the header's schema identifier if any. See ``split``."""
     return (_last(headers, header) or b"") + data
 
 
@@ -81,7 +81,7 @@ def _number_before(data: bytes) -> Framed | None:
 
 
 def frame(schema: int) -> bytes:
-    """What is written before data with the schema of this id."""
+    """Return the prefix for data that is written with this schema id."""
     return bytes([_NUMBER]) + schema.to_bytes(_NUMBER_END - 1, "big")
 
 

@@ -41,7 +41,7 @@ class _Kept(NamedTuple):
 
 
 class Schemas:
-    """Each schema is requested once, when data written with it is first decoded."""
+    """Decodes records, requesting each schema when data written with it is first seen."""
 
     def __init__(self, registry: Registry, clock: Clock) -> None:
         self._registry, self._clock = registry, clock
@@ -53,7 +53,7 @@ class Schemas:
 
     @property
     def silence(self) -> str:
-        """Why the registry is not asked at the moment, as in a remark; "" if it is."""
+        """Why requests to the registry are suspended, worded as a remark; "" if they are not."""
         return self._silence if self._clock.monotonic() < self._silent_until else ""
 
     async def read(
@@ -130,7 +130,7 @@ def _kept(source: Source) -> _Kept:
 
 
 def _reader(source: Source) -> tuple[Read, str]:
-    """Raises ImportError, and whatever the libraries do."""
+    """Return a schema's decoder and a remark. Raises ImportError, or any error of a library."""
     if source.kind == "AVRO":
         from pegel.addons.schemas.avro_data import avro_reader
 

@@ -6,7 +6,7 @@ from typing import NamedTuple
 
 
 class Reading(NamedTuple):
-    """``text`` is JSON, or "" if ``remark`` says why it could not be decoded."""
+    """Decoded data: ``text`` is JSON, or "" if decoding failed, and then ``remark`` says why."""
 
     schema: int | str  # its id or GUID
     name: str = ""

@@ -14,7 +14,7 @@ from pegel.errors import SchemaRegistryError
 from pegel.runtime.clock import RealClock, give_way
 from pegel.runtime.web import WebError, fetch, wrong_url
 
-# Seconds for a schema with all of its references.
+# Seconds allowed for fetching a schema with all of its references.
 TIMEOUT = 3.0
 # Maximum number of files that a schema can refer to.
 REFERENCES_MAX = 100
@@ -29,7 +29,7 @@ _ANSWER_BYTES_MAX = 4 << 20
 _BUSY = {408, 429, 500, 502, 503, 504}
 # Seconds before each further attempt.
 _RETRY_PAUSES = (0.05, 0.2)
-# Not compatible with the schemas before it, or invalid.
+# Status codes for a schema that is invalid, or incompatible with earlier versions.
 _REFUSED = {409, 422}
 
 
@@ -47,8 +47,8 @@ class _NotFoundError(SchemaRegistryError):
 class Source:
     """A registered schema, and those it refers to, by the names it uses for them.
 
-    ``serialized``: compiled Protobuf instead of source text. Each reference comes after those that
-    it refers to itself.
+    ``serialized`` means compiled Protobuf instead of source text. Each reference is listed after
+    its own references.
     """
 
     kind: str
@@ -74,7 +74,8 @@ def without_login(url: str) -> tuple[str, str]:
     """The URL without credentials, and the ``user:password`` that it contained, or "".
 
     Raises:
-        ValueError: it is invalid. The message does not repeat it, as it may contain a password.
+        ValueError: the URL is invalid. The message does not quote the URL, which may contain a
+            password.
     """
     try:
         parts = urlsplit(url)
@@ -95,7 +96,7 @@ class New(TypedDict):
 
 
 class Registry:
-    """``url`` may contain user and password; otherwise, ``user_info`` is both, with a colon."""
+    """A registry client; the login is ``user_info`` (``user:password``) or part of ``url``."""
 
     def __init__(self, url: str, user_info: str = "") -> None:
         """Raises ValueError if the URL is invalid, or if it would send the password unencrypted."""
@@ -143,10 +144,11 @@ class Registry:
         )
 
     def enter(self, subject: str, schema: New, *, register: bool) -> tuple[int, int]:
-        """Id and version of a schema in a subject, where it is added if ``register``.
+        """Return the id and version of a schema in a subject, adding it first if ``register``.
 
         Raises:
-            SchemaRegistryError: it is not there, or not compatible with the one before.
+            SchemaRegistryError: the schema is not registered, or is incompatible with earlier
+                versions.
         """
         self._until = RealClock().monotonic() + TIMEOUT
         path, body = f"/subjects/{quote(subject, safe='')}", json.dumps(schema).encode()
@@ -156,15 +158,15 @@ class Registry:
         return _number(found, "id"), _number(found, "version")
 
     def subjects(self) -> list[str]:
-        """Raises SchemaRegistryError."""
+        """Return the names of all subjects. Raises SchemaRegistryError."""
         return self._list("/subjects", str)
 
     def versions(self, subject: str) -> list[int]:
-        """Raises SchemaRegistryError."""
+        """Return a subject's version numbers in ascending order. Raises SchemaRegistryError."""
         return sorted(self._list(f"/subjects/{quote(subject, safe='')}/versions", int))
 
     def version(self, subject: str, number: int) -> Version:
-        """Also finds a soft-deleted one. Raises SchemaRegistryError."""
+        """Return a version of a subject, even if soft-deleted. Raises SchemaRegistryError."""
         self._until = RealClock().monotonic() + TIMEOUT
         found = self._ask(f"/subjects/{quote(subject, safe='')}/versions/{number}?deleted=true")
         kind = str(found.get("schemaType") or "AVRO")
@@ -230,7 +232,7 @@ class Registry:
         return found
 
     def _request(self, path: str, body: bytes | None = None) -> object:
-        """The response as JSON; None if it is not."""
+        """Return the parsed JSON response, or None if the response is not JSON."""
         try:
             return json.loads(self._fetch_with_retries(path, body))
         except WebError as error:
@@ -251,7 +253,7 @@ class Registry:
             return None
 
     def _fetch_with_retries(self, path: str, body: bytes | None) -> bytes:
-        """Repeating is safe: registering a schema again returns the same id."""
+        """Retry while the registry is busy; registering a schema again returns the same id."""
         pauses = list(_RETRY_PAUSES)
         while (left := self._until - RealClock().monotonic()) > 0:
             try:

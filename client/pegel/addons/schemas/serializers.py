@@ -1,6 +1,6 @@
 """Serializers and deserializers for data whose schemas are in a schema registry.
 
-They write and read the same bytes as those of Confluent, for Java and for Python.
+The wire format is the same as that of Confluent's serializers for Java and Python.
 """
 
 from __future__ import annotations
@@ -39,7 +39,7 @@ else:
 T = TypeVar("T")
 # Seconds until a schema that could not be fetched is requested again.
 _ASK_AGAIN = 1.0
-# Schemas that could not be fetched: their ids come from the data, and may be wrong.
+# Maximum number of failed lookups to remember: schema ids come from the data, and may be wrong.
 _FAILURES_MAX = 10_000
 
 
@@ -61,12 +61,12 @@ class SchemaRegistry:
 
     Arguments that all serializers have in common:
 
-    - ``subject``: another name than that after the topic.
-    - ``register``: add the schema to the subject if it is not there. Otherwise, that is an error.
+    - ``subject``: the subject to use instead of the one named after the topic. - ``register``: add
+    the schema to the subject if it is not there. Otherwise, that is an error.
     """
 
     def __init__(self, url: str, user_info: str = "") -> None:
-        """``user_info`` is the user and the password, with a colon between them.
+        """Create a client of the registry at ``url``; ``user_info`` is ``"user:password"``.
 
         Raises ValueError: an invalid URL, or one that would send the password unencrypted.
         """
@@ -75,9 +75,9 @@ class SchemaRegistry:
     def avro_serializer(
         self, schema: str | None = None, *, subject: str | None = None, register: bool = True
     ) -> TopicSerializer[Any]:
-        """Writes what Avro's schema in JSON allows; without one, the subject's newest is used.
+        """Return a serializer for an Avro schema in JSON; by default, the subject's latest.
 
-        Raises ImportError: without the package fastavro.
+        Raises ImportError if the package fastavro is not installed.
         """
         with _extra():
             from pegel.addons.schemas import avro_codec as codec
@@ -89,9 +89,9 @@ class SchemaRegistry:
         return _Registered(begin, subject)
 
     def avro_deserializer(self, schema: str | None = None) -> Callable[[bytes], Any]:
-        """Reads Avro with any schema; if you pass one, values are converted to it.
+        """Return a deserializer for any Avro schema; values are converted to ``schema`` if given.
 
-        Raises ImportError: without the package fastavro.
+        Raises ImportError if the package fastavro is not installed.
         """
         with _extra():
             from pegel.addons.schemas import avro_codec as codec
@@ -108,9 +108,9 @@ class SchemaRegistry:
     def json_serializer(
         self, schema: str | None = None, *, subject: str | None = None, register: bool = True
     ) -> TopicSerializer[Any]:
-        """Writes JSON that matches a JSON Schema; without one, the subject's newest is used.
+        """Return a serializer that checks against a JSON Schema; by default, the subject's latest.
 
-        Raises ImportError: without the package jsonschema.
+        Raises ImportError if the package jsonschema is not installed.
         """
         with _extra():
             from pegel.addons.schemas.json_codec import json_writer
@@ -122,13 +122,13 @@ class SchemaRegistry:
         return _Registered(begin, subject)
 
     def json_deserializer(self) -> Callable[[bytes], Any]:
-        """Reads JSON, whose schema was checked when it was written."""
+        """Return a JSON deserializer, which does not check values against their schema."""
         return _KnownSchema(from_json)
 
     def protobuf_serializer(
         self, message: type[M], *, subject: str | None = None, register: bool = True
     ) -> TopicSerializer[M]:
-        """Writes messages of a class that protoc has generated."""
+        """Return a serializer for messages of a class that protoc has generated."""
         from pegel.addons.schemas.protobuf_codec import enter_file, place_of
 
         place = place_bytes(place_of(message.DESCRIPTOR))
@@ -147,7 +147,7 @@ class SchemaRegistry:
         return _Registered(begin, subject)
 
     def protobuf_deserializer(self, message: type[M]) -> Callable[[bytes], M]:
-        """Reads messages of a class that protoc has generated."""
+        """Return a deserializer for messages of a class that protoc has generated."""
         return _KnownSchema(lambda body: message.FromString(message_place(body)[1]))
 
     def _find(
@@ -167,7 +167,7 @@ class SchemaRegistry:
 
 @contextmanager
 def _extra() -> Iterator[None]:
-    """Says where a package that is missing comes from."""
+    """Add installation advice to an ImportError."""
     try:
         yield
     except ImportError as error:
@@ -176,7 +176,7 @@ def _extra() -> Iterator[None]:
 
 
 class _Registered(TopicSerializer[T]):
-    """``begin`` makes the function that serializes for a subject."""
+    """A serializer whose function for each subject is created by ``begin``."""
 
     def __init__(self, begin: Callable[[str], Callable[[T], bytes]], subject: str | None) -> None:
         self._begin, self._subject = begin, subject
@@ -223,7 +223,7 @@ class _AnySchema(_Deserializer[Any]):
         self, registry: Registry, begin: Callable[[Source, int], Callable[[bytes], Any]]
     ) -> None:
         self._registry, self._begin = registry, begin
-        # By what precedes the data; errors with the time until which they count.
+        # Both are keyed by the bytes that identify the schema; each error has an expiry time.
         self._known: dict[bytes, Callable[[bytes], Any]] = {}
         self._failures: dict[bytes, tuple[Exception, float]] = {}
 
@@ -243,7 +243,7 @@ class _AnySchema(_Deserializer[Any]):
     def fetch(self, missing: Collection[bytes]) -> None:
         if len(self._failures) > _FAILURES_MAX:
             self._failures.clear()
-        silence: SilentRegistryError | None = None  # then it is asked only once
+        silence: SilentRegistryError | None = None  # a silent registry is asked only once
         for start in missing:
             try:
                 if silence is not None:
@@ -268,7 +268,7 @@ class _AnySchema(_Deserializer[Any]):
 
 
 def _framed(data: bytes) -> Framed:
-    """Raises ValueError."""
+    """Split ``data`` into schema id and body; raise ValueError if it has no schema id."""
     found = split(data)
     if found is None:
         raise ValueError(

@@ -50,17 +50,17 @@ class OpenTelemetry(ProducerInterceptor[Any, Any], ConsumerInterceptor[Any, Any]
         client.producer(interceptors=[telemetry])
         client.consumer("orders", group="billing", interceptors=[telemetry])
 
-    A record that is sent gets the span ``send orders``, which ends when it is acknowledged. For
-    what is read, there is ``poll orders``, with a link to the span of each record; for a commit,
-    ``commit orders``; and for your own code, ``process``.
+    A record that is sent gets the span ``send orders``, which ends when it is acknowledged. Reading
+    creates the span ``poll orders``, with a link to the span of each record, and a commit creates
+    ``commit orders``. Use ``process`` to create a span for your own code.
 
     Consumers of different groups, and clients of different clusters, need one object each.
     """
 
     def __init__(self, tracer_provider: trace.TracerProvider | None = None) -> None:
-        """``tracer_provider`` is the global one by default.
+        """Create the interceptor; by default, it uses the global tracer provider.
 
-        Raises ImportError: without the package opentelemetry-api.
+        Raises ImportError if the package opentelemetry-api is not installed.
         """
         try:
             from opentelemetry import trace as found
@@ -72,7 +72,7 @@ class OpenTelemetry(ProducerInterceptor[Any, Any], ConsumerInterceptor[Any, Any]
         self._group: str | None = None
 
     def configure(self, client: ClientInfo) -> None:
-        """Raises ValueError: it belongs to another group or cluster."""
+        """Attach to a client; raise ValueError if already used for another group or cluster."""
         if self._client is not None and self._client.bootstrap != client.bootstrap:
             raise ValueError("an OpenTelemetry() belongs to one cluster: create one for each")
         if self._group is not None and client.group not in {None, self._group}:
@@ -163,8 +163,8 @@ class OpenTelemetry(ProducerInterceptor[Any, Any], ConsumerInterceptor[Any, Any]
                 with telemetry.process(record):
                     ...
 
-        It has a link to the span that sent each record. For a single record, that span is also its
-        parent, unless there is a current span, which then is.
+        The span has a link to the span that sent each record. Its parent is the current span or, if
+        there is none and a single record is processed, the span that sent the record.
         """
         attributes = self._attributes("process", "process", what.topic, what.partition)
         surroundings = get_current()
@@ -200,7 +200,7 @@ class OpenTelemetry(ProducerInterceptor[Any, Any], ConsumerInterceptor[Any, Any]
     def _attributes(
         self, name: str, kind: str, topic: str | None, partition: int | None
     ) -> _Attributes:
-        """What samplers may decide by: known when the span begins."""
+        """Return the attributes that are known when the span begins, which samplers may use."""
         found: _Attributes = {
             "messaging.system": "kafka",
             "messaging.operation.name": name,

@@ -19,10 +19,10 @@ class Request:
     """A request in transit. If the test does not decide anything, it is forwarded unchanged.
 
     Attributes:
-        name: Kafka's name for it, such as "Produce".
+        name: Kafka's name for the request, such as "Produce".
         client: the client's name for itself (client.id).
-        message: its fields, named as in Kafka's protocol guide but in snake case, with the names
-            that the test knows: ``request.message.topic_data[0].name``.
+        message: the request's fields, named as in Kafka's protocol guide but in snake case, with
+            the names that the test knows: ``request.message.topic_data[0].name``.
     """
 
     def __init__(self, message: Message, client: str, find_broker: Callable[[], int]) -> None:
@@ -36,7 +36,7 @@ class Request:
 
     @property
     def broker(self) -> int:
-        """The id of the broker that it is sent to."""
+        """The id of the broker that the request is sent to."""
         return self._find_broker()
 
     def fail(self, error: str | int) -> None:
@@ -52,7 +52,7 @@ class Request:
         self._decide(RequestAction.LOSE)
 
     def refusal(self, error: str | int) -> Message:
-        """A response with this error for every item of the request, to modify and ``answer``."""
+        """Return a response with this error for every item, to modify and pass to ``answer``."""
         return refusal(self.message, error_named(error))
 
     def answer(self, response: Message) -> None:

@@ -35,14 +35,15 @@ from pegel.testing.suite.timeline import shown
 
 _WAS_REPORTED = "; the program was told, by its delivery callback or future, and has to act on that"
 _AT_LEAST_ONCE = "Kafka delivers at least once, so the handler must tolerate duplicates"
-_NAMED = 3  # of findings that are normal for a handler with at-least-once delivery
+_NAMED = 3  # how many records that were read again are listed as explanations
 
 
 @dataclass(frozen=True, slots=True, repr=False)
 class Finding:
     """Something that happened to a record; the text says what, and why.
 
-    ``partition`` is -1 if it concerns a whole topic, ``topic`` is empty if it concerns none.
+    ``partition`` is -1 if the finding concerns a whole topic; ``topic`` is empty if it concerns no
+    topic.
     """
 
     topic: str
@@ -112,7 +113,7 @@ class Deliveries:
 
     @property
     def lost(self) -> list[Finding]:
-        """Acknowledged but gone: lost with a broker, or deleted by retention before being read."""
+        """Records that were acknowledged but are gone: lost, or deleted unread by retention."""
         return self._sure._lost
 
     @cached_property
@@ -149,7 +150,7 @@ class Deliveries:
 
     @property
     def refused(self) -> list[Finding]:
-        """Sent, never acknowledged, not in the log, and not replaced by an equivalent record."""
+        """Records that were sent, but not acknowledged, written or replaced by an equivalent."""
         return self._sure._refused
 
     @cached_property
@@ -210,7 +211,7 @@ class Deliveries:
         return {(place[0], record.key, record.value) for place, record in self._there()}
 
     def _committed_before(self, at: float) -> str:
-        """Mentions that a group had already committed the offsets of what it had read, if so."""
+        """Return a remark if a group had already committed what it had read, or else ""."""
         before = [event for event in self._events if event.at <= at]
         for event in reversed(before):
             if isinstance(event, Commit) and event.error is None:
@@ -225,7 +226,7 @@ class Deliveries:
 
     @cached_property
     def doubled(self) -> list[Finding]:
-        """Sent once, but in the log more than once."""
+        """Records that were sent once, but are in the log more than once."""
         found = []
         sent = Counter((send.place, identity(send.record)) for send in self._sends)
         for send in self._sends:
@@ -247,7 +248,7 @@ class Deliveries:
 
     @cached_property
     def reordered(self) -> list[Finding]:
-        """Sent before another record of the same producer, but after it in the log."""
+        """Records that are in the log after a record that the same producer sent later."""
         found = []
         # Producers may share a client id, but not a connection.
         later: dict[tuple[int, Place], Send] = {}
@@ -296,7 +297,7 @@ class Deliveries:
 
     @cached_property
     def unread(self) -> list[Finding]:
-        """In the log, but never sent to a client."""
+        """Records that are in the log, but were never sent to a client."""
         return [
             Finding(*place, one.value, f"{shown(one.value)} at {one.offset} was never read")
             for place, one in self._there()
@@ -305,7 +306,7 @@ class Deliveries:
 
     @cached_property
     def read_again(self) -> list[Finding]:
-        """Sent to clients more than once, as after a rebalance: handlers must tolerate that."""
+        """Records that clients got more than once, as after a rebalance; handlers must cope."""
         values = {
             (place, r.offset): r.value for place, log in self._logs.items() for r in log.records
         }
@@ -322,7 +323,10 @@ class Deliveries:
 
     @cached_property
     def uncommitted(self) -> list[Finding]:
-        """Read, but not before a group's committed offset (or any group's, if none committed)."""
+        """Records that were read, but that a group's committed offset does not cover.
+
+        If no group has committed in a partition, every record read there counts.
+        """
         found = []
         for place, record in self._there():
             offsets = [o for (_, where), o in self._committed.items() if where == place]
@@ -336,7 +340,7 @@ class Deliveries:
 
     @cached_property
     def skipped(self) -> list[Finding]:
-        """Before a group's committed offset but never read: the group will not return to it."""
+        """Unread records before a group's committed offset; the group will not return to them."""
         found = []
         for (group, place), end in sorted(self._committed.items()):
             log, before = self._logs.get(place), self._history.committed.get((group, place), 0)
@@ -354,7 +358,7 @@ class Deliveries:
         return found + _findings(self._jobs.skipped)
 
     def _is_passed_over(self, group: str, place: Place, offset: int) -> bool:
-        """Whether a client skipped it deliberately, or a tool set the group's offset."""
+        """Whether a client skipped the record deliberately, or a tool set the group's offset."""
         readers = {event.client for event in self._events if isinstance(event, Read | Begin)}
         for event in self._events:
             if isinstance(event, Begin) and event.place == place and event.offset > offset:
@@ -389,7 +393,10 @@ class Deliveries:
 
     @property
     def problems(self) -> list[Finding]:
-        """Everything that is always wrong: in any of the lists from ``lost`` to ``accepted_again``.
+        """All findings that are always errors.
+
+        These are ``lost``, ``refused``, ``doubled``, ``reordered``, ``skipped``, ``taken_back``,
+        ``given_up`` and ``accepted_again``.
 
         If nothing was written at all, there is nothing to check, and that is reported instead.
         """

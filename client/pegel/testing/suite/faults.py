@@ -42,7 +42,8 @@ _LEADER_TIMEOUT = 20.0
 # By then, broker and client sessions have expired, and others have taken over.
 _COPING_SECONDS = 30.0
 _ALWAYS = 1 << 60
-# Counted in looks, not in seconds: if this process gets no time for a while, so do its clients.
+# Waits are counted in polls, not seconds: if this process gets no processor time for a while,
+# neither do its clients.
 _GROUP_LOOKS, _GROUP_PAUSE = 40, 0.05  # 2 s, for a consumer that was started just before
 _REBALANCE_LOOKS, _REBALANCE_PAUSE = 1000, 0.005  # 5 s, more than the usual heartbeat.interval.ms
 
@@ -77,13 +78,13 @@ class Fault:
 
 
 def _done(text: str) -> Fault:
-    """What has happened at once and needs no end; a ``with`` block may follow it like any other."""
+    """Return a ``Fault`` for a one-off event, which needs no healing but supports ``with``."""
     return Fault(text, lambda: None)
 
 
 @checked
 class Broker:
-    """One broker, identified by its role: it is looked up when it is to be broken.
+    """One broker, identified by its role and looked up when a fault is injected.
 
     Faults of the process affect everybody, so this test gets the cluster to itself until it ends.
     Faults of the connection affect this test alone.
@@ -96,41 +97,41 @@ class Broker:
 
     @property
     def id(self) -> int:
-        """Its current node id."""
+        """The broker's current node id."""
         return self._find()
 
     def kill(self) -> Fault:
-        """SIGKILL: the process dies, as in a crash."""
+        """Kill the broker with SIGKILL, as in a crash."""
         return self._break("kill", "killed")
 
     def terminate(self) -> Fault:
-        """SIGTERM: it hands over its leaderships and exits, as for an upgrade."""
+        """Send SIGTERM: the broker hands over its leaderships and exits, as for an upgrade."""
         return self._break("terminate", "shut down")
 
     def pause(self) -> Fault:
-        """SIGSTOP: the process stays alive but does nothing."""
+        """Pause the broker with SIGSTOP: the process stays alive but does nothing."""
         return self._break("pause", "paused")
 
     def restart(self) -> Fault:
-        """Shut it down and start it again; returns once it has caught up with the others."""
+        """Shut the broker down and start it again; return once it has caught up."""
         fault = self.terminate()
         fault.heal()
         return fault
 
     def fill_disk(self) -> Fault:
-        """Fill its disk: it rejects records, and another broker takes over as leader."""
+        """Fill the broker's disk: the broker rejects records, and another takes over as leader."""
         return self._break("fill_disk", "has a full disk", "heal_disk")
 
     def hang_disk(self) -> Fault:
-        """Make its disk hang until healed."""
+        """Make the broker's disk hang until healed."""
         return self._break("hang_disk", "waits for its disk", "heal_disk")
 
     def cut_link(self, to: int | Broker | None = None) -> Fault:
-        """Cut its link to another broker, or to all others; clients still reach both sides."""
+        """Cut the link to another broker, or to all others; clients still reach both sides."""
         return self._set_links("cut off", to, None)
 
     def slow_link(self, seconds: float, to: int | Broker | None = None) -> Fault:
-        """Slow down its link to another broker, or to all others."""
+        """Delay the link to another broker, or to all others, by ``seconds``."""
         return self._set_links(f"{span(seconds)} away", to, seconds)
 
     def cut(self) -> Fault:
@@ -233,7 +234,7 @@ class Faults:
         self._under_way.clear()
 
     def _run(self, work: Coroutine[Any, Any, T], timeout: float = CALL_TIMEOUT) -> T:
-        """Run this on the cluster directly, bypassing the proxy."""
+        """Run ``work`` on the cluster directly, bypassing the proxy."""
         return self._told_its_names(lambda: self.session.run(work, timeout))
 
     def _told_its_names(self, call: Callable[[], T]) -> T:
@@ -270,10 +271,10 @@ class Faults:
         """Wait until the group exists: its consumer may just have been started.
 
         Args:
-            or_none: a test that has no group at all will do as well.
+            or_none: also return if the test has no group at all.
 
         Raises:
-            GroupNotFoundError: it does not appear, so the name is probably mistyped.
+            GroupNotFoundError: the group does not appear, so the name is probably mistyped.
         """
         for _ in range(_GROUP_LOOKS):
             known = await self._groups()
@@ -351,9 +352,10 @@ class Faults:
         """Reject the next requests of this kind with this error, without executing them.
 
         Args:
-            request: Kafka's name for it, such as "Produce", "Fetch", "OffsetCommit", "Heartbeat".
-            error: Kafka's name for it, such as "NOT_LEADER_OR_FOLLOWER".
-            after: how many requests to let through first, here and below.
+            request: Kafka's name for the request, such as "Produce", "Fetch", "OffsetCommit",
+                "Heartbeat".
+            error: Kafka's name for the error, such as "NOT_LEADER_OR_FOLLOWER".
+            after: how many requests to let through first, as in the other request faults.
         """
         code = error_named(error)
         return self._rule(Rule(api_named(request), RequestAction.FAIL, times, code, after=after))
@@ -377,7 +379,7 @@ class Faults:
         after: int = 0,
         done: bool = False,
     ) -> Fault:
-        """Do something while the next request of this kind is in transit: it arrives afterwards.
+        """Call ``do`` while the next request of this kind is held back, then pass the request on.
 
         ``kafka.during("Produce", kafka.leader("orders").kill)``
 
@@ -399,7 +401,7 @@ class Faults:
         """Like ``during``, but ``do`` is told which broker the request goes to, and its group.
 
         Args:
-            fits: only requests for which it is true count.
+            fits: only requests for which this function returns true are counted.
         """
 
         def act(moment: RequestInTransit) -> None:
@@ -428,8 +430,8 @@ class Faults:
             with kafka.control("Produce", look):
                 ...
 
-        It runs in a separate thread and may block: only later requests on the same connection wait
-        too. If it raises an error, the test fails.
+        ``look`` runs in a separate thread and may block: only later requests on the same connection
+        wait too. If it raises an error, the test fails.
         """
 
         def act(asked: Request) -> None:
@@ -487,7 +489,7 @@ class Faults:
             Rule(
                 api_key, RequestAction.FAIL, members, code, group=name, only_if=only_if, after=after
             )
-            # As each of the group protocols expresses it.
+            # Each group protocol signals a rebalance in its own way.
             for api_key, code in (
                 (ApiKey.HEARTBEAT, ErrorCode.REBALANCE_IN_PROGRESS),
                 (ApiKey.CONSUMER_GROUP_HEARTBEAT, ErrorCode.FENCED_MEMBER_EPOCH),
@@ -501,7 +503,7 @@ class Faults:
         return rules
 
     def expire_session(self, group: str) -> Fault:
-        """Make the coordinator remove all members, untold, as if their sessions had expired.
+        """Make the coordinator remove all members without notice, as if their sessions expired.
 
         Raises:
             GroupNotFoundError: the test has no such group.
@@ -519,7 +521,7 @@ class Faults:
     def expire_locks(self, group: str) -> Fault:
         """Let the next acknowledgement of a worker come too late: its locks have run out.
 
-        The jobs that it names are delivered again.
+        The jobs in that acknowledgement are delivered again.
 
         Raises:
             GroupNotFoundError: the test has no such group.
@@ -528,13 +530,13 @@ class Faults:
         return self.begin_late_jobs(self.names.prefix + group)
 
     def begin_late_jobs(self, group: str = "", *, after: int = 0) -> Fault:
-        """Like ``expire_locks``, for a group by the cluster's name, which need not exist."""
+        """Like ``expire_locks``, but takes the group's prefixed name; the group need not exist."""
         rules: list[Rule] = []
 
         def fits(request: Message) -> bool:
             return accepts(request) and not any(rule.met for rule in rules)
 
-        # Clients send acknowledgements with either of them.
+        # Clients send acknowledgements in either of these requests.
         rules += [
             Rule(api_key, RequestAction.LATE_JOBS, 1, group=group, after=after, fits=fits)
             for api_key in (ApiKey.SHARE_FETCH, ApiKey.SHARE_ACKNOWLEDGE)
@@ -563,7 +565,7 @@ class Faults:
         return _done(text)
 
     def jump_time(self, seconds: float) -> Fault:
-        """Delete what retention will have deleted by then, according to the topics' settings.
+        """Delete what retention would delete within ``seconds``, given the topics' settings.
 
         Besides records older than ``retention.ms``, this deletes the offsets of groups that have
         had no members for ``offsets.retention.minutes``.

@@ -42,11 +42,11 @@ __tracebackhide__ = True  # pytest shows the line of the test instead
 
 T = TypeVar("T")
 _SETTLE_TIMEOUT = 10.0
-# As members are told, in each of the group protocols.
+# The errors that tell members of a rebalance, in each of the group protocols.
 _REBALANCES = (REBALANCES, ErrorCode.FENCED_MEMBER_EPOCH.name)
 _DONE_INTERVAL = 0.05
 _STILL_SECONDS = 0.3  # without progress
-_FAULT_SECONDS = 5.0  # for one that comes with the next heartbeat, and for its consequences
+_FAULT_SECONDS = 5.0  # for a fault that comes with the next heartbeat, and its consequences
 # Clients retry a write, and reconnect to a broker that was down, at least this often.
 _RETRY_SECONDS = 15.0
 
@@ -105,7 +105,7 @@ class Kafka(ClientSettings, Faults):
         self._reported_errors: list[str] = []  # errors that ended the test in place of its own
         names = new_names()
         self._history = History(names.prefix, time.monotonic(), int(time.time() * 1000))
-        # What works in this test, and would not in production.
+        # Warnings about things that work in this test, but would not in production.
         self.warnings: list[str] = []
         view, bootstrap = session.begin(
             names, self._on_exchange, self._on_note, self.warnings.append
@@ -127,7 +127,7 @@ class Kafka(ClientSettings, Faults):
         With ``exist_ok``, a topic that exists is left as it is.
 
         Raises:
-            TopicExistsError, InvalidTopicError, BrokerError: why it was not created.
+            TopicExistsError, InvalidTopicError, BrokerError: the topic was not created.
         """
         self._made += 1
         topic = Topic(name or f"topic-{self._made}")
@@ -164,15 +164,15 @@ class Kafka(ClientSettings, Faults):
     def run(self, program: Callable[..., T], *arguments: Any, restarts: int = 5) -> T:
         """Call the program, and call it again when it raises, as a supervisor in production would.
 
-        The pause between restarts grows up to five seconds. If it is an ``async def``, await the
-        result.
+        The pause between restarts grows up to five seconds. If the program is an ``async def``,
+        await the result.
 
         Args:
-            restarts: after this many, errors are raised; restarts while a fault is active are not
-                counted.
+            restarts: after this many restarts, the error is raised; restarts while a fault is
+                active are not counted.
 
         Raises:
-            Exception: the last one.
+            Exception: the program's last error.
         """
         return self.programs.call(program, arguments, restarts)
 
@@ -180,12 +180,12 @@ class Kafka(ClientSettings, Faults):
     def running(
         self, program: Callable[..., object], *arguments: Any, restarts: int = 5
     ) -> Iterator[None]:
-        """Like ``run``, in a separate thread while the block lasts. Then it gets a Ctrl-C.
+        """Like ``run``, but in a separate thread; the program gets a Ctrl-C when the block ends.
 
         An ``async def`` gets an event loop of its own there.
 
         Raises:
-            Exception: the last one, after this many restarts.
+            Exception: the program's last error, after ``restarts`` restarts.
             TimeoutError: the program does not end.
         """
         with self.programs.running(program, arguments, restarts) as service:
@@ -196,14 +196,15 @@ class Kafka(ClientSettings, Faults):
                 self._services.remove(service)
 
     def wait_until_done(self, group: str, *, timeout: float = 120.0) -> None:
-        """Wait until a group has done everything in the topics that it reads.
+        """Wait until a group has processed every record in the topics that it reads.
 
-        That is, consumers have committed it, or workers of a share group have acknowledged it.
+        That is, consumers have committed the records, or workers of a share group have acknowledged
+        them.
 
         Raises:
-            TimeoutError: it has not; the message says what is left. Also if no client has the group
-                after 30 s, or a quarter of a longer ``timeout``.
-            Exception: the one that finally ended a program of ``running``.
+            TimeoutError: the group is not done; the message says what is left. Also raised if no
+                client uses the group after 30 s, or a quarter of a longer ``timeout``.
+            Exception: the error that finally ended a program started with ``running``.
         """
         began = time.monotonic()
         fault_comes = began + _FAULT_SECONDS
@@ -325,7 +326,7 @@ class Kafka(ClientSettings, Faults):
         return f"{fault} did not strike: the test made too few {names} requests{which}"
 
     def taken_errors(self) -> list[BaseException]:
-        """Errors not seen yet: of functions that inspect requests, and of unawaited programs."""
+        """Return and clear the errors of request callbacks, and of programs never awaited."""
         errors, self.errors = self.errors + self.programs.not_awaited(), []
         self._reported_errors += map(str, errors)
         return errors
@@ -354,12 +355,13 @@ class Kafka(ClientSettings, Faults):
                 becomes an object; in any other file, each line is a value. At most 256 MiB. A
                 relative path starts from the current directory.
             key: the column of a ``.csv`` that is the key.
-            encoding: of the file, if it is neither UTF-8 nor indicated by a byte order mark.
+            encoding: the file's encoding, if it is neither UTF-8 nor indicated by a byte order
+                mark.
 
         Raises:
             PegelError, ValueError: a line is not a valid record.
         """
-        path = Path(file).absolute()  # errors name it as a whole
+        path = Path(file).absolute()  # so that errors show the full path
         with path.open("rb") as opened:
             data = opened.read(FILE_MAX + 1)
         parts = by_partition(records(path.name, data, key, encoding))
@@ -402,8 +404,8 @@ class Kafka(ClientSettings, Faults):
     def snapshot(self) -> Snapshot:
         """Save all topics with their records, and the committed offsets of the groups.
 
-        ``with kafka.snapshot():`` returns to it at the end; ``kafka.restore(snapshot)`` does so at
-        any time, in other tests as well.
+        ``with kafka.snapshot():`` restores the saved state at the end of the block;
+        ``kafka.restore(snapshot)`` does so at any time, in other tests as well.
 
         Raises:
             TooLargeError: there is too much to keep in memory.

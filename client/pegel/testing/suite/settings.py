@@ -34,7 +34,10 @@ class ClientSettings:
         self._who = who
 
     def confluent_kafka(self, group: str | None = None, **more: Any) -> dict[str, Any]:
-        """``Producer(kafka.confluent_kafka())``; for dotted names, write ``enable_idempotence``."""
+        """Return settings for confluent-kafka: ``Producer(kafka.confluent_kafka())``.
+
+        In ``more``, write underscores for dots, as in ``enable_idempotence``.
+        """
         found: dict[str, Any] = {"bootstrap.servers": self.bootstrap}
         if self._who is not None:
             found |= {

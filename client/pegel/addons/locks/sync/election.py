@@ -34,14 +34,14 @@ class Election:
             self._portal.call(self._inner.__aexit__(kind, error, traceback))
 
     def campaign(self, timeout: float | None = None) -> Ownership:
-        """Wait to be elected where a block does not fit the code; ``resign()`` what it returns.
+        """Wait to be elected, without a block; call ``resign()`` on the result when done.
 
         Args:
-            timeout: seconds to wait while another candidate is in charge; by default, that of
+            timeout: seconds to wait while another candidate leads; by default, the timeout given to
                 ``client.election``.
 
         Raises:
-            LockTimeoutError: another candidate is still in charge after ``timeout`` seconds.
+            LockTimeoutError: another candidate still leads after ``timeout`` seconds.
             PegelError: the cluster refuses, or does not respond.
         """
         inner = self._portal.take(
@@ -50,12 +50,12 @@ class Election:
         return Ownership(self._portal, inner)
 
     def leader(self) -> Leader | None:
-        """Who is in charge now; ``None``: nobody."""
+        """Return the current leader, or ``None`` if there is none."""
         return self._portal.call(self._inner.leader())
 
     def observe(self) -> Iterator[Leader | None]:
-        """Who is in charge now, and then each time that changes; needs no candidacy.
+        """Yield the current leader, and again at each change; the caller need not be a candidate.
 
-        A leader that was in charge for a moment only may be left out.
+        A leader that led only briefly may be skipped.
         """
         return self._portal.iterate(self._inner.observe())

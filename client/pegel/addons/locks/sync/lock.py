@@ -32,16 +32,16 @@ class Lock:
             self._portal.call(self._inner.__aexit__(kind, error, traceback))
 
     def acquire(self, timeout: float | None = None) -> Ownership:
-        """Wait for the lock where a block does not fit the code; ``release()`` what it returns.
+        """Wait for the lock, without a block; call ``release()`` on the result when done.
 
         Nothing is cancelled if the lock is lost: watch ``lost``, or call ``check()``.
 
         Args:
-            timeout: seconds to wait while others have it; 0: only take it if it is free. By
-                default, that of ``client.lock``.
+            timeout: seconds to wait while others hold the lock; 0 takes the lock only if it is
+                free. By default, the timeout given to ``client.lock``.
 
         Raises:
-            LockTimeoutError: others still have it.
+            LockTimeoutError: somebody else still holds the lock.
             PegelError: the cluster refuses, or does not respond.
         """
         inner = self._portal.take(

@@ -20,8 +20,9 @@ class Loss:
         return self._inner.is_set()
 
     def wait(self, timeout: float | None = None) -> bool:
-        """Wait until it is set.
+        """Wait until the event is set.
 
-        ``False``: it is not set after ``timeout`` seconds, or the lock was released.
+        Returns ``False`` if the event is not set after ``timeout`` seconds, or if the lock was
+        released.
         """
         return self._portal.call(self._inner.wait(timeout))

@@ -22,29 +22,30 @@ class Ownership:
         return repr(self._inner)
 
     def check(self) -> None:
-        """Do nothing while this client is the owner; call it before each step that needs the lock.
+        """Raise an error unless this client is the owner; call before each step under the lock.
 
-        It costs no request. A process can still be stopped right after it, so let what you write to
-        check the token as well.
+        The check sends no request. A process can still be paused right after the check, so the
+        system that you write to should check the token as well.
 
         Raises:
             LockLostError: somebody else may be the owner soon, or is already.
-            LockError: it was released.
-            ClosedError: this process is a fork of the one that has the lock.
+            LockError: the lock was released.
+            ClosedError: this process is a fork of the process that holds the lock.
         """
         self._inner.check()
 
     def time_left(self) -> float:
-        """Seconds in which nobody else can be the owner, even if this client cannot reach anybody.
+        """Return the seconds in which nobody else can be the owner, even if this client is cut off.
 
-        After ``lost`` is set, this is the time to stop work in; 0: somebody else may be the owner.
+        After ``lost`` is set, this is the time left to stop work. At 0, somebody else may be the
+        owner.
         """
         return self._inner.time_left()
 
     def release(self) -> None:
-        """Let the next one have it. If no controller responds, that is done in the background."""
+        """Pass the lock to the next waiter; in the background if no controller responds."""
         return self._portal.call(self._inner.release())
 
     def resign(self) -> None:
-        """``release``, as it is called in elections."""
+        """Give up leadership; the same as ``release``."""
         return self._portal.call(self._inner.resign())

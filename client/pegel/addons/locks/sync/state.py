@@ -37,7 +37,7 @@ class State:
         return self.get(key) is not None
 
     def get(self, key: str, *, timeout: float | None = None) -> StateEntry | None:
-        """The entry of a key; ``None``: there is none."""
+        """Return the entry of a key, or ``None`` if there is none."""
         return self._portal.call(self._inner.get(key, timeout=timeout))
 
     def entries(self, prefix: str = "", *, timeout: float | None = None) -> StateSnapshot:
@@ -47,15 +47,16 @@ class State:
     def put(
         self, key: str, value: bytes, *, lock: Ownership | None = None, timeout: float | None = None
     ) -> None:
-        """Write a value, whatever was there.
+        """Write a value, replacing any existing value.
 
         Args:
-            lock: only write while this is the owner: what ``with client.lock(…)`` returns.
+            lock: the result of ``with client.lock(…)``; the value is written only while that
+                lock is held.
 
         Raises:
-            RequestTimeoutError: it may have been written, or not.
+            RequestTimeoutError: the value may or may not have been written.
             LockLostError: ``lock`` is lost, and nothing was written.
-            PegelError: there is no room for it, or no right.
+            PegelError: the store has no room for the value, or the user lacks the right.
         """
         return self._portal.call(
             self._inner.put(key, value, lock=None if lock is None else lock._inner, timeout=timeout)
@@ -64,7 +65,7 @@ class State:
     def delete(
         self, key: str, *, lock: Ownership | None = None, timeout: float | None = None
     ) -> None:
-        """Delete an entry, if there is one. ``lock``, errors: as for ``put``."""
+        """Delete an entry if it exists; see ``put`` for ``lock`` and for errors."""
         return self._portal.call(
             self._inner.delete(key, lock=None if lock is None else lock._inner, timeout=timeout)
         )
@@ -78,14 +79,15 @@ class State:
         lock: Ownership | None = None,
         timeout: float | None = None,
     ) -> bool:
-        """Write ``value``, or delete the entry if it is ``None``, unless somebody was faster.
+        """Write ``value``, or delete the entry if ``value`` is ``None``, if ``expected`` holds.
 
         Args:
             expected: the entry as you have read it, its value, or ``None`` if there is none.
             lock: as for ``put``.
 
         Returns:
-            ``False``: something else is there, and nothing was changed. Read it, and try again.
+            ``False`` if the entry is not as expected; nothing is changed then. Read the entry, and
+                try again.
 
         Raises:
             PegelError: as ``put``.
@@ -105,18 +107,18 @@ class State:
         lock: Ownership | None = None,
         timeout: float | None = None,
     ) -> bool:
-        """Change several keys at once, if all of ``expect`` is true::
+        """Change several keys atomically, if every condition in ``expect`` holds::
 
             done = client.state.transaction(
                 expect={"stock/7": b"1"}, put={"stock/7": b"0", "orders/12": b"sold"}
             )
 
         Args:
-            expect: by key, as in ``compare_and_set``.
+            expect: the expected state of each key, as in ``compare_and_set``.
             lock: as for ``put``.
 
         Returns:
-            ``False``: not all of it is true, and nothing was changed.
+            ``False`` if a condition does not hold; nothing is changed then.
 
         Raises:
             PegelError: as ``put``.
@@ -132,7 +134,7 @@ class State:
         )
 
     def watch(self, prefix: str = "", *, from_revision: int | None = None) -> Iterator[StateChange]:
-        """Each change of the keys that begin with ``prefix``, in order and without gaps.
+        """Yield each change of the keys that begin with ``prefix``, in order and without gaps.
 
         Args:
             from_revision: the first revision of interest: ``snapshot.revision + 1`` after
@@ -146,7 +148,7 @@ class State:
         return self._portal.iterate(self._inner.watch(prefix, from_revision=from_revision))
 
     def follow(self, prefix: str = "") -> Iterator[dict[str, bytes]]:
-        """All values whose keys begin with ``prefix``, now and after each change::
+        """Yield all values whose keys begin with ``prefix``, now and after each change::
 
             for settings in client.state.follow("billing/"):
                 apply(settings)
