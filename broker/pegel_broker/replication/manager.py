@@ -234,8 +234,8 @@ class ReplicaManager:
     ) -> tuple[tuple[UUID, int, int], ...]:
         """Accept no more writes for these partitions (topic id, partition, leader epoch).
 
-        Returns every partition that is resigned and still waits for its new leader. The caller
-        reports these to the controller repeatedly until the epoch has ended.
+        Returns every partition that this broker has given up and that has no new leader yet. The
+        caller reports these to the controller repeatedly until the epoch has ended.
         """
         for topic_id, number, epoch in asked:
             replica = self._partitions.get_by_id(topic_id, number)
@@ -261,7 +261,7 @@ class ReplicaManager:
         await self._catch_up([(h, h.log.log_end_offset) for h in self.unsorted()], timeout)
 
     async def count_all(self, asked: Iterable[tuple[str, int]]) -> None:
-        """Wait briefly for followers, so that the log ends reported next include acks=1 records."""
+        """Wait briefly for followers, so that the high watermarks cover records with acks=1."""
         found = [self._partitions.get(*key) for key in asked]
         await self._catch_up([(h, h.alone_until) for h in found if h is not None], COUNTED_WITHIN)
 
@@ -269,11 +269,11 @@ class ReplicaManager:
         await followed_up_to(asked, self.clock.monotonic() + timeout)
 
     def holds_lease(self, now: float) -> bool:
-        """Whether no other broker can have been elected for the partitions led here."""
+        """Whether the lease is valid, so that no other broker can have replaced a leader here."""
         return self._lease.holds(now)
 
     def accepts_writes(self, replica: LocalReplica) -> bool:
-        """Whether this replica leads, and either has a lease or may go on without one."""
+        """Whether this replica leads, and either has a lease or may continue without one."""
         return self._appender.accepts_writes(replica, self.clock.monotonic())
 
     def may_serve(self, replica: LocalReplica) -> bool:
@@ -284,16 +284,18 @@ class ReplicaManager:
     def may_act(self, replica: LocalReplica) -> bool:
         """Whether this leader may act of its own accord, for example to expire a group's member.
 
-        That needs recent evidence that it still leads, and that this process has been running.
+        That takes a valid lease or a recent confirmation by the in-sync replicas. Either shows that
+        the replica still leads and that this process has not been paused for long.
         """
         now = self.clock.monotonic()
         has_lease = self._lease.may_write(replica.core.state, now)
         return has_lease or self._without_lease.is_confirmed(replica, now)
 
     def confirmation(self) -> asyncio.Future[bool] | None:
-        """Find out whether this broker's leaders had no successor at the time of this call.
+        """Ask other brokers to confirm that this one had not been replaced as leader by now.
 
-        Returns None if that is known already.
+        Returns a future with the outcome, or None if the lease is valid or this broker already
+        knows that it may not continue to lead.
         """
         if self._lease.holds(self.clock.monotonic()):
             return None
@@ -304,7 +306,7 @@ class ReplicaManager:
         return self._fetchers.unanswered(now)
 
     def lease_lapsed_for(self, now: float) -> float:
-        """Seconds since the lease expired; 0 if it was revoked or resigned."""
+        """Seconds since the lease expired; 0 if it is valid, or this broker has given it up."""
         return self._lease.lapsed_for(now)
 
     # -- slow brokers
@@ -402,7 +404,7 @@ class ReplicaManager:
         return self._appender.append_for_all(replica, records)
 
     def on_follower_request(self, follower: int, max_bytes: int) -> bool:
-        """Note whether a follower's disk has room, which each fetch tells (``NO_ROOM_BYTES``).
+        """Note whether a follower's disk has room, as each fetch reports (``NO_ROOM_BYTES``).
 
         Returns whether the follower is a broker of the cluster.
         """

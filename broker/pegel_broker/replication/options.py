@@ -13,8 +13,9 @@ class ReplicationOptions:
     Times are in seconds unless the name says otherwise. Two defaults differ from Kafka's.
 
     Fetches wait longer, because returning earlier without data only costs wake-ups. And followers
-    fetch four times as much from each partition: with 1 MB, the extra round trips cost all brokers
-    together a fifth more, and with acks=1 followers fall behind what the leader has in memory.
+    fetch four times as much from each partition: with 1 MB, the extra round trips raise the
+    brokers' total load by a fifth, and with acks=1 followers fall so far behind that the leader no
+    longer has their records in memory.
     """
 
     lag_time_max: float = 30.0

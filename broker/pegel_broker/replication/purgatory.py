@@ -34,7 +34,8 @@ class PromptFuture(asyncio.Future[Any]):
     """A future that calls its one listener immediately, not in the next turn of the event loop.
 
     The listener runs in the middle of the code that sets the result, and must not raise.
-    ``on_cancel`` tells that code that nobody waits any more.
+    ``on_cancel`` is called if the future is cancelled, so that the code that would set the result
+    can stop.
     """
 
     listener: Callable[[asyncio.Future[Any]], None] | None = None
@@ -76,8 +77,8 @@ class PromptFuture(asyncio.Future[Any]):
 class Purgatory:
     """Calls ``on_timeout`` of each operation that is not done by its deadline (loop time).
 
-    The call may come early by as much as an event loop timer may fire early: waiting for the rest
-    would cost one more wake-up each time.
+    Event loop timers may fire slightly early, and so may this call: waiting for the exact deadline
+    would cost a second wake-up each time.
 
     Attributes:
         loop: the event loop, cached for code that runs on every request: in Python 3.11 asking

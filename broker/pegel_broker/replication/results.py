@@ -61,9 +61,9 @@ def refused(error: LogError, log_start_offset: int) -> PartitionProduceResult:
 class FetchItem(NamedTuple):
     """One partition of a fetch; epochs are -1 if the client does not send them.
 
-    Identified by ``topic`` or, if that is empty, by ``topic_id``. Whichever the request omits stays
-    empty, because a topic can be deleted and recreated under the same name while a fetch session
-    lives.
+    Identified by ``topic`` or, if that is empty, by ``topic_id``. The one that the request omits is
+    not filled in, because a topic can be deleted and recreated under the same name while a fetch
+    session lives.
     """
 
     topic: str

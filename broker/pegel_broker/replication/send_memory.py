@@ -12,10 +12,10 @@ from __future__ import annotations
 # The most bytes of the newest batches in one response. None are sent from memory while half of the
 # node's limit is in use.
 MAX_ANSWER_MEMORY_BYTES = 4 << 20
-# Each connection reads this many bytes from a file at a time. With this size a fetch costs as much
-# CPU as reading and writing everything at once; with half of it, an eighth more. (sendfile would
-# halve the cost, but it blocks on the device if the data is not in the page cache, and with it
-# everybody else.)
+# Each connection reads this many bytes from a file at a time. With this size, a fetch costs no more
+# CPU than reading and writing everything at once; half the size would cost an eighth more. sendfile
+# would halve the cost, but if the data is not in the page cache it blocks the event loop, and so
+# all other clients.
 PIECE_BYTES = 512 << 10
 # The size of a piece while the node's limit is reached.
 LEAST_PIECE_BYTES = 16 << 10

@@ -48,8 +48,9 @@ from pegel_controller.metadata.quorum_recovery import predates_recovery
 
 _log = logging.getLogger("pegel.broker")
 
-# The kernel sends a SYN at once and again after a second: with the back-off below, a leader that
-# becomes reachable again is found within 1.3 seconds.
+# Seconds to wait for a connection. The kernel sends a SYN at once and repeats it after a second.
+# Together with the back-off below, the fetcher thus reconnects within 1.3 seconds after a leader
+# has become reachable again.
 CONNECT_TIMEOUT = 2.0
 # Seconds to wait for a response, in addition to the requested wait; see ``AnswerTimeout``.
 ANSWER_TIMEOUT_MIN, ANSWER_TIMEOUT_MAX = 2.0, 10.0
@@ -57,9 +58,9 @@ ANSWER_TIMEOUT_MIN, ANSWER_TIMEOUT_MAX = 2.0, 10.0
 KEEP_ALIVE_INTERVAL = 1.0
 BACK_OFF_MIN = 0.010
 BACK_OFF_MAX = 0.250
-# Seconds to delay a partition after an error, which means that the leader and this broker do not
-# agree yet. The delay doubles with each further error, because the leader may have yet to hear of
-# thousands of partitions.
+# Seconds to delay a partition after an error. An error usually means that the leader and this
+# broker have different metadata. The delay doubles with each further error, because the leader may
+# still have to apply changes to thousands of partitions.
 PARTITION_BACK_OFF = 0.020
 PARTITION_BACK_OFF_MAX = 0.500
 # Seconds to delay a partition if the local disk is full.
@@ -70,14 +71,16 @@ NO_ROOM_FETCH_INTERVAL = 0.5
 # Seconds to wait before a request is interrupted, so that partitions which are added together (a
 # new topic, a failover) are sent in one request.
 INTERRUPT_DELAY = 0.002
-# Throttled fetchers take turns. A leader that has no records or hangs must not occupy a turn for
-# long.
+# The maximum wait of a throttled fetch. Only one throttled fetcher works at a time, so a leader
+# that has no records or hangs must not keep the other fetchers waiting for long.
 THROTTLED_WAIT_MS = 20
 THROTTLED_REQUEST_TIMEOUT = 2.0
-# A raised throttle or a cancelled reassignment takes effect after at most this many seconds.
+# The longest sleep, in seconds, before the quota is checked again. A higher quota or a cancelled
+# reassignment takes effect within this time.
 REST_MAX = 1.0
 REST_MIN = 0.001
-# Batches of one response appended per turn of the event loop: about 5 ms if they are small.
+# The most batches of a response that are appended in one turn of the event loop. This takes about 5
+# ms if the batches are small.
 TAKEN_AT_ONCE = 200
 # A throttled fetcher appends fewer batches per turn, because nobody is waiting for them.
 THROTTLED_AT_ONCE = 50
@@ -156,7 +159,7 @@ class ReplicaFetcher:
         # The response to the request that interrupts the one in flight.
         self._interrupting_answer: asyncio.Future[_Answer] | None = None
         self._may_wait = True  # whether the leader may delay the response to the request in flight
-        self._longest_wait = 0.0  # seconds for which the leader may delay it
+        self._longest_wait = 0.0  # seconds for which the leader may delay that response
         self._silence: asyncio.TimerHandle | None = None  # times out the request in flight
         self._interrupt_timer: asyncio.TimerHandle | None = None
         self._task = asyncio.create_task(
@@ -184,16 +187,18 @@ class ReplicaFetcher:
         self._on_change()
         truncation = replica.log.truncation
         if truncation is not None:
-            # The log is being truncated for an earlier leader: do not fetch from an end that is
-            # about to be cut off.
+            # A truncation that began under an earlier leader is still running. Do not fetch yet,
+            # because the log end offset is about to change.
             following.truncating = True
             truncation.done.add_done_callback(lambda _: self._on_truncated(key, following))
-        # The request in flight may wait at the leader for a while; the next one is due now.
+        # The leader may hold the request in flight for a while. Interrupt it, so that the new
+        # partition is fetched without that delay.
         self._interrupt_soon()
 
     def _interrupt_soon(self) -> None:
         if self._pending_replicas:
-            # All new partitions go in one request.
+            # More replicas are about to be added: wait for them, so that one request includes them
+            # all.
             self._pending_replicas.afterwards(self._interrupt_soon)
         elif self._interrupt_timer is None and not self._task.done():
             self._interrupt_timer = self._loop.call_later(
@@ -219,7 +224,10 @@ class ReplicaFetcher:
             self._throttled.pace.on_change()
 
     def on_no_room(self) -> None:
-        """Tell the leader now: there is no regular fetch while all partitions wait for room."""
+        """Tell the leader at once that this broker's disk is full.
+
+        No regular fetch would report it while all partitions are waiting for disk space.
+        """
         if not self._reported_no_room:
             self._keep_alive()
 
@@ -266,7 +274,7 @@ class ReplicaFetcher:
             back_off = min(2 * back_off, BACK_OFF_MAX)
 
     async def _pause_without_room(self) -> None:
-        """Wait out the rest of the time for which the leader could have delayed its response."""
+        """Sleep until the minimum interval between fetches of a full follower has passed."""
         interval = min(NO_ROOM_FETCH_INTERVAL, self._options.fetch_wait_max_ms / 1000)
         remaining = self._round_began + interval - self._clock.monotonic()
         if remaining > 0:
@@ -293,8 +301,8 @@ class ReplicaFetcher:
     def _keep_alive(self) -> None:
         """Tell the leader that this follower is alive and only its disk is slow.
 
-        Otherwise the leader would remove it from the ISR. A fetch without a session and partitions
-        acknowledges nothing.
+        Otherwise the leader would remove the follower from the ISR. The request is a fetch with no
+        session and no partitions, so it acknowledges no records.
         """
         connection = self._connection
         if self._followed.partitions and connection is not None and not connection.closed:
@@ -324,7 +332,7 @@ class ReplicaFetcher:
         return waiting
 
     async def _pause_for_clients(self, throttled: ThrottledFetchers) -> None:
-        """Pause after a round of a throttled reassignment, to make room for clients.
+        """Pause after a round of a throttled reassignment, to leave time for clients.
 
         Replication quotas (KIP-73) are separate.
         """
@@ -341,13 +349,13 @@ class ReplicaFetcher:
             rest = pace.rest(took, appending, busy=busy, clients=clients)
             if rest > 0:
                 await asyncio.sleep(rest)
-        # After a round that was not full, the fetcher has all there is. It must not pause then,
-        # because it has to stay close to the log end to join the ISR.
+        # A round that returned less than the maximum means that the fetcher has caught up. It must
+        # not pause then, because it has to stay close to the log end to join the ISR.
 
     async def _wait_for_quota(self, limit: RateLimit) -> None:
-        """Wait until the KIP-73 quota allows more, whichever fetcher exceeded it.
+        """Wait until the KIP-73 quota allows another fetch, even if another fetcher used it up.
 
-        Batches are fetched whole, so one round may exceed the quota by minutes.
+        Batches are fetched whole, so one round may use up several minutes' worth of the quota.
         """
         while self._followed.partitions:
             rest = limit.wait(self._clock.monotonic())
@@ -391,8 +399,9 @@ class ReplicaFetcher:
     async def _round(self, connection: Connection) -> None:
         """Send one request and process its response."""
         self._round_began = self._clock.monotonic()
-        # One future for the response, a failure, the timeout and an interruption. A task that waits
-        # for several would be the most expensive part of a round.
+        # A single future is completed by whichever comes first: the response, a failure, the
+        # timeout or an interruption. Waiting for several futures would take a task, which would be
+        # the most expensive part of a round.
         answer, self._interrupting_answer = self._interrupting_answer, None
         if answer is None:
             answer = self._loop.create_future()
@@ -419,7 +428,7 @@ class ReplicaFetcher:
             was_incremental = self._followed.session_id != 0
             self._interrupting_answer = None
             self._followed.reset()
-            if not was_incremental:  # a new session has failed, so the next may too
+            if not was_incremental:  # even the full fetch has failed, so back off before the next
                 await asyncio.sleep(BACK_OFF_MAX)
             return
         self._followed.on_answered(response.session_id)
@@ -443,7 +452,7 @@ class ReplicaFetcher:
             following.replica.log.write_at_once()
 
     def _wait_for_answer(self, connection: Connection, received: int = 0) -> None:
-        """Abandon the request in flight after a timeout during which no bytes arrived."""
+        """Abandon the request in flight if no bytes have arrived during the timeout."""
 
         def over() -> None:
             partial_bytes = connection.partial_bytes
@@ -466,9 +475,9 @@ class ReplicaFetcher:
     def _interrupt_request(self) -> None:
         """Make the leader respond to the request in flight now, with what it has.
 
-        A session has one request at a time: the next one ends the wait of the previous. The
-        interrupting request names no partitions, so both responses are for what was requested
-        before.
+        A session has one request at a time, so the leader answers a waiting request as soon as the
+        next one arrives. The interrupting request names no partitions, so both responses cover the
+        partitions that were already in the session.
         """
         connection, followed = self._connection, self._followed
         if self._answer is None or connection is None or connection.closed:
@@ -485,9 +494,9 @@ class ReplicaFetcher:
         followed = self._followed
         begins = followed.begins_session
         topics, forgotten = followed.next_request()
-        # The leader may delay its response only once every partition has been sent; until then
-        # requests follow one another. Nor may it delay the first response of a session, which could
-        # not be interrupted.
+        # The leader may delay its response only after all changed partitions have been sent to it;
+        # until then, each request follows the last at once. The first request of a session must not
+        # wait either, because it cannot be interrupted without a session id.
         self._may_wait = not followed.dirty and not begins
         wait = self._options.fetch_wait_max_ms if self._throttled is None else THROTTLED_WAIT_MS
         wait = wait if self._may_wait else 0
@@ -538,8 +547,8 @@ class ReplicaFetcher:
             return False  # something changed since the request: fetch again
         if end != replica.log.state.log_end_offset:
             # These records were already appended from this leader: the response to an interrupting
-            # request repeats them. But its high watermark may be new, and the leader sends that
-            # only once.
+            # request repeats them. The high watermark in this response may still be new, and the
+            # leader sends each value only once.
             if end < replica.log.log_end_offset and not _is_refusal(data):
                 self._take_offsets(key, following, data)
             return False
@@ -560,7 +569,7 @@ class ReplicaFetcher:
     def _on_records_refused(
         self, key: Key, following: FetchedPartition, data: PartitionData
     ) -> None:
-        """The disk is full: discard the records, and fetch only offsets until there is room."""
+        """Discard the records because the disk is full. Until it has room, fetch only offsets."""
         self._take_offsets(key, following, data)
         self._delay(key, following, NO_ROOM_BACK_OFF)
         self.on_no_room()
@@ -653,8 +662,9 @@ class ReplicaFetcher:
     def _on_diverged(self, key: Key, following: FetchedPartition, data: PartitionData) -> None:
         offset, start = self._truncation_offset(following.replica, data), data.log_start_offset
         if start > 0 and offset <= start:
-            # The leader has deleted whatever the two logs had in common. They may diverge anywhere
-            # before its log start, which may lie within a batch.
+            # The leader has deleted all records that the two logs had in common. The logs may
+            # diverge anywhere before the leader's log start offset, and that offset may lie within
+            # a batch. So discard this log and start again at that offset.
             self._truncate(key, following, start, restart=True)
         else:
             self._truncate(key, following, offset, restart=False)
@@ -691,7 +701,9 @@ class ReplicaFetcher:
         self._followed.leave_out(key)
         self._touch(key)
         before = log.log_end_offset
-        # After a recovery of the quorum, the leader may have been elected from an outdated ISR.
+        # After the controller quorum was recovered from a loss of its majority, the leader may have
+        # been elected from an outdated ISR. Records from before that recovery may exist only here,
+        # so the truncation keeps a copy of them.
         epoch = log.epochs.epoch_for(before - 1 if restart else offset)
         keeps_copy = log.log_start_offset < before and predates_recovery(epoch, core.state.epoch)
         if restart:

@@ -32,9 +32,10 @@ class FetchedPartition:
     """One partition, and what was last requested for it.
 
     Attributes:
-        asked: fetch offset, leader epoch, epoch of the last batch, log start offset, maximum bytes.
-        lacks_room: its disk is full. The partition is still fetched, without records, because a new
-            log start offset may be what frees the disk.
+        asked: the values last sent: fetch offset, leader epoch, epoch of the last batch, log start
+            offset, maximum bytes.
+        lacks_room: the replica's disk is full. The partition is still fetched, without records,
+            because a new log start offset may be what frees the disk.
     """
 
     replica: LocalReplica
@@ -86,9 +87,9 @@ class FetcherSession:
 
     @property
     def may_fetch(self) -> bool:
-        """Whether any partition is neither being truncated nor delayed.
+        """Whether at least one partition can be fetched: it is not being truncated or delayed.
 
-        A leader answers at once if a request has no partitions.
+        If none can, the fetcher must wait, because a leader answers an empty request at once.
         """
         return any(map(_MAY_FETCH, self.partitions.values()))
 
@@ -115,9 +116,9 @@ class FetcherSession:
     def leave_out(self, key: Key) -> None:
         """Stop fetching a partition for now, or discard what the leader sent for it.
 
-        The leader is told to forget it. When fetching resumes, the partition is included in the
-        request even if its offset is the same; otherwise the leader would assume that this follower
-        has the records.
+        The next request removes the partition from the session. When fetching resumes, the
+        partition is included in the request even if its offset is the same; otherwise the leader
+        would assume that this follower has the records.
         """
         following = self.partitions.get(key)
         if following is not None and following.asked is not None:
@@ -139,9 +140,9 @@ class FetcherSession:
     def next_request(self) -> tuple[list[FetchTopic], list[ForgottenTopic]]:
         """Return what the next request includes, and what it removes from the session.
 
-        A new session includes all partitions, later requests only what changed. More than
-        ``NAMED_MAX`` are spread over several requests. If the leader does not create a session, the
-        partitions take turns.
+        A new session includes all partitions, later requests only what changed. If there are more
+        than ``NAMED_MAX`` partitions, they are spread over several requests. If the leader does not
+        create a session, each request includes the next group of partitions in rotation.
         """
         if self.session_id == 0:
             self.session_epoch = 0

@@ -22,8 +22,8 @@ from pegel_broker.replication.partition.throttle import ClientActivity, RateLimi
 
 # Leader id, and whether the fetcher is throttled.
 _Key = tuple[int, bool]
-# Seconds that a leader gets to respond, in addition to the time for which it may delay an empty
-# response.
+# A leader counts as unresponsive if it has not answered within the fetch's maximum wait plus this
+# many seconds.
 SILENCE_MARGIN = 0.5
 
 

@@ -57,14 +57,14 @@ class Appender:
         return check if check is not None and check.covers(config) else None
 
     def accepts_writes(self, replica: LocalReplica, now: float) -> bool:
-        """Whether this replica would accept a write with acks=1, as far as its leadership goes."""
+        """Whether this replica's leadership allows it to accept a write with acks=1."""
         return self._refusal(replica, ACKS_LEADER, now) is None
 
     def acks_instead_of_one(self, now: float) -> int:
-        """Return the acks that a write with acks=1 waits for: all, if there is no lease.
+        """Return the acks to use for a write with acks=1: acks=all if this broker has no lease.
 
-        A leader that has been replaced then acknowledges nothing, because its successor is one of
-        those replicas.
+        A leader that has been replaced then cannot acknowledge anything. Its successor is one of
+        the in-sync replicas that it waits for, and no longer fetches from it.
         """
         return ACKS_LEADER if self._lease.holds(now) else ACKS_ALL
 
@@ -73,8 +73,8 @@ class Appender:
     ) -> AppendResult | PartitionProduceResult:
         """Append the batch if this broker may, or else return the error.
 
-        There is no ``await`` between the checks and the append, nor between reading ``now`` and
-        this call.
+        The checks and the append happen without an ``await`` in between. The caller must not
+        ``await`` between reading ``now`` and this call either.
         """
         refusal = self._refusal(replica, acks, now)
         if refusal is None and (self._retried_batches or replica.core.is_new(now)):
@@ -118,8 +118,8 @@ class Appender:
 
         The coordinator waits for the high watermark itself.
 
-        Batches that it writes for a transactional producer have no sequence numbers, and need the
-        transaction to be verified.
+        Batches that a coordinator writes for a transactional producer have no sequence numbers, and
+        need the transaction to be verified.
 
         Returns the offset after the batch, or an error.
         """
@@ -191,9 +191,10 @@ class Appender:
         return None
 
     def _may_append_without_lease(self, replica: LocalReplica) -> bool:
-        """Whether a lease can be done without.
+        """Whether this replica may append although the broker has no lease.
 
-        An add-on's rule for batches always needs one, because it depends on current metadata.
+        A topic whose batches an add-on checks always needs a lease, because the check depends on
+        current metadata.
         """
         has_rule = self.check_for(replica.log.config) is not None
         return not has_rule and self._without_lease.may_go_on(replica)

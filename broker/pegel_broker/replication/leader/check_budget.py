@@ -8,8 +8,8 @@ from __future__ import annotations
 
 import asyncio
 
-# Seconds of checking per turn. This is far more than ordinary requests need, because a check costs
-# more on the worker thread.
+# Seconds that one turn of the event loop may spend on checks. The limit is far above what ordinary
+# requests need, so that their batches stay off the worker thread, where a check costs more.
 TURN_SECONDS = 0.02
 # The budget schedules its reset only after this many seconds of checking, so that a small request
 # schedules no callback.
@@ -17,10 +17,11 @@ _NOTICEABLE_SECONDS = 0.002
 
 
 class CheckBudget:
-    """The time spent on checks in this turn, plus at most a little from earlier ones.
+    """Tracks the time spent on checks in this turn of the event loop.
 
-    Attributes:
-        is_spent: further batches have to go to the worker thread until the next turn.
+    A small amount may be carried over from earlier turns.
+
+    ``is_spent`` means that further batches have to go to the worker thread until the next turn.
     """
 
     __slots__ = ("_renewal", "_seconds", "is_spent")

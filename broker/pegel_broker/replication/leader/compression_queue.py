@@ -39,11 +39,12 @@ _log = logging.getLogger("pegel.broker")
 # The limit for the batches of all partitions together. Beyond it, producers get a retriable error,
 # as when the disk falls behind.
 WAITING_BYTES_MAX = 64 << 20
-# When this many bytes wait, the broker stops reading from producers until half of them are left.
-# Producers with acks=0 would never learn of an error.
+# When this many bytes are queued, the broker stops reading from producers until the queue has
+# shrunk by half. Rejecting batches would not slow down producers with acks=0, which never see the
+# error.
 CROWDED_BYTES = 16 << 20
-# Batches of one connection that the thread has at a time. With only one, the thread would wait for
-# the event loop after each batch.
+# The most batches of one connection that are submitted to the thread at a time. With only one, the
+# thread would wait for the event loop after each batch.
 BATCHES_PER_TURN = 4
 _NOT_APPENDED = 2**63 - 1
 
@@ -51,7 +52,8 @@ _NOT_APPENDED = 2**63 - 1
 class _Waiting(NamedTuple):
     """A batch in the queue. ``checked``: what to append; None if the thread has to check it.
 
-    ``sender`` is the connection or, if that is unknown as in a transaction, the producer id.
+    ``sender`` identifies the connection. If the connection is unknown, as for a transactional
+    batch, it is the producer id.
     """
 
     records: memoryview
@@ -111,7 +113,8 @@ class CompressionQueue:
         self._bytes += len(records)
         deadline = self._world.clock.monotonic() + max(timeout_ms, 0) / 1000
         operation = DelayedProduce(deadline, _NOT_APPENDED, PartitionProduceResult())
-        if acks != ACKS_NONE:  # no response is due, and a timeout would hide a later refusal
+        # With acks=0 there is no response to time out, and a timeout would hide a later refusal.
+        if acks != ACKS_NONE:
             self._purgatory.add(operation)
         sender = read_header(records).producer_id if not peer and _is_idempotent(records) else peer
         line = self.lines.setdefault(replica, deque())
@@ -163,9 +166,7 @@ class CompressionQueue:
         )
 
     def _pass_turn(self, replica: LocalReplica) -> None:
-        """Let the sender give the thread another batch, now that this partition's first one is
-        checked.
-        """
+        """Note that the partition's first batch is checked; submit its sender's next batch."""
         sender = self.lines[replica][0].sender
         unchecked = self._unchecked[sender]
         unchecked.remove(replica)
@@ -201,9 +202,9 @@ class CompressionQueue:
         waiting = self._leave(replica)
         operation, acks = waiting.operation, waiting.acks
         if operation.done and not _is_idempotent(waiting.records):
-            # The request has timed out, so the client retries it. If the producer is idempotent,
-            # append it anyway: the retry is recognized, and without this batch the next one might
-            # be taken for the producer's first.
+            # The request has timed out, so the client will retry: drop the batch. The batch of an
+            # idempotent producer is still appended. Its retry is recognized as a duplicate, and
+            # without it the next batch might be mistaken for the producer's first.
             return
         appended: AppendResult | PartitionProduceResult
         now = self._world.clock.monotonic()
@@ -245,6 +246,6 @@ def _is_idempotent(records: memoryview) -> bool:
 
 
 def _internal_error(replica: LocalReplica, error: BaseException) -> PartitionProduceResult:
-    """Report an internal error to the client; the batches behind this one must go on."""
+    """Report an internal error to the client, so that the batches queued after it continue."""
     _log.error("processing a batch for %s failed", replica.name, exc_info=error)
     return PartitionProduceResult(ErrorCode.UNKNOWN_SERVER_ERROR, message=str(error))

@@ -130,8 +130,8 @@ class DelayedFetch(FetchWaiter):
             self._replicas.append(replica)
             offset = self._plan.items[number].fetch_offset
             if self.waits_for_appends and replica.log.state.log_end_offset > offset:
-                # Records were appended during the read. The fetch itself can cause this, by
-                # acknowledging earlier records.
+                # Records were appended during the read. A follower's fetch can cause this itself:
+                # it acknowledges earlier records, which may make a coordinator append more.
                 self.signal(number, WakeUrgency.NOW)
         self._purgatory.add(self)
         return response

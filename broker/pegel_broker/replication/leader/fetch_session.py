@@ -99,7 +99,8 @@ class FetchSession:
                 item.fetch_offset <= known.item.fetch_offset
                 or item.current_leader_epoch != known.item.current_leader_epoch
             ):
-                # The follower may have discarded the last response: repeat the offsets in it.
+                # The follower may have discarded the last response, so send the partition's high
+                # watermark and other offsets again.
                 known.high_watermark = -2
             known.item = item
             named.append(known.number)

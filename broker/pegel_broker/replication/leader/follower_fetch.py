@@ -5,15 +5,15 @@ anything new. So a session keeps watching its partitions between requests. Parti
 are marked, and the next request reads only those that are marked or that it names. An idle
 partition costs nothing, and a busy one does not pay for its idle neighbours.
 
-A change without a mark would be a lost wake-up: a producer could wait for what this follower has
-acknowledged or has yet to receive. As a safety net, all partitions are read every
-``FULL_ROUND_SECONDS``. Anything found only then is counted and logged, and every test campaign
-asserts that this never happens.
+If a partition changed without being marked, the wake-up would be lost: a producer could keep
+waiting for records that this follower has already acknowledged, or that it is never sent. As a
+safety net, all partitions are read every ``FULL_ROUND_SECONDS``. A change that only this full read
+finds is counted and logged, and every test campaign asserts that this never happens.
 
-An idle follower's fetch waits for as long as it asked to, or a little less, so that it ends when
-the leader wakes up anyway. If the previous response was not empty, more is to come that does not
-wake the fetch (how far the other replicas have got with the same records), so it waits for at most
-``NEWS_WAIT_SECONDS``.
+An idle follower's fetch waits for the requested time, or a little less, so that the wait ends at a
+moment when the leader wakes up anyway. After a response that was not empty, the high watermark will
+probably advance as the other replicas fetch the same records. That does not wake a waiting fetch,
+so the next fetch waits for at most ``NEWS_WAIT_SECONDS``.
 """
 
 from __future__ import annotations
@@ -90,7 +90,7 @@ class FollowerFetches:
     def heard_at(self) -> dict[int, float]:
         """Return when each broker last fetched; infinity if one of its fetches is waiting here.
 
-        Brokers that have not fetched yet count from the start of this broker.
+        For a broker that has not fetched yet, the time is when this broker started.
         """
         metadata = self._source.metadata
         found = dict.fromkeys(metadata.image.brokers, self._began) | self._heard_at
@@ -189,10 +189,11 @@ class FollowerFetch(FetchWaiter):
         self._replicas: dict[int, LocalReplica] = {}
         # The partitions to read for the next response, in the order in which they changed.
         self._changed = {known.number: None for known in session.partitions.values()}
-        # The partitions that only the periodic full read has marked. They should have nothing new.
+        # The partitions that are being read only because of the periodic full read. They should
+        # have nothing new.
         self._unmarked: set[int] = set()
-        # The partitions whose records were sent, and which the follower has not named since. Naming
-        # thousands of them takes several requests.
+        # The partitions whose records were sent, and for which the follower has not reported a new
+        # fetch offset yet. With thousands of partitions, reporting them all takes several requests.
         self._sent: dict[int, None] = {}
         # The results without records that were read since the last response.
         self._results: dict[int, PartitionFetchResult] = {}
@@ -200,7 +201,7 @@ class FollowerFetch(FetchWaiter):
         # The response to the waiting request. It is sent the moment it is complete, so that one
         # follower can work on it while the leader reads for the next.
         self._response: PromptFuture | None = None
-        self.heard_at = float("-inf")  # infinity until the last request has its response
+        self.heard_at = float("-inf")  # time of the last response; infinity while a request waits
         self.round_trip = float("inf")  # the shortest one so far, in seconds
         self._scheduled = False
         self._at_once = False
@@ -212,7 +213,7 @@ class FollowerFetch(FetchWaiter):
     # -- what is watched
 
     def _mark(self, request: SessionRequest) -> None:
-        """Read what the request names: a new partition, or one with a new offset or epoch."""
+        """Mark for reading the partitions that are new, or have a new offset or epoch."""
         for number in request.forgotten_numbers:
             self._unwatch(number)
             self._changed.pop(number, None)
@@ -222,7 +223,8 @@ class FollowerFetch(FetchWaiter):
             self._changed[number] = None
             self._sent.pop(number, None)
         if not request.named_numbers:
-            # The follower has named everything that it appended. Send anything else again.
+            # A request without partitions means that the follower has reported all that it
+            # appended. Records that were sent but not reported have to be sent again.
             self._changed |= self._sent
             self._sent = {}
 
@@ -261,7 +263,8 @@ class FollowerFetch(FetchWaiter):
         if self._wait is not None:
             self._end_wait([])  # a session has one request at a time
         now = self._source.clock.monotonic()
-        # A request that does not wait may have been sent before the last response had arrived.
+        # Measure the round trip only with requests that may wait. Other requests may have been sent
+        # before the last response reached the follower.
         if plan.max_wait_ms > 0 and 0 <= now - self.heard_at < self.round_trip:
             self.round_trip = now - self.heard_at
         self.heard_at = float("inf")
@@ -327,8 +330,8 @@ class FollowerFetch(FetchWaiter):
         """Return the content of the response, if there is enough data or the time is up."""
         reader = FollowerReader(self._source, plan)
         at_once, results = self._at_once, self._results
-        # Keep the marks that are set from now on. Reading can cause some: a fetch that acknowledges
-        # records may make a coordinator append the next one.
+        # Start a new set of changed partitions, because reading can itself change some: a fetch
+        # that acknowledges records may make a coordinator append more.
         marked, self._changed = self._changed, {}
         if len(marked) > READ_AT_ONCE:
             rest = iter(marked)
@@ -393,8 +396,9 @@ class FollowerFetch(FetchWaiter):
         )
 
     def _hold(self, size: int, results: dict[int, PartitionFetchResult]) -> bool:
-        """Hold these records back to send them with later ones, if nobody waits for them and no
-        more are available.
+        """Try to delay these records, to send them together with later ones; True if delayed.
+
+        They are delayed only if they are small, reach the log end, and nobody is waiting for them.
         """
         return (
             size < ENOUGH_BYTES
@@ -409,7 +413,8 @@ class FollowerFetch(FetchWaiter):
     def _may_wait(self, number: int) -> bool:
         """Whether records may be held back, because nobody waits for this follower.
 
-        A follower outside the ISR gets them at once: to join, it needs all records at some moment.
+        A follower outside the ISR gets its records at once, because it has to catch up before it
+        can join.
         """
         replica = self._replicas[number]
         return not (replica.is_awaited or replica.core.is_outside(self.follower))

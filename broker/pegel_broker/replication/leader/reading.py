@@ -25,8 +25,8 @@ from pegel_broker.replication.send_memory import SendMemory
 from pegel_controller.metadata import MetadataImage
 
 _ALL = 2**31
-# A consumer that waits at the log end makes the leader send each record to followers at once, for
-# at most this many seconds.
+# While a consumer waits at the log end, the leader sends each record to followers at once. One
+# fetch has this effect for at most this many seconds.
 LONGEST_LOOK = 60.0
 # Reads from disk in progress, by the index of their result.
 Pending = dict[int, asyncio.Future[ReadResult]]
@@ -70,10 +70,11 @@ class FetchReader:
         self.size = size
         self._in_memory = 0  # bytes that were read into the response, not left in their files
         self.urgent = False  # set by an error or a divergence: respond without waiting
-        # The replicas that a consumer has read to the high watermark, while their latest records
-        # are only now being sent to followers.
+        # The replicas that a consumer has read up to the high watermark, and whose newer, already
+        # acknowledged records were held back from followers until now.
         self.held: list[LocalReplica] = []
-        # The replicas for which this follower had already acknowledged more than this fetch says.
+        # The replicas for which this fetch has a lower offset than the follower had acknowledged
+        # before.
         self.contradicted: list[LocalReplica] = []
         self.pending: Pending = {}
 
@@ -167,9 +168,9 @@ class ConsumerReader(FetchReader):
         result = PartitionFetchResult(ErrorCode.NONE, committed, stable, log.state.log_start_offset)
         leads = isinstance(core.state, Leader)
         if not leads and item.fetch_offset > committed:
-            # This follower is behind what the consumer has read elsewhere or written itself. Until
-            # its high watermark gets there, it cannot tell whether that offset exists (KIP-392).
-            # The fetch waits for that.
+            # The consumer has an offset beyond this follower's high watermark, from another replica
+            # or from its own writes. Until the high watermark reaches that offset, the follower
+            # cannot tell whether it exists (KIP-392). The fetch waits until then.
             result.error = ErrorCode.OFFSET_NOT_AVAILABLE
             return result
         held = replica.expedite_followers(min(plan.max_wait_ms / 1000, LONGEST_LOOK))
@@ -216,8 +217,8 @@ class FollowerReader(FetchReader):
                 # The follower could not store records, but has to learn if its offset was deleted.
                 self._add_records(number, item, replica.log, result, limit=item.fetch_offset)
             elif in_sync or not replica.throttled_as_leader:
-                # Acknowledgements wait for in-sync followers. So these always get the newest
-                # batches from memory, however much of it slow consumers use.
+                # Producers wait for in-sync followers, so those always get the newest batches from
+                # memory, however much of the memory for responses slow consumers are using.
                 self._add_records(
                     number,
                     item,

@@ -3,13 +3,14 @@
 A producer has up to five batches in flight to a partition. This broker may reject the first for a
 temporary reason, such as an expired lease, and be able to accept the second, which would leave a
 gap. OUT_OF_ORDER_SEQUENCE_NUMBER would be correct, but harmful: librdkafka then starts a new
-producer epoch for all its partitions, and writes again what another partition already has but has
-not acknowledged. If the producer has not written anything yet it is worse: the second batch is
-taken for its first. So batches that follow a rejected one are rejected for the same reason.
+producer epoch for all its partitions, and duplicates the batches that other partitions have stored
+but not yet acknowledged. It is worse if the producer has not written anything yet: the log would
+accept the second batch as the producer's first. So batches that follow a rejected one are rejected
+for the same reason.
 
-The first batch of a new producer may also be in flight to the previous leader, which hangs. The
-client sends it here after that request has timed out. Until then, batches that follow it are
-rejected too, unless records were lost or deleted: then the missing batch may not exist any more.
+The first batch of a new producer may also have gone to a previous leader that hangs. The client
+sends it here after that request has timed out. Until then, batches that follow it are rejected too,
+unless records were lost or deleted: then the missing batch may not exist any more.
 """
 
 from __future__ import annotations
@@ -44,7 +45,7 @@ ELSEWHERE = PartitionProduceResult(
 class _RejectedBatch:
     """The first rejected batch of a producer.
 
-    ``left`` later batches may still be rejected because of it.
+    ``left`` is the number of later batches that may still be rejected because of it.
     """
 
     epoch: int

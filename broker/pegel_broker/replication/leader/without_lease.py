@@ -1,9 +1,10 @@
-"""Lets leaders go on when their lease expires, for as long as their in-sync replicas do.
+"""Lets leaders keep serving after their lease expires, while their in-sync replicas follow them.
 
-Without a lease, a leader cannot know whether it has been replaced. It then acknowledges every write
-as with acks=all, which a replaced leader can never do. It also asks the other brokers whether they
-still take it for live (``Witnesses``): that tells it when to send its clients away, and confirms
-the responses of coordinators that write nothing. ARCHITECTURE.md has the whole argument.
+Without a lease, a leader cannot know whether it has been replaced. It then treats every write as
+acks=all, so a leader that has been replaced can acknowledge nothing. It also asks the other brokers
+whether their metadata still lists it as live (``Witnesses``). The answers tell the leader when to
+turn its clients away. They also confirm its leadership for coordinator responses that involve no
+write. ARCHITECTURE.md has the whole argument.
 """
 
 from __future__ import annotations
@@ -46,7 +47,7 @@ class _Confirmation(NamedTuple):
 
 
 class WithoutLease:
-    """Decides what the leaders on this broker may do without a lease, and asks the witnesses."""
+    """Decides what the leaders on this broker may do without a lease, by asking other brokers."""
 
     def __init__(
         self,
@@ -80,14 +81,14 @@ class WithoutLease:
         self.begin_asking()
         if self._witnesses.doubt(state.maximal_isr):
             return False
-        # While the ISR is below the minimum, replicas outside it can be elected, and those confirm
-        # nothing.
+        # While the ISR is below the minimum, a replica outside the ISR can be elected. Writes do
+        # not wait for such a replica, so this leader would not notice the election.
         if not replica.core.has_enough_in_sync(replica.min_insync_replicas):
             return False
         return len(state.isr) == len(state.replicas) or not self._allows_unclean(replica)
 
     def _is_replaced(self) -> bool:
-        """Whether this broker knows that others are to lead in its place."""
+        """Whether this broker knows that it is fenced or stopping, so that others will lead."""
         own = self._metadata.image.brokers.get(self._metadata.node_id)
         return self._lease.is_revoked or own is None or own.fenced
 
@@ -96,7 +97,7 @@ class WithoutLease:
         return values["unclean.leader.election.enable"] is True
 
     def is_confirmed(self, replica: LocalReplica, now: float) -> bool:
-        """Whether the replica may go on, and its in-sync replicas have recently said so."""
+        """Whether ``may_go_on`` holds, and the ISR has recently confirmed this broker as live."""
         state = replica.core.state
         return (
             isinstance(state, Leader)
@@ -105,9 +106,10 @@ class WithoutLease:
         )
 
     def confirmation(self) -> asyncio.Future[bool] | None:
-        """Find out whether this broker's leaders had no successor at the time of this call.
+        """Ask other brokers to confirm that this one had not been replaced as leader by now.
 
-        Returns None if no leader may go on anyway.
+        Returns a future with the outcome, or None if this broker already knows that it may not
+        continue to lead.
         """
         if self._is_replaced() or self._witnesses.objecting:
             return None
@@ -128,7 +130,7 @@ class WithoutLease:
             self._rounds = self._spawn(self._run_rounds(), "witnesses")
 
     def stop_asking(self, *, has_lease: bool) -> None:
-        """Stop asking, because the lease was revoked, or renewed, which rules out a successor."""
+        """Stop asking, because the lease was revoked, or its renewal rules out a successor."""
         if self._rounds is None:
             return
         for task in self._tasks:
@@ -140,8 +142,9 @@ class WithoutLease:
             _settle(self._waiting.popleft(), is_confirmed=has_lease)
 
     def on_brokers_changed(self) -> None:
-        """Notice whether this broker was fenced: then a later lease says nothing about the time
-        before.
+        """Stop asking if this broker was fenced.
+
+        A lease that is granted after a fence does not prove that this broker led before it.
         """
         if self._is_replaced():
             self.stop_asking(has_lease=False)

@@ -76,8 +76,8 @@ class MetadataApplier:
 
         A few changes are applied at once, as are all changes to internal topics, because their
         coordinators look for them. Many changes are spread over several turns. If configs change
-        too, existing replicas take their new state at once: a lower ``min.insync.replicas``
-        combined with an older ISR would let the high watermark pass replicas that may be elected.
+        too, existing replicas are updated at once: a lower ``min.insync.replicas`` combined with an
+        older ISR would let the high watermark pass replicas that may be elected.
         """
         if self._closed:  # the logs are about to close
             return
@@ -89,8 +89,8 @@ class MetadataApplier:
             for number in range(len(gone.partitions)):
                 replica = partitions.get_by_id(topic_id, number)
                 if replica is not None:
-                    # The replica's files may be deleted later, but writes to a new topic of the
-                    # same name must not end up in them.
+                    # The replica's files may be deleted in a later turn. End its role now, so that
+                    # writes to a new topic of the same name cannot end up in those files.
                     replica.core.on_dropped()
                     (now if at_once else later)[topic_id, number] = replica
         for topic_id, topic in delta.topics_changed.items():

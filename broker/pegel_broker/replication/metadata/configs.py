@@ -30,12 +30,12 @@ class TopicConfigs:
         self._leader_limit = leader_limit
 
     def apply_minimums(self, delta: MetadataDelta) -> None:
-        """Apply ``min.insync.replicas`` alone, before the new partition states.
+        """Apply only ``min.insync.replicas``, before the new partition states.
 
         One delta may raise the minimum and then remove replicas from the ISR. With the old minimum
-        the high watermark would pass the removed replicas, which are eligible under the new one.
-        The high watermark is not advanced here, because a lower minimum must not be combined with
-        the old ISR.
+        the high watermark would pass the removed replicas, although the new minimum makes them
+        eligible leaders. The high watermark is not advanced here, because a lower minimum must not
+        be combined with the old ISR.
         """
         for replica in self._concerned(delta):
             replica.min_insync_replicas = self._metadata.min_insync_replicas(replica.core.topic)

@@ -29,8 +29,8 @@ class ReplicaRoles:
     ) -> None:
         """Apply the committed state of the partition.
 
-        ``one_of_many`` lowers the log level: one line for each of thousands would take longer than
-        the change itself.
+        ``one_of_many`` lowers the log level: logging a line for each of thousands of replicas would
+        take longer than the changes themselves.
         """
         core, log = replica.core, replica.log
         before, throttled = core.state, replica.throttled
@@ -59,7 +59,7 @@ class ReplicaRoles:
             self._isr.watch_lag(replica)
         elif isinstance(state, Follower) and replica.log.offline is None:
             self._fetchers.follow(replica)
-        # A change from one leader to another is logged by the new leader.
+        # Only the old and the new leader log the change at INFO, not every follower.
         news = isinstance(before, Leader) or isinstance(state, Leader)
         level = logging.INFO if news and not one_of_many else logging.DEBUG
         if _log.isEnabledFor(level):

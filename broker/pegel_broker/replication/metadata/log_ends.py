@@ -1,4 +1,4 @@
-"""Reports the log ends of leaderless partitions, from which the controller elects (KIP-966)."""
+"""Reports the log ends of leaderless partitions, which the controller needs to elect (KIP-966)."""
 
 from __future__ import annotations
 
@@ -11,11 +11,11 @@ from pegel_controller.rpc.recovery_messages import LogEnd, Wanted
 
 
 def log_ends(partitions: LocalReplicas, wanted: Iterable[Wanted]) -> tuple[LogEnd, ...]:
-    """The ends of logs that can no longer change.
+    """Return the ends of those requested logs that can no longer change.
 
-    That means: there is no leader in the requested epoch, and everything appended or truncated in
-    earlier epochs is written. The controller asks again for the others. A failed log has no end,
-    because what it still holds cannot be served.
+    A log can no longer change if there is no leader in the requested epoch, and everything appended
+    or truncated in earlier epochs is written. The controller asks again for the others. A failed
+    log is not reported, because what it still holds cannot be served.
     """
     found = []
     for topic_id, number, epoch in wanted:

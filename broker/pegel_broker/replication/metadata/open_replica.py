@@ -2,8 +2,9 @@
 
 Files are deleted only if the metadata says that their topic was deleted or that the partition moved
 to other brokers. Files of an unknown topic are set aside: the metadata may be older than the files,
-or belong to a cluster that was formed anew. So are records from before a recovery of the quorum:
-the metadata that gave them to this broker may be lost, and no other broker may have them.
+or belong to a cluster that was formed anew. Records from before a recovery of the controller quorum
+are set aside too: the metadata that assigned them to this broker may be lost, and they may be the
+only copy.
 """
 
 from __future__ import annotations
@@ -62,9 +63,10 @@ def open_log(
 ) -> PartitionLog:
     """Open the existing log of this replica, or create one.
 
-    No checksum covers the topic id or a batch's leader epoch. A log that contradicts the metadata
-    in either is damaged. It goes offline unchanged, so that data which other replicas may lack is
-    not deleted, and other replicas do not truncate by epochs that never existed.
+    No checksum covers the topic id or a batch's leader epoch. So a log counts as damaged if its
+    topic id or its epochs contradict the metadata. It goes offline unchanged, so that data which
+    other replicas may lack is not deleted, and other replicas do not truncate by epochs that never
+    existed.
     """
     topic, number = key
     found = logs.get(topic, number)

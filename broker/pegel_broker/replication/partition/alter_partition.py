@@ -37,7 +37,7 @@ RETRY_DELAY = 0.050
 FAILURE_DELAY = 1.0
 # Partitions checked in one turn of the event loop, and sent in one request.
 CONSIDERED_AT_ONCE = 500
-# The most ISR changes of one request that get a log line of their own.
+# At most this many ISR changes of one request are logged individually.
 TOLD_MAX = 50
 # Errors that mean the change was certainly not made, even if no metadata update follows.
 _DEFINITE = {ErrorCode.INELIGIBLE_REPLICA, ErrorCode.INVALID_REQUEST}
@@ -102,8 +102,8 @@ class AlterPartitionManager:
     def on_brokers_changed(self) -> None:
         """Remove replicas on ineligible brokers from the ISRs of partitions in use.
 
-        The controller does this too, but with thousands of partitions it takes several steps, and
-        acks=all would wait for them.
+        The controller removes them too, but with thousands of partitions it needs several steps,
+        and writes with acks=all would have to wait until it is done.
         """
         brokers = self._metadata.image.brokers
         before, self._gone = self._gone, {b for b, known in brokers.items() if not known.eligible}
@@ -337,7 +337,7 @@ class AlterPartitionManager:
             )
         )
         core.on_isr_refused(core.state.epoch, definite=result.error in _DEFINITE)
-        replica.advance()  # a replica that was to be added may no longer count
+        replica.advance()  # the high watermark may no longer have to wait for the rejected replica
 
 
 def _tell(asked: Sequence[tuple[LocalReplica, AlterPartitionItem]]) -> None:

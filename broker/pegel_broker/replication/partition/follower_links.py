@@ -1,10 +1,10 @@
 """Tracks followers that are cut off, full or slow: they leave the ISR early.
 
 A broker may reach the controller but not the leader that it follows. It is not fenced then, and
-acks=all would wait for it until ``replica.lag.time.max.ms``. So a silent follower gets less time
-than one that lags. If this process itself was paused, the silence of its followers means nothing.
-A follower whose disk is full says so itself, and gets no time at all. Nor does a slow follower,
-which has held up writes again and again (``HoldUps``).
+acks=all would wait for it until ``replica.lag.time.max.ms``. So a silent follower is removed sooner
+than one that lags. If this process itself was paused, the silence of its followers means nothing. A
+follower that reports a full disk is removed without any grace period. So is a slow follower: one
+that has delayed writes again and again (``HoldUps``).
 
 This module is pure. Times are in seconds of the leader's monotonic clock.
 """
@@ -20,8 +20,8 @@ from dataclasses import dataclass
 REJOIN_PAUSE_MIN = 2.0
 # After this long without a failure, earlier ones no longer count.
 FORGIVEN_AFTER = 600.0
-# The ``max_bytes`` of a follower that has no room for records. Leaders that do not know this
-# meaning treat the fetch like any other.
+# The ``max_bytes`` with which a follower signals that its disk is full. Leaders that do not know
+# this convention treat the fetch like any other.
 NO_ROOM_BYTES = 0
 
 
@@ -30,7 +30,7 @@ class _Link:
     """What the leader knows about its link to one follower."""
 
     silent: bool = False
-    given_up: bool = False  # whether its silence has cost it a place in an ISR
+    given_up: bool = False  # whether the follower was removed from an ISR for its silence
     failures: int = 0
     failed_at: float = float("-inf")
     rejoins_at: float = float("-inf")

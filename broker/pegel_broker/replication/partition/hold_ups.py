@@ -20,14 +20,15 @@ WINDOW = 30.0
 # A slow broker has caused at least this many hold-ups, spread over at least this many seconds.
 HOLD_UPS_MIN = 6
 SPAN_MIN = 2.0
-# Its hold-ups make up at least this share of the time in which there were writes.
+# A slow broker's hold-ups make up at least this share of the time in which there were writes.
 SHARE_MIN = 0.25
-# A leader needs this larger share to find itself slow. It cannot see whether its followers were
-# stopped at the same time, so the controller has to confirm that finding, with less evidence.
+# A leader reports itself as slow only at this larger share. It cannot see whether its followers
+# stalled at the same time, so the controller has to confirm the finding, and the controller has
+# less evidence to go on.
 OWN_SHARE_MIN = 0.5
 # A slow broker's hold-ups last this many times as long as those of a typical other replica.
 CONTRAST = 4.0
-# Seconds for which a slow broker has to be steady before it stops counting as slow. Each relapse
+# Seconds for which a slow broker has to keep up before it stops counting as slow. Each relapse
 # doubles the time, so that the ISR does not flap.
 STEADY_MIN = 10.0
 STEADY_MAX = 320.0
@@ -37,7 +38,7 @@ FORGIVEN_AFTER = 600.0
 
 @dataclass(slots=True)
 class _HoldUp:
-    """One wait; ``busy_before`` is the time with writes before it began."""
+    """One hold-up. ``busy_before``: total seconds with writes (``on_busy``) before it began."""
 
     began: float
     busy_before: float
@@ -77,9 +78,7 @@ class HoldUps:
         self._records.setdefault(broker, _Record()).watched_at = now
 
     def on_overloaded(self, now: float, seconds: float) -> None:
-        """Note that this process was held up by its own work, which another leader
-        would have too.
-        """
+        """Note that this process was delayed by its own workload, as any leader would have been."""
         self._overloads.append((now, seconds))
         self._forget_old(now)
 
@@ -158,8 +157,9 @@ class HoldUps:
 
 
 def _latest_series(hold_ups: deque[_HoldUp], now: float) -> list[_HoldUp]:
-    """Return the shortest recent series of hold-ups with enough of them over enough time, oldest
-    first.
+    """Return the latest hold-ups that satisfy ``HOLD_UPS_MIN`` and ``SPAN_MIN``, oldest first.
+
+    The series is as short as possible, and empty if there are not enough hold-ups.
     """
     series: list[_HoldUp] = []
     for hold_up in reversed(hold_ups):

@@ -31,8 +31,9 @@ class ReplicaProgress:
     ) -> None:
         """Update from a fetch at ``offset``.
 
-        A follower that reaches the leader's log end of its previous fetch was caught up at that
-        time, even if the leader has moved on since (as in Kafka, for busy partitions).
+        If ``offset`` has reached the log end that the leader had at the follower's previous fetch,
+        the follower counts as caught up at the time of that fetch, even if the log has grown since.
+        This keeps the followers of busy partitions in the ISR, as in Kafka.
         """
         if offset >= leader_end:
             self.caught_up_at = max(self.caught_up_at, now)

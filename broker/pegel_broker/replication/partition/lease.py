@@ -47,12 +47,12 @@ class Lease:
         self.resign()
 
     def holds(self, now: float) -> bool:
-        """Whether no other broker can have been elected for the partitions led here."""
+        """Whether the lease is valid, so that no other broker can have replaced a leader here."""
         return now < self._until
 
     @property
     def is_revoked(self) -> bool:
-        """Whether this broker is fenced or stopping: then it knows that others are to lead."""
+        """Whether this broker is fenced or stopping, and so knows that other brokers will lead."""
         return self._until == float("-inf")
 
     def lapsed_for(self, now: float) -> float:

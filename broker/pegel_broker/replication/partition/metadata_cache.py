@@ -30,8 +30,8 @@ class MetadataCache:
         self.broker_epoch = broker_epoch
         self.image = MetadataImage()
         self._static = static_configs
-        # Topics with the same overrides share one computed config, which is valid while
-        # ``image.configs`` is ``_known``.
+        # Topics with the same overrides share one computed config. The cache is valid as long as
+        # ``image.configs`` is the same object as ``_known``.
         self._known = self.image.configs
         self._found: dict[frozenset[tuple[str, str]], tuple[Mapping[str, Value], LogConfig]] = {}
 

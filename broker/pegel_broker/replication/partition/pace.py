@@ -97,9 +97,10 @@ class ReplicaPace:
         return self._found
 
     def on_reported(self, slow: dict[int, str]) -> None:
-        """Take over the findings of all leaders, which the controller has passed on.
+        """Record the brokers that any leader has found slow, as reported by the controller.
 
-        A broker that takes over from a slow leader thus need not find out for itself.
+        A broker that replaces a slow leader then knows that the old leader is slow, without having
+        to measure it first.
         """
         self._reported_by_others = slow
         self._update()
@@ -119,7 +120,8 @@ class ReplicaPace:
         slow = self._reported_by_others | self._found
         if slow and not self._threshold():
             self._found, slow = {}, {}
-        if own not in self._reported_by_others:  # only the controller can confirm that finding
+        # This broker counts as slow only once the controller confirms it.
+        if own not in self._reported_by_others:
             slow.pop(own, None)
         self.held_up_by = {broker: self._hold_ups.held_up_by(now, broker) for broker in slow}
         slow.pop(own, None)
@@ -140,8 +142,8 @@ class ReplicaPace:
             self._hold_ups.on_busy(now - began)
         late = now - began - interval
         if late > threshold:
-            # The samples mean nothing now: the fetches that followers have sent meanwhile have yet
-            # to be read.
+            # Discard the samples, because the fetches that followers have sent meanwhile have not
+            # been read yet.
             self._samples.clear()
             self._on_late(now, late, worked=self._process_time() - process_time_before)
         else:
@@ -154,7 +156,8 @@ class ReplicaPace:
     def _on_late(self, now: float, seconds: float, *, worked: float) -> None:
         """Account for a timer that fired late.
 
-        If the process was not working then, it was stopped.
+        If the process used the processor for most of the delay, it was overloaded. Otherwise it was
+        stalled, which counts as a hold-up by this broker.
         """
         if worked > seconds / 2:
             self._hold_ups.on_overloaded(now, seconds)
@@ -173,8 +176,8 @@ class ReplicaPace:
                 or broker not in self._watched(replica, sample.leader)
             ):
                 del self._samples[broker]
-            # A record may just miss a fetch, and then needs two round trips. So distance alone
-            # never makes a follower slow.
+            # A record that just misses a fetch needs two round trips. Allow for them, so that
+            # network distance alone never makes a follower slow.
             elif now - sample.at > threshold + 2 * self._round_trip(broker):
                 self._hold_ups.on_overdue(now, broker, sample.at)
                 self._update()
@@ -189,9 +192,7 @@ class ReplicaPace:
                 self._samples[broker] = _Sample(replica, leader, end, now)
 
     def _watched(self, replica: LocalReplica, leader: Leader) -> Iterator[int]:
-        """Yield the in-sync replicas, and the slow ones, which have to show that they
-        are steady.
-        """
+        """Yield the in-sync replicas, and slow ones outside the ISR, which may have recovered."""
         yield from leader.isr
         for broker in self._links.slow:
             if broker in leader.followers and broker not in leader.isr:

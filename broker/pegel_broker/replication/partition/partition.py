@@ -48,8 +48,8 @@ class Leader:
     reported_partition_epoch: int = -1
     # Another replica is to lead: accept no more writes in this epoch, whatever the lease says.
     resigned: bool = False
-    # When each replica last left the ISR: a request that waited at that time had been waiting for
-    # it.
+    # When each replica last left the ISR. This shows which replica a slow request had been waiting
+    # for.
     left_isr_at: dict[int, float] = field(default_factory=dict)
     # Until this time, clients may still be waiting for a response from the previous leader.
     new_until: float = float("-inf")
@@ -96,7 +96,7 @@ class Partition:
         self.topic = topic
         self.partition = partition
         self.node_id = node_id
-        # Every in-sync replica has the records below it. Only this class moves it.
+        # Every in-sync replica has the records below this offset. Only this class changes it.
         self.high_watermark = 0
         self.state: State = Idle()
         self._may_be_in_sync = may_be_in_sync
@@ -244,7 +244,8 @@ class Partition:
     def on_append(self, now: float, end_before: int) -> None:
         """Note that the log has grown. Followers that had everything were caught up until now.
 
-        So a follower with nothing to fetch need not keep asking for the partition to prove it.
+        A follower of an idle partition therefore need not keep naming the partition in its fetches
+        to show that it is caught up.
         """
         state = self.state
         if isinstance(state, Leader):
@@ -255,13 +256,14 @@ class Partition:
     def advance(self, stable_offset: int, min_insync_replicas: int) -> bool:
         """Advance the high watermark as far as possible. Returns whether it moved.
 
-        That is the smallest log end offset that the leader has written (``stable_offset``) and of
-        the followers in the *maximal* ISR. A replica whose addition is still in flight counts,
-        because the controller may already have committed it and may elect that replica. A replica
-        that has not fetched from this leader yet has the end -1 and holds the high watermark back.
+        The new value is the minimum of the offset that the leader has written (``stable_offset``)
+        and the log end offsets of the followers in the *maximal* ISR. A replica whose addition is
+        still in flight counts, because the controller may already have committed it and may elect
+        that replica. A replica that has not fetched from this leader yet has the end -1 and holds
+        the high watermark back.
 
-        It does not advance while fewer than ``min.insync.replicas`` are in sync, so that the
-        replicas that left the ISR last can be elected again without loss (KIP-966).
+        The high watermark does not advance while fewer than ``min.insync.replicas`` are in sync, so
+        that the replicas that left the ISR last can be elected again without loss (KIP-966).
         """
         state = self.state
         if not isinstance(state, Leader):
@@ -319,14 +321,15 @@ class Partition:
     ) -> tuple[int, ...] | None:
         """Return the ISR to request from the controller.
 
-        It excludes replicas on ineligible brokers, because the controller rejects those. But their
-        removal alone is a reason for a request only with ``without_gone``: the controller removes
-        them too, though perhaps later.
+        The result never includes replicas on ineligible brokers, because the controller would
+        reject it. If removing them is the only change, it is requested only with ``without_gone``:
+        the controller removes them itself, though perhaps later.
 
-        According to ``links``, a silent follower leaves earlier than one that lags, one that cannot
-        write leaves as soon as it lacks a record, and one with an unstable connection joins later;
-        each only if ``min_insync_replicas`` are in sync without them. A slow follower leaves when
-        a producer waits for it (``is_awaited``) and stays out, if another follower remains too.
+        ``links`` adds three rules, each of which applies only if ``min_insync_replicas`` remain in
+        sync. A silent follower leaves earlier than one that lags. A follower whose disk is full
+        leaves as soon as it lacks a record. A follower with an unstable connection joins later. A
+        slow follower leaves when a producer waits for it (``is_awaited``) and stays out, provided
+        that this minimum and at least one other follower remain.
 
         Returns None if the ISR is correct, a request is in flight, or the metadata is older than
         the last response: the replicas that leave might be eligible under a ``min.insync.replicas``

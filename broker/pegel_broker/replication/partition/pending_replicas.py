@@ -1,7 +1,7 @@
 """Replicas whose metadata has changed and that wait to be updated.
 
-The metadata log creates a topic of a thousand partitions with one entry, and fences a broker with
-one, which changes all of its partitions. Applying that in one go would block the event loop, and
+A single entry of the metadata log can change thousands of partitions, for example by creating a
+large topic or fencing a broker. Applying that in one go would block the event loop, and with it
 every produce request to other topics.
 """
 
@@ -16,9 +16,9 @@ FEW = 32
 # If there are more, this many replicas are created or removed per turn of the event loop, which
 # takes about a millisecond. (A heartbeat needs several turns at both ends.)
 SLICE = 8
-# Changing the role or ISR of an existing replica is this many times cheaper. Thousands change when
-# a broker is gone, just when all clients need the event loop, so the broker pauses after each
-# slice.
+# Changing the role or ISR of an existing replica is this many times cheaper than creating a
+# replica. Thousands of roles change when a broker fails, just when all clients need the event loop,
+# so the broker pauses after each slice.
 ROLES_FOR_ONE = 8
 REST = 0.005
 

@@ -39,7 +39,8 @@ _log = logging.getLogger("pegel.broker")
 READ_ELSEWHERE_TIME = 300.0
 # A consumer that got a response fetches again within this time.
 LOOKS_AGAIN_SECONDS = 0.2
-# How long a consumer's first fetch, or a request for the log end, waits for followers, in seconds.
+# Seconds that a consumer's fetch, ListOffsets or DeleteRecords waits for followers to replicate
+# records that were already acknowledged.
 COUNTED_WITHIN = 0.1
 # A partition written to this recently will probably be written to again soon, and its producers
 # notice when a role change is slow.
@@ -109,15 +110,16 @@ class LocalReplica:
         self.watchers: dict[FetchWaiter, int] = {}
         # DeleteRecords requests waiting for every live replica.
         self.delayed_delete_records: list[DelayedDeleteRecords] = []
-        # Until this time, consumers may be reading from a follower, and followers learn of a new
-        # high watermark immediately. Without such consumers that would only cost an extra fetch for
-        # each batch.
+        # Until this time, consumers may be reading from a follower, so followers are told of each
+        # new high watermark at once. Without such consumers, telling them would only cost an extra
+        # fetch for each batch.
         self.read_elsewhere_until = float("-inf")
         # End offset of the records that are acknowledged before followers have them (acks=0 and 1).
         self.alone_until = 0
         # Requests for the log end, waiting for the high watermark.
         self.delayed_list_offsets: list[DelayedListOffsets] = []
-        # Until this time, somebody needs an up-to-date high watermark.
+        # Until this time, a consumer needs an up-to-date high watermark, so no records are held
+        # back from followers.
         self._awaited_until = float("-inf")
 
     @property
@@ -209,9 +211,9 @@ class LocalReplica:
     def expedite_followers(self, seconds: float = 0.0) -> bool:
         """Stop holding records back from followers, because a consumer needs the high watermark.
 
-        Followers get the records that they lack now, and each new one at once for the next
-        ``seconds`` and shortly after. Returns True if records that were acknowledged before
-        followers had them may have been held back until now.
+        Followers get their missing records now. For the next ``seconds`` and a little longer, each
+        new record is sent at once. Returns True if records that are already acknowledged (acks=0 or
+        1) may have been held back until this call.
         """
         now, high_watermark = self.purgatory.loop.time(), self.core.high_watermark
         is_first = now >= self._awaited_until
@@ -233,7 +235,7 @@ class LocalReplica:
         if log.offline is not None or log.truncation is not None:
             return None
         if not self.core.has_enough_in_sync(self.min_insync_replicas):
-            self.expedite_followers()  # the high watermark cannot advance
+            self.expedite_followers()  # waiting is useless: the high watermark cannot advance
             return None
         waiting = DelayedListOffsets(deadline, end, self.delayed_list_offsets)
         self.delayed_list_offsets.append(waiting)
@@ -306,8 +308,9 @@ class LocalReplica:
         if log.truncation is not None or log.epochs.latest < state.epoch:
             return ErrorCode.NOT_LEADER_OR_FOLLOWER  # still truncating for an earlier leader
         if follower not in state.followers:
-            # The metadata of one side is stale. This leader could not use the follower's offset,
-            # which is sent only once, so the follower has to fetch again (as in Kafka).
+            # The metadata of one side is stale, so this leader cannot record the follower's offset.
+            # A session sends each offset only once, so the error makes the follower send it again
+            # (as in Kafka).
             return ErrorCode.UNKNOWN_LEADER_EPOCH
         return ErrorCode.NONE
 
@@ -364,8 +367,8 @@ class LocalReplica:
     def ask_again(self, follower: int, but_for: FetchWaiter | None = None) -> None:
         """Read this follower's other waiting fetches again, because one fetch contradicts them.
 
-        The network may have delayed a fetch beyond the life of its connection, and delivered it
-        after the fetches of the next connection. A follower reports each offset only once, so
+        A fetch from an old connection may arrive after the fetches of the follower's new
+        connection, and set the follower's offset back. A follower reports each offset only once, so
         without this the high watermark would wait for records that the follower already has.
         """
         for waiter, item in list(self.watchers.items()):

@@ -14,8 +14,8 @@ UNLIMITED = 2**63 - 1
 BURST_SECONDS = 1.0
 # Clients count as present for this long after a request that wrote or read records.
 PRESENCE_SECONDS = 1.0
-# While clients are present, the share of the time in which reassignments work is between these
-# limits. Brokers that receive replicas at the same time divide that share.
+# While clients are present, reassignments copy for a share of the time that lies between these
+# limits. Brokers that receive replicas at the same time divide that share among themselves.
 SHARE_MAX = 1 / 2
 SHARE_MIN = 1 / 8
 SHARE_STEP = 1 / 64
@@ -27,8 +27,8 @@ BUSY_ANSWERS = 4
 QUICKEST_WINDOW_SECONDS = 30.0
 # Even if fetches are slow, a reassignment continues after at most this long.
 LONGEST_REST = 0.25
-# One fetch asks for about as much as the event loop can append in this time. Clients need the same
-# event loop, so while they are present it is less.
+# One fetch asks for about as much as the event loop can append in this many seconds. While clients
+# are present the shorter time applies, because they need the same event loop.
 SLICE_SECONDS = 0.010
 SLICE_SECONDS_BESIDE_CLIENTS = 0.002
 SLICE_BYTES_MIN = 16 * 1024
@@ -39,7 +39,8 @@ REVIEW_SECONDS = 2.0
 class RateLimit:
     """A limit in bytes per second.
 
-    ``take`` may exceed what is available; ``wait`` then covers the debt.
+    ``take`` may use more than is available. ``wait`` then returns the time until the excess is made
+    up for.
     """
 
     __slots__ = ("_balance", "_updated_at", "rate")
@@ -93,7 +94,7 @@ class ClientActivity:
         self._present_until = self._clock.monotonic() + PRESENCE_SECONDS
 
     def on_leader_has_clients(self, seconds: float) -> None:
-        """Count the clients of the leader that is being copied from as present for ``seconds``."""
+        """Note that the leader has clients, and treat them like local clients for ``seconds``."""
         if seconds > 0:
             self._present_until = max(
                 self._present_until, self._clock.monotonic() + min(seconds, PRESENCE_SECONDS)
@@ -105,13 +106,13 @@ class ClientActivity:
 
 
 class ReassignmentPace:
-    """The automatic throttle for this broker's reassignments: they use the time that clients leave.
+    """The automatic throttle that makes this broker's reassignments yield to clients.
 
     Without clients a reassignment never pauses. With clients it works for a share of the time,
-    which depends on its own delays, as in LEDBAT (RFC 6817): responses that take twice as long as
-    the fastest recent one mean that clients are waiting too, and halve the share; others let it
-    grow again. A reassignment that spends most of its time keeping up with new records would hardly
-    ever complete, so it gets a larger share regardless.
+    which adapts to the leader's response times, as in LEDBAT (RFC 6817). If responses take twice as
+    long as the fastest recent one, clients are probably waiting too, and the share is halved.
+    Otherwise the share grows again. A reassignment that spends most of its time keeping up with new
+    records would hardly ever complete, so it gets a larger share regardless.
 
     ``slice_bytes`` is how much one fetch may ask for: what the event loop can append within a few
     milliseconds, whether a batch has one record or a thousand.
@@ -128,7 +129,7 @@ class ReassignmentPace:
         self._reviewed_at = float("-inf")
 
     def on_change(self) -> None:
-        """Discard the last review, because other partitions are being copied now."""
+        """Forget the progress that ``review`` last saw, because the partitions have changed."""
         self._reviewed = None
 
     def rest(self, took: float, appending: float, *, busy: bool, clients: bool) -> float:

@@ -44,8 +44,8 @@ class Witnesses:
         self._missed_rounds = {b: self._missed_rounds.get(b, -1) + 1 for b in brokers}
         self.silent = {b for b, missed in self._missed_rounds.items() if missed >= SILENT_ROUNDS}
         self.objecting &= self._missed_rounds.keys()
-        # This broker confirms itself one round late: after a pause, it first has to read the
-        # requests that have been waiting.
+        # This broker counts as confirmed by itself only as of the previous round. After a pause of
+        # the process, it thus has a round in which to read the requests that have been waiting.
         self._confirmed_at[self._node_id], self._last_round_at = self._last_round_at, now
 
     def on_answer(self, broker: int, question: int, asked_at: float, *, is_live: bool) -> None:
