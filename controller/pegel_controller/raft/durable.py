@@ -9,11 +9,11 @@ from pegel_controller.raft.ready import HardState, Ready
 
 
 class Durable:
-    """Follows the Readys of one node from when they are handed out until they are synced.
+    """Tracks each ``Ready`` of one node from when it is handed out until it is synced.
 
     Up to ``index``, the synced log is the same as the log in memory. Entries that are being
-    replaced do not count, even if the disk had the same ones before: a crash might leave only the
-    truncation that is on its way to the disk.
+    replaced do not count, even if the disk had the same ones before: after a crash, the pending
+    truncation might have been written, but not the entries that follow it.
     """
 
     def __init__(self, hard: HardState, last_index: int) -> None:

@@ -1,11 +1,12 @@
 """Elections: campaigns and votes.
 
-A vote belongs to a server and its directory: the response shows the candidate whether it comes from
-the directory that the voter set names. A server with an empty log belongs to a cluster that is
-still being formed, or has lost its disk. It cannot tell which, and neither can a majority of such
-servers: the one voter that is down may have the whole log. So such a server starts a new log only
-when *every* voter has answered, and none knows of an older one. The configured voters may be
-outdated, so a call from any node of an existing cluster prevents a new log too.
+The right to vote belongs to a server together with the id of its data directory (KIP-853). Each
+response has that id, so the candidate can check it against the voter set. A server with an empty
+log belongs to a cluster that is still being formed, or has lost its disk. It cannot tell which, and
+neither can a majority of such servers: the one voter that is down may have the whole log. So such a
+server starts a new log only when *every* voter has answered, and none knows of an older one. The
+configured voters may be outdated, so a connection from any node of an existing cluster prevents a
+new log too.
 """
 
 from __future__ import annotations
@@ -26,7 +27,7 @@ class Election:
         self._server, self._role, self._timeouts = server, role, timeouts
 
     def on_silence(self, state: Follower | PreCandidate | Candidate, now: float) -> None:
-        """Campaign, because the time to hear from a leader, or to win an election, is over."""
+        """Campaign, because the election timeout has passed without a leader or a won election."""
         server = self._server
         if (server.disk.term, server.disk.vote) != (server.term, server.vote):
             # This server's own vote is still being synced, and a vote in the next term would have
@@ -56,7 +57,8 @@ class Election:
         if server.is_empty and not pre_vote:
             server.is_new = False  # this server is forming the cluster
         state = self._role.stand(now, pre_vote=pre_vote)
-        # A pre-vote request does not contain a vote of its own, so it need not wait for the disk.
+        # A server does not vote for itself in a pre-vote, so the request need not wait for a vote
+        # to be synced.
         send = server.send_of_term if pre_vote else server.send_after_sync
         directories = {
             peer: membership.directory_of(peer)
@@ -135,8 +137,9 @@ class Election:
         if request.directory == ANY_DIRECTORY:
             up_to_date &= forms or server.may_vote_for_any()
         elif request.directory != server.directory:
-            # The candidate does not rely on what this directory remembers, only on its voting once
-            # per term.
+            # The candidate knows another directory for this server, so it does not count this vote
+            # as proof that its log is complete. It only relies on the server voting once per term,
+            # and the logs need not be compared.
             up_to_date = True
         if request.last_index == 0 and not server.may_form:
             up_to_date = False  # the candidate would form a cluster that exists already
@@ -168,7 +171,8 @@ class Election:
         if response.term > term and not (response.pre_vote and response.granted):
             self._role.follow_term(response.term, now)
             return
-        # Who must vote (``deciding``) depends on whether a change of the voters is committed.
+        # Learn the voter's commit index: which memberships need a quorum (``deciding``) depends on
+        # whether a change of the voters is committed.
         if self._is_of_this_cluster(response):
             if server.log.term_at(response.commit_index) == response.commit_term:
                 server.log.commit_to(response.commit_index)
@@ -186,7 +190,7 @@ class Election:
         self._count(state, now)
 
     def _is_of_this_cluster(self, response: VoteResponse) -> bool:
-        """Whether a voter answered, and not a member of a cluster that was formed again.
+        """Whether the response is from this cluster, and not from one that was formed anew.
 
         Without directory ids, as in earlier releases, the two cannot be told apart.
         """
@@ -197,8 +201,8 @@ class Election:
     def _lacks_committed(self, response: VoteResponse) -> bool:
         """Whether this log lacks an entry that a voter knows to be committed.
 
-        Then no quorum votes for this server, unless a directory was restored from an old copy and
-        forgot what it had acknowledged.
+        Such a server normally cannot win an election. But it could if a voter's directory was
+        restored from an old copy and has lost entries that it had acknowledged.
         """
         server, index = self._server, response.commit_index
         if not response.directory or not server.memberships.newest.directories:

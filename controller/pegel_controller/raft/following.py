@@ -67,14 +67,14 @@ class Following:
         self._acknowledge(sender, request, matched)
 
     def _lacks_confirmed(self, request: AppendRequest) -> bool:
-        """Whether this directory had acknowledged the mismatching entries to this leader."""
+        """Whether this log lacks entries that this directory has acknowledged to the leader."""
         confirmed = request.confirmed_index
         return request.previous_index <= confirmed or self._server.log.last_index < confirmed
 
     def _acknowledge(self, leader_id: int, request: AppendRequest, matched: int) -> None:
-        """Respond at once, so that this server is heard; acknowledge entries once they are synced.
+        """Acknowledge entries once they are synced, but answer a heartbeat at once.
 
-        A server whose disk syncs slowly must not look dead.
+        Otherwise a server whose disk syncs slowly would look dead to its leader.
         """
         server = self._server
         sequence, held = request.read_sequence, min(matched, server.disk.index)

@@ -47,7 +47,7 @@ class RaftStateMachine(Protocol):
 
 @dataclass(frozen=True, slots=True)
 class RaftStatus:
-    """The state of one node at one moment, for metrics and people."""
+    """The state of one node at one moment, for metrics and diagnostics."""
 
     node_id: int
     role: str
@@ -60,5 +60,5 @@ class RaftStatus:
     voters: tuple[int, ...]
     learners: tuple[int, ...]
     directory: bytes  # the id of this node's directory
-    membership: Membership  # the newest one, with the voters and learners above
-    is_voter: bool  # whether this node has a vote with its directory
+    membership: Membership  # the newest membership, which the voters and learners above come from
+    is_voter: bool  # whether the voter set gives this node's directory a vote

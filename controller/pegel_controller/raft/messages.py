@@ -28,8 +28,8 @@ class VoteRequest:
     ``pre_vote`` asks without increasing anybody's term (Ongaro, 2014, section 9.6).
 
     ``transfer`` is set by a candidate whose leader told it to take over. Only then may a voter that
-    still hears a leader grant its vote. ``directory`` is the voter's directory that has the vote,
-    according to the candidate's log; it is empty if any directory may vote. ``is_formed``: the
+    still hears a leader grant its vote. ``directory`` is the directory id that the candidate's
+    voter set has for this voter; it is empty if any directory may vote. ``is_formed``: the
     candidate knows of committed entries.
     """
 
@@ -44,9 +44,10 @@ class VoteRequest:
 
 @immutable
 class VoteResponse:
-    """A vote.
+    """A voter's answer to a ``VoteRequest``.
 
-    ``directory`` is the voter's own, and ``is_formed`` says that it knows of an existing cluster.
+    ``directory`` is the id of the voter's directory, and ``is_formed`` says that the voter knows of
+    an existing cluster.
 
     The voter knows that the entry at ``commit_index``, of term ``commit_term``, is committed.
     """
@@ -64,8 +65,8 @@ class VoteResponse:
 class AppendRequest:
     """Entries after ``previous_index``; without any, it is a heartbeat.
 
-    ``directory`` is the one that the follower last answered from, and ``confirmed_index`` the last
-    entry that this directory has acknowledged to this leader.
+    ``directory`` is the directory id in the follower's last response, and ``confirmed_index`` is
+    the last entry that this directory has acknowledged to this leader.
     """
 
     term: int
@@ -84,7 +85,7 @@ class AppendResponse:
 
     ``index`` is the last entry known to match if ``success``, or else the conflict hint.
 
-    ``directory`` is the follower's own.
+    ``directory`` is the id of the follower's directory.
     """
 
     term: int
@@ -111,7 +112,7 @@ class SnapshotChunk:
 class SnapshotResponse:
     """The follower has ``offset`` bytes of the snapshot; ``installed`` once it is durable.
 
-    ``directory`` is the follower's own.
+    ``directory`` is the id of the follower's directory.
     """
 
     term: int

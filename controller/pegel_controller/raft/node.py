@@ -40,8 +40,8 @@ class RaftNode:
     ``voters`` is the membership of a new cluster; one from a snapshot or the log takes precedence.
     ``hard_state``, ``snapshot`` and ``entries`` were recovered from the disk, so they are durable.
     ``may_form``: if the disk is empty, this server may help to form a new cluster. If it is known
-    to have belonged to a cluster, it waits for that one instead. ``new_log_id``: the id that this
-    server gives to a log without one; random if it is empty.
+    to have belonged to a cluster, it waits to hear from that cluster instead. ``new_log_id``: the
+    id that this server gives to a log without one; random if it is empty.
     """
 
     def __init__(
@@ -95,7 +95,7 @@ class RaftNode:
 
     @property
     def is_voter(self) -> bool:
-        """Whether this server's directory has its vote, according to its own log."""
+        """Whether this server, with its current directory, is a voter according to its own log."""
         return self._server.is_voter
 
     @property
@@ -175,9 +175,9 @@ class RaftNode:
     def _on_leader_tick(self, leader: Leader, now: float) -> None:
         if now >= leader.transfer_deadline:
             if leader.transfer_sent:
-                # The target of the transfer may still campaign, and voters then ignore leases. But
-                # it can only campaign in the next term, so the leader enters that term itself
-                # before it trusts its lease again.
+                # The target of the transfer may still campaign, and voters grant such a request
+                # even while this leader's lease is valid. The target can only campaign in the next
+                # term, so this leader enters that term itself before it relies on a lease again.
                 self._role.follow(self.term, None, now)
                 self._election.campaign(now, pre_vote=False, transfer=True)
                 return
@@ -187,7 +187,7 @@ class RaftNode:
             self._name_directories(now)
 
     def _name_directories(self, now: float) -> None:
-        """Update the voters' directories, one step at a time."""
+        """As leader, append the next change of the voters' directory ids, if one is due."""
         leader, server, options = self._role.state, self._server, self._options
         if not isinstance(leader, Leader) or leader.transfer_to is not None or not server.directory:
             return
@@ -231,7 +231,7 @@ class RaftNode:
                 self._election.on_timeout_now(sender, message, now)
 
     def on_cluster_exists(self, now: float) -> None:
-        """Note a call from a node of an existing cluster: an empty log must not begin a new one."""
+        """Note that a node of an existing cluster has connected: do not form a new cluster."""
         self._now = now
         self._election.on_cluster_exists(now)
 
@@ -253,8 +253,9 @@ class RaftNode:
         return state
 
     def _free_leader(self) -> Leader:
-        """Return the leader's state, unless a transfer is under way: its target could never catch
-        up with further appends.
+        """Return the leader's state; raise NotLeaderError during a leadership transfer.
+
+        If the leader kept appending, the target of the transfer might never catch up.
         """
         leader = self._leader()
         if leader.transfer_to is not None:
@@ -268,7 +269,7 @@ class RaftNode:
         return self._server.append_own(EntryKind.COMMAND, data)
 
     def propose_membership(self, voters: Sequence[int], learners: Sequence[int], now: float) -> int:
-        """Change at most one voter. A new voter votes with the directory that it answers from.
+        """Change at most one voter. A new voter is added with the directory id that it reports.
 
         Raises:
             NotLeaderError: also during a transfer.
@@ -293,7 +294,9 @@ class RaftNode:
         commit_index = self.log.commit_index
         if self._server.memberships.newest_index > commit_index:
             return ChangeUnderWayError("a membership change is still in progress")
-        # Otherwise, changes by two leaders could miss each other (Ongaro, raft-dev, 2015).
+        # A leader must commit an entry of its own term first. Otherwise its change and an
+        # uncommitted change of an earlier leader could have quorums that do not overlap (Ongaro,
+        # raft-dev, 2015).
         if commit_index < leader.first_index:
             return ChangeUnderWayError("the leader has committed nothing in its own term yet")
         if not new.voters or len(set(new.voters) ^ set(self.membership.voters)) > 1:
@@ -341,14 +344,18 @@ class RaftNode:
         state = self._role.state
         if isinstance(state, Leader):
             if unknown_voters(self.membership, without_ids=()):
-                # Until the voter set names all directories, a voter that did not help to form the
-                # cluster cannot replace a leader that dies.
+                # Record the directory ids without waiting for the next tick. Until the voter set
+                # has them all, a voter that did not help to form the cluster cannot replace a
+                # leader that dies.
                 self._name_directories(self._now)
             self._flush(state)
         return self._server.take_ready(self._now)
 
     def _flush(self, leader: Leader) -> None:
-        """Send what the others lack. A removed leader tells them of the commit, then steps down."""
+        """Send the followers what they lack, and step down if this leader's removal is committed.
+
+        The followers thus learn of that commit before the leader steps down.
+        """
         self._replication.flush(leader, self._now)
         server = self._server
         members = server.memberships

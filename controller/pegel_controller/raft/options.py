@@ -25,10 +25,11 @@ class RaftOptions:
     peer_lost_stagger: float = 0.060
     hurry_retry_min: float = 0.030
     hurry_retry_max: float = 0.090
-    # An empty directory gets its predecessor's vote once its server has answered from no other
-    # directory for this long.
+    # After a voter's directory was replaced, the server has to report the new directory id for this
+    # long before the vote moves to it.
     replacement_wait: float = 1.0
-    # A sole voter with an empty log waits this long for a call from an existing cluster.
+    # A sole voter with an empty log waits this long before it forms a cluster, in case a node of an
+    # existing cluster connects.
     forming_wait: float = 0.0
     # Maximum extra time for voters whose disks sync slowly.
     vote_wait_max: float = 5.0

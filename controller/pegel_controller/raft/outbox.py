@@ -30,7 +30,7 @@ class Outbox:
     def on_truncated(self, index: int) -> None:
         """Note that the log now ends before ``index``.
 
-        The shell only has to drop what it was given.
+        The shell is asked to truncate only if an earlier Ready has given it the entry at ``index``.
         """
         if index <= self._entries_to:
             known = self._truncate_from
@@ -74,8 +74,8 @@ class Outbox:
         hard = (
             HardState(term, vote, commit, directory, is_new, knows_cluster) if changed else handed
         )
-        # The commit of a membership has to be synced: after a restart, it decides who must vote
-        # (``deciding``).
+        # When a membership entry is committed, the commit index has to be synced: after a restart,
+        # it determines which memberships need a quorum (``deciding``).
         renewed = changed and any(entry.kind is EntryKind.MEMBERSHIP for entry in unapplied)
         result = Ready(
             hard_state=hard if changed else None,

@@ -5,15 +5,16 @@ a voter (Ongaro, 2014, section 4.1). Decisions therefore need a quorum of only o
 with one exception.
 
 A voter whose disk was replaced has forgotten its entries and its votes. So that voter does not
-count: a quorum consists of voters that remember (``remembering``). If there are two voters and one
-has lost its disk, this rule would block the cluster forever. But each of the two has everything
-that was committed, so the one that remembers is enough, together with the other's consent.
+count: a quorum consists of voters that still have their directory, which the code calls
+``remembering`` voters. If there are two voters and one has lost its disk, this rule would block the
+cluster forever. But each of the two has everything that was committed, so one remembering voter is
+enough, provided that the other voter agrees.
 
-That breaks the rule on consecutive configurations: the voter that remembers need not be in a quorum
-of the next configuration, or of the previous one. With the vote of an empty directory, a candidate
-could win although it missed that a third voter was added, or that it was removed itself; and so
-could the only server that knows of a removal. Until such a change is committed, each decision needs
-a quorum of both configurations (``Memberships.deciding``).
+With this special case, quorums of consecutive configurations may no longer overlap: the remembering
+voter need not be in a quorum of the next configuration, or of the previous one. With the vote of an
+empty directory, a candidate could win although it missed that a third voter was added, or that it
+was removed itself. The only server that knows of a removal could win in the same way. Until such a
+change is committed, each decision needs a quorum of both configurations (``Memberships.deciding``).
 """
 
 from __future__ import annotations
@@ -35,7 +36,7 @@ def quorum_size(voter_count: int) -> int:
 
 
 def remembering_size(voter_count: int) -> int:
-    """Return how many voters of a quorum must still have the directory that they voted with."""
+    """Return how many voters of a quorum must still have the directory in the voter set."""
     return 1 if voter_count == 2 else quorum_size(voter_count)
 
 
@@ -46,7 +47,7 @@ def quorum_index(
 ) -> int:
     """Highest index that a quorum of ``voters`` has; 0 for voters without a ``match_index``.
 
-    ``remembering``: voters that answered from the directory that has their vote; None: all.
+    ``remembering``: the voters whose directory id matches the voter set; None means all.
     """
     return int(_reached(voters, match_index, remembering, 0))
 

@@ -23,8 +23,9 @@ class HardState:
     when the directory is first used, and again if it turns out to have lost something that it had
     acknowledged.
 
-    ``is_new``: another directory may have had this server's vote before, and this one may lack what
-    that one acknowledged. None only while reading a log that does not contain this value.
+    ``is_new``: this directory may have replaced an earlier one of the same server, and may lack
+    entries that the earlier one acknowledged. It is None only while reading a log that does not
+    contain this value.
 
     ``knows_cluster``: while its log was empty, this server learned that a cluster already exists.
     """

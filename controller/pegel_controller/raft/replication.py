@@ -48,7 +48,8 @@ class Replication:
             self._role.follow(server.term, None, now)
         else:
             self.begin_round(leader, now)
-            self.on_membership(leader, now)  # removed servers have heard that this is committed
+            # Stop tracking removed servers, which have had a last heartbeat.
+            self.on_membership(leader, now)
 
     def begin_round(self, leader: Leader, now: float) -> None:
         """Send everybody a heartbeat, which also retries what was lost."""
@@ -157,7 +158,8 @@ class Replication:
         progress = leader.progress.get(sender)
         if progress is not None:
             if progress.directory != response.directory:
-                if progress.directory is not None:  # what another directory had means nothing here
+                # A new directory: the old one's progress does not apply.
+                if progress.directory is not None:
                     progress = Progress(self._server.log.last_index + 1)
                     leader.progress[sender] = progress
                 progress.directory, progress.directory_since = response.directory, now

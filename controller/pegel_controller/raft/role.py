@@ -71,11 +71,10 @@ class Role:
         self._become(Follower(deadline))
 
     def follow_term(self, term: int, now: float) -> None:
-        """Enter the newer term of a response, unless this server hears a leader: the response may
-        be old.
+        """Enter the newer term of a response, unless this server still hears from its leader.
 
-        In the newer term, the server could vote while the lease that it has acknowledged is still
-        valid.
+        The response may be old. In the newer term, this server could vote for another candidate
+        while its leader's lease, which relies on this server, is still valid.
         """
         if not (isinstance(self.state, Follower) and self.hears_leader(now)):
             self.follow(term, None, now)

@@ -36,7 +36,7 @@ class Rounds:
         return min(quorum_index(m.voters, values, remembering) for m in server.deciding)
 
     def remembering(self, leader: Leader) -> Collection[int]:
-        """Voters that answer from the directory that has their vote."""
+        """Return the voters whose reported directory id matches the voter set."""
         server = self._server
         heard = {peer: progress.directory for peer, progress in leader.progress.items()}
         return {
@@ -56,7 +56,8 @@ class Rounds:
         """Whether no other leader can exist yet, as a quorum has answered a recent round."""
         if leader.transfer_to is not None:
             return False
-        # For this long, the voters vote for nobody else, each by its own clock.
+        # For this long after a round began, the voters that answered it vote for nobody else. Each
+        # measures the time by its own clock, so allow for drift.
         lease = self._options.election_timeout_min / CLOCK_DRIFT
         return now < self._lease_start(leader) + lease
 

@@ -24,7 +24,8 @@ from pegel_controller.raft.timer import DeadlineTimer
 from pegel_controller.raft.views import FollowerView
 from pegel_controller.raft.waiting import Waiting
 
-# Seconds for which a voter counts as answering; a server without a leader asks far more often.
+# Seconds for which a voter counts as reachable after it has answered a vote request. A server
+# without a leader sends such requests far more often.
 ANSWER_REMEMBERED = 5.0
 
 
@@ -106,8 +107,10 @@ class RaftRunner:
         return self._node.timeouts.lull(now) if self._node else 0.0
 
     def awake_since(self, now: float) -> float:
-        """Return when this leader last resumed after a pause of at least a heartbeat; ``now`` if it
-        has only just resumed. Its own pause must not be mistaken for silence of the others.
+        """Return when this leader last resumed after a pause of at least a heartbeat interval.
+
+        Returns ``now`` if it has only just resumed. Callers use this so that they do not mistake
+        this process's own pause for silence of the other nodes.
         """
         node = self._node
         late = node is not None and now > node.next_deadline() + self._options.heartbeat_interval
@@ -133,9 +136,7 @@ class RaftRunner:
 
     @property
     def has_applied_own_vote(self) -> bool:
-        """Whether everything committed is applied, and that state gives this very
-        directory a vote.
-        """
+        """Whether all commits are applied, and the committed voter set has this directory's id."""
         node = self._node
         if node is None or self._closed or self._applied_index < node.log.commit_index:
             return False
@@ -290,7 +291,7 @@ class RaftRunner:
             raise RaftError(f"node {target} did not take over in time") from None
 
     def snapshot_soon(self, index: int) -> None:
-        """Replace the log up to this entry by a snapshot, even if that saves little."""
+        """Replace the log up to this entry by a snapshot, even if the log is still short."""
         self._snapshots.wanted_from = index
 
     def step_down(self) -> None:
@@ -347,9 +348,9 @@ class RaftRunner:
         if now >= self._node.next_deadline():
             self._awake_since = self.awake_since(now)
             self._node.tick(now)
-            # A leader needs its disk neither for heartbeats nor for commits. If its disk hangs, it
-            # would otherwise lead forever, with a log that exists only in memory and is never
-            # compacted.
+            # A leader can send heartbeats and commit entries without its own disk. So if that disk
+            # hangs, the leader has to step down. Otherwise it would lead forever, with a log that
+            # exists only in memory and is never compacted.
             if self._syncing and now - self._sync_began > self._options.disk_stall_max:
                 self._node.step_down(now)
             self._pump()
@@ -453,9 +454,9 @@ class RaftRunner:
             return
         before, self._reported_leadership = self._reported_leadership, now
         self.stats.on_leader(before[0], now[0], now[1])
-        # This node may have accepted proposals before an entry of its term was applied, so
-        # ``is_leader`` is not enough. If it leads in a newer term, it has lost its leadership in
-        # between.
+        # Compare leader id and term, not ``is_leader``: this node may have accepted proposals
+        # before ``is_leader`` became true. If it now leads in a newer term, it has lost its
+        # leadership in between.
         if before[0] == self.node_id and before[:2] != now[:2]:
             self._waiting.on_leadership_lost(now[1], now[0], leads_again=now[0] == self.node_id)
         if now[0] not in {None, self.node_id}:

@@ -73,12 +73,13 @@ class ServerState:
 
     @property
     def is_voter(self) -> bool:
-        """Whether this server's directory has its vote, according to its own log."""
+        """Whether this server, with its current directory, is a voter according to its own log."""
         membership = self.memberships.newest
         if self.is_empty and not self.may_form:
             return False
-        # If there is only one voter, nobody else can know more. But a new directory that is copying
-        # the log may only have reached the time when its predecessor was the only voter.
+        # A sole voter may vote whatever its directory, because no other voter can have more
+        # entries. The exception is a new directory that is still copying the log: it may only have
+        # reached an old membership in which this server was the sole voter.
         has_joined_empty = self.is_new and self._knows_cluster
         is_alone = membership.voters == (self.node_id,) and not has_joined_empty
         return is_alone or self._has_vote(membership)
@@ -86,8 +87,8 @@ class ServerState:
     def _has_vote(self, membership: Membership) -> bool:
         """Whether ``membership`` gives the vote to this directory.
 
-        A new directory has to be named in it, unless that directory forms the cluster, or has no id
-        by which it could be named.
+        A new directory has the vote only if ``membership`` lists its id. That does not apply while
+        the directory is forming the cluster, or if it has no id.
         """
         if self.is_new and self.directory and not self.is_empty:
             return self.directory in membership.directories
@@ -108,17 +109,19 @@ class ServerState:
     def may_vote_for_any(self) -> bool:
         """Whether a candidate may count this server's vote without knowing its directory.
 
-        Candidates do so if their log is older than directory ids. But this directory may lack what
-        a lost one had acknowledged.
+        Candidates do so if their voter set has no directory ids yet. That is unsafe if this
+        directory has replaced a lost one, because it may lack entries that the lost one had
+        acknowledged.
         """
         named = self.memberships.newest
         if self.is_new and self.directory:
             return self.directory in named.directories
-        # An older candidate does not know whether another directory has had the vote since.
+        # A candidate without directory ids cannot know whether the vote has moved to another
+        # directory, so this server checks that itself.
         return self.node_id not in named.voters or named.is_voter(self.node_id, self.directory)
 
     def holds_vote(self, voter: int, directory: bytes | None) -> bool:
-        """Whether ``directory`` is the one that has the vote of ``voter``. None: not known yet."""
+        """Whether the voter set accepts ``directory`` (None if unknown) for ``voter``."""
         if directory is None or voter == self.node_id:
             return True
         return self.memberships.newest.is_voter(voter, directory) or any(
@@ -126,9 +129,7 @@ class ServerState:
         )
 
     def lose_memory(self, directory: bytes) -> None:
-        """Continue as a new directory with another id, because this one lacks what it
-        acknowledged.
-        """
+        """Continue under a new directory id, because acknowledged entries were lost."""
         self.directory, self.is_new = directory, True
 
     # -- term and vote
@@ -200,8 +201,10 @@ class ServerState:
         self.outbox.after_sync.append(Envelope(to, message))
 
     def send_of_term(self, to: int, message: Message) -> None:
-        """Send a message that depends only on this node's term and its directory's id. It waits for
-        the disk only if these are not durable yet."""
+        """Send a message that depends only on this node's term and its directory's id.
+
+        The message waits for a sync only if the term or the id is not durable yet.
+        """
         outbox = self.outbox
         disk = self.disk
         known = (disk.term, disk.directory) == (self.term, self.directory)

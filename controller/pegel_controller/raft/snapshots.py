@@ -19,8 +19,9 @@ from pegel_controller.raft.storage import RaftStorage
 _log = logging.getLogger("pegel.controller")
 
 SNAPSHOT_RETRY = 10.0  # seconds to wait if a snapshot did not fit on the disk
-# Seconds between two pieces. All controllers take a snapshot at the same entry, and an election
-# needs dozens of iterations of their event loops.
+# Seconds to pause between two pieces of a snapshot. All controllers take a snapshot at the same
+# entry, so without pauses all would be busy at once. That would delay an election, which needs
+# dozens of iterations of their event loops.
 PAUSE = 0.002
 
 
@@ -61,8 +62,9 @@ class Snapshots:
             self._task.cancel()
 
     async def close(self, node: RaftNode | None) -> None:
-        """Take a snapshot that is still wanted before closing, because an older release may start
-        next.
+        """Before closing, take the snapshot that ``wanted_from`` asks for, if it is still due.
+
+        An older release may start next, and must not find the entries that this snapshot replaces.
         """
         await end_tasks([self._task] if self._task else [])
         if node is not None and node.log.snapshot_index < self.wanted_from and self._is_due(node):
@@ -90,7 +92,8 @@ class Snapshots:
             or behind >= options.snapshot_after_entries
             or self.applied_bytes >= options.snapshot_after_bytes
         )
-        # The disk must not contain a later term than its hard state has.
+        # Wait until the current term is synced: a snapshot must not have a later term than the
+        # stored hard state.
         return (
             is_worth_it
             and behind > 0

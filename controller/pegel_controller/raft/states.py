@@ -18,7 +18,7 @@ class Follower:
 class PreCandidate:
     deadline: float
     votes: dict[int, bool] = field(default_factory=dict)
-    # Voters that voted from the directory which has their vote.
+    # Voters that have responded with a directory id that matches the voter set.
     remembering: set[int] = field(default_factory=set)
 
 

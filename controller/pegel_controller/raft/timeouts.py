@@ -31,7 +31,8 @@ class ElectionTimeouts:
             now += self._vote_wait
         if term == 0:  # a new cluster has no leader to wait for
             return now + self._random.uniform(0.02, 0.08)
-        if now < self._hurry_until:  # the others will soon know as well that the leader is dead
+        # The leader is known to be dead, and the other voters will soon know it too.
+        if now < self._hurry_until:
             return now + self._random.uniform(options.hurry_retry_min, options.hurry_retry_max)
         return now + self._random.uniform(
             options.election_timeout_min, options.election_timeout_max
@@ -40,8 +41,8 @@ class ElectionTimeouts:
     def on_leader_heard(self, term: int, silence: float, now: float) -> float:
         """The deadline after hearing from a leader that was silent for ``silence`` seconds.
 
-        On a busy host, a leader may pause again and again. If the leader came back once, this
-        server waits as long for it the next time.
+        On a busy host, a leader may pause again and again. So after a silence that the leader
+        recovered from, this server allows that much extra time before it campaigns.
         """
         options = self._options
         if silence > max(2 * options.heartbeat_interval, self.lull(now)):
@@ -68,8 +69,8 @@ class ElectionTimeouts:
     def on_candidate_behind(self, deadline: float, now: float) -> float:
         """The deadline after refusing a candidate that lacks entries.
 
-        If the leader is known to be dead, there is no reason to wait for that candidate's turn to
-        pass: all servers that refuse the candidate move up by one rank.
+        If the leader is known to be dead, the voters campaign one after another, in order of rank.
+        This candidate has had its turn, so each server that refuses it campaigns one turn earlier.
         """
         if now >= self._hurry_until:
             return deadline

@@ -27,7 +27,7 @@ class DeadlineTimer:
         self._has_read = False
 
     def arm(self, deadline: float) -> None:
-        """Have ``on_due`` called by ``deadline``; a timer that is set earlier stays."""
+        """Make sure that ``on_due`` is called by ``deadline``; an earlier deadline is kept."""
         if self._handle is not None:
             if self._at <= deadline:
                 return

@@ -14,13 +14,14 @@ from pegel_controller.raft.states import Leader
 class FollowerView:
     """One other server as its leader knows it; times are the leader's monotonic seconds.
 
-    ``lacks_vote_since``: when a voter began to answer from a directory that does not have its vote.
+    ``lacks_vote_since``: when a voter began to report a directory id that does not match the voter
+    set.
     """
 
     match_index: int
     heard_at: float
     caught_up_at: float
-    directory: bytes = b""  # the one it last answered from; empty if unknown
+    directory: bytes = b""  # the directory id in its last response; empty if unknown
     lacks_vote_since: float | None = None
 
 

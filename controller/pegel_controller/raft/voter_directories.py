@@ -1,10 +1,10 @@
 """Decides, on the leader, which directory each voter votes with.
 
 If a directory is lost, so is everything that it had acknowledged. The empty directory that replaces
-it follows until it has everything that is committed, and then gets the vote in two steps: first no
-directory of that server has the vote, then the new one has it. So in consecutive configurations, no
-server has two directories that vote, and any two of their quorums share a directory (compare
-Ongaro, 2014, section 4.1).
+it follows until it has everything that is committed, and then gets the vote in two steps: one
+membership entry takes the vote away from the old directory, and the next gives it to the new one.
+So in consecutive configurations, no server has two directories that vote, and any two of their
+quorums share a directory (compare Ongaro, 2014, section 4.1).
 """
 
 from __future__ import annotations
@@ -19,11 +19,11 @@ _NOT_NAMED = frozenset({ANY_DIRECTORY, NO_DIRECTORY})
 def next_directories(
     membership: Membership, caught_up: Mapping[int, bytes], settled: Collection[int]
 ) -> Membership:
-    """Return ``membership`` with the changes of directories that one step allows, if there are any.
+    """Return ``membership`` with each voter's directory id moved one step on, where possible.
 
     Args:
-        caught_up: by voter, the directory that it answers from, if that has everything committed.
-        settled: voters that have answered from the same directory for some time. The delay gives a
+        caught_up: the directory id of each voter that has all committed entries.
+        settled: voters that have reported the same directory id for some time. The delay gives a
             disk that was only mounted late the chance to keep its vote.
     """
     changed = {}
@@ -39,7 +39,11 @@ def next_directories(
 
 
 def may_follow(before: Membership, after: Membership) -> bool:
-    """Whether no server that votes in both changes directly from one directory to another."""
+    """Whether the membership ``after`` may directly follow ``before``.
+
+    A voter must not change from one directory id to another in one step, unless it is the only
+    voter.
+    """
     for voter in set(before.voters) & set(after.voters):
         old, new = before.directory_of(voter), after.directory_of(voter)
         if new not in (old, NO_DIRECTORY) and old not in (ANY_DIRECTORY, NO_DIRECTORY):
@@ -48,10 +52,10 @@ def may_follow(before: Membership, after: Membership) -> bool:
 
 
 def unknown_voters(membership: Membership, without_ids: Collection[int]) -> list[int]:
-    """Return the voters whose directory may turn out to be empty, and then has no vote until it is
-    named.
+    """Return the voters for which the voter set has no directory id yet.
 
-    If every quorum needs one of them, no other leader can be elected.
+    Such a voter's directory may be new, and then cannot vote until its id is recorded. If every
+    quorum needs one of these voters, no other leader can be elected.
 
     Args:
         without_ids: servers whose release does not have directory ids.

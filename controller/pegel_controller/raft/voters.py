@@ -16,7 +16,7 @@ NO_DIRECTORY = bytes(16)  # the old directory no longer has the vote, and the ne
 
 
 def new_directory(random: Random) -> bytes:
-    """Return an id for a directory that is used for the first time, or that has lost something."""
+    """Return an id for a directory that is used for the first time, or has lost entries."""
     return random.getrandbits(128).to_bytes(16, "big")
 
 

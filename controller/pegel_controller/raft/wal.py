@@ -106,8 +106,9 @@ class WriteAheadLog:
         if not numbers:
             self._start_segment(1)
         if found.snapshot is not None and dropped:
-            # The crash came after a leader's snapshot was saved, but before the log said so; or
-            # before the log had everything that was applied when this node took its own snapshot.
+            # The log does not reach the snapshot. Either the crash came after a leader's snapshot
+            # was saved but before the log recorded that, or this node took its own snapshot of
+            # entries that were applied but not yet synced here.
             index = found.snapshot.index
             self.append(index + 1, (), None, sync=True, compacted=index)
         for name in names:
@@ -176,7 +177,7 @@ class WriteAheadLog:
                     self._disk.remove(self._path(other))
 
     def compact(self, index: int) -> None:
-        """Remove segments of which a durable snapshot at ``index`` contains all entries."""
+        """Remove the segments whose entries are all covered by a durable snapshot at ``index``."""
         for number in sorted(self._last_indexes):
             if number == self._number or self._last_indexes[number] > index:
                 break  # keep the segments contiguous
@@ -243,7 +244,7 @@ class WriteAheadLog:
                 _replay(msgpack.unpackb(payload), entries, found)
             except RaftError as error:
                 raise RaftError(f"{path}: {error}") from None
-            except Exception as error:  # the checksum is right, so something else wrote it
+            except Exception as error:  # the checksum is right, so this is not a torn write
                 raise RaftError(f"{path} has a record that cannot be decoded: {error!r}") from None
             if entries:
                 top = max(self._last_indexes[number], entries[-1].index)
