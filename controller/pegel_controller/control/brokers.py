@@ -76,7 +76,7 @@ class BrokerControl:
         self.controllers: dict[int, levels.Abilities | None] = {}
 
     def take_over(self, now: float, proposed: ProposedState, lull: float) -> None:
-        """Start a grace period for unfenced brokers, in which all their earlier leases end.
+        """Start a grace period for unfenced brokers that outlasts the previous controller's leases.
 
         ``lull``: the brokers may need this many seconds longer to be heard.
         """
@@ -95,10 +95,10 @@ class BrokerControl:
         }
 
     def on_failure(self, image: MetadataImage) -> None:
-        """Go back to ``image`` after a handler has failed; brokers that it was fencing are fenced
-        later.
+        """Restore the sessions to match ``image`` after a handler has failed.
 
         Every unfenced broker must have a session; without one, nobody would notice that it is gone.
+        A broker that the handler was fencing gets an expired session, so it is fenced again later.
         """
         for node_id, broker in sorted(image.brokers.items()):
             if not broker.fenced:
@@ -176,7 +176,8 @@ class BrokerControl:
             return [], HeartbeatResponse(error)
         session = self.sessions.get(broker_id)
         if session is None:
-            # The broker is fenced, but that entry may not be committed yet.
+            # A broker without a session is fenced, but the entry that fences it may not be
+            # committed yet.
             known = committed.brokers.get(broker_id)
             fence_committed = known is not None and known.fenced
             session = Session(now, committed.index if fence_committed else NEVER)
@@ -224,8 +225,9 @@ class BrokerControl:
     def _shut_down(
         self, now: float, proposed: ProposedState, broker_id: int
     ) -> tuple[list[Record], bool]:
-        """Move a stopping broker's leaderships; the shutdown is done once every live broker has
-        applied that.
+        """Move leadership away from a broker that is stopping.
+
+        The shutdown is complete once every live broker has applied these changes.
         """
         broker = proposed.image.brokers[broker_id]
         if broker.fenced:
@@ -295,8 +297,9 @@ class BrokerControl:
     def slow(self, image: MetadataImage) -> dict[int, str]:
         """Live brokers that a live leader finds slow, each with the evidence in words.
 
-        A leader's finding about itself counts only if most other brokers have not stalled too.
-        If half of the brokers or more are found slow, the cause is not theirs, and none counts.
+        A leader's finding about itself counts only if most other brokers have not stalled too. If
+        half of the brokers or more are found slow, the cause must lie elsewhere, and none of them
+        is returned.
         """
         if not self._reporting_slow:
             return {}
@@ -355,7 +358,7 @@ def _is_old_copy(old: BrokerState, request: RegisterBrokerRequest) -> bool:
     """Whether the log directory was restored from a copy that is older than the last registration.
 
     Such a directory lacks acknowledged records, however cleanly the broker had been shut down
-    before the copy.
+    before the copy was made.
     """
     known = request.known_incarnations
     return bool(known) and old.incarnation not in known

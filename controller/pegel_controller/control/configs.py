@@ -176,9 +176,10 @@ def _check_group(
 
 
 def _check_dead_letters(proposed: ProposedState, topic: str) -> None:
-    """Refuse dead letters before all brokers support them.
+    """Refuse a dead-letter topic until all brokers support dead letters.
 
-    Kafka accepts the setting at any feature level, and then gives jobs up without a dead letter.
+    Kafka accepts the setting at any feature level, and then discards undeliverable records without
+    writing them to that topic.
     """
     if topic and level_of(proposed.image, SHARE_GROUPS) < dead_letters.SHARE_VERSION:
         raise _refused(

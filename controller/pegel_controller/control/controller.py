@@ -128,8 +128,8 @@ class Controller:
     def bootstrap(self, cluster_id: str, log_id: str) -> ControllerResult:
         """Return a new cluster's first entry, which enables ELR and sets min.insync.replicas.
 
-        The value comes from this controller's own configuration, and later changes of that
-        configuration have no effect.
+        The value of min.insync.replicas comes from this controller's own configuration, and later
+        changes of that configuration have no effect.
         """
         minimum = self.options.static_configs.get("min.insync.replicas", "1").strip()
         return self._done(
@@ -197,7 +197,7 @@ class Controller:
         records, response = self.brokers.heartbeat(now, self.proposed, self.committed, request)
         slow = self.brokers.slow(self.proposed.image)
         if slow.keys() - self._slow:
-            self._relieve()  # at once, because producers are waiting
+            self._relieve()  # ask the slow leader to hand over now, because producers are waiting
         self._slow = frozenset(slow)
         if slow and not response.error:
             response = replace(response, slow_brokers=tuple(sorted(slow.items())))
@@ -308,7 +308,7 @@ class Controller:
 
     @_atomic
     def report_log_ends(self, now: float, request: ReportLogEndsRequest) -> ControllerResult:
-        """Take log ends of replicas in leaderless partitions; the best one may be elected now."""
+        """Record a broker's log ends of leaderless partitions, and elect leaders if possible."""
         error = check_epoch(self.proposed, request.broker_id, request.broker_epoch)
         if error:
             return ControllerResult((), ReportLogEndsResponse(error))
@@ -511,7 +511,8 @@ class Controller:
             records += self.move_limit.expire(now, self.proposed)
         if now >= self._next_balance:
             self._next_balance = now + self.options.balance_interval
-            records += self._settle()  # a controller may have left
+            # A controller that held the feature levels back may have left.
+            records += self._settle()
             self._relieve()
             if elections.balances(self.proposed):
                 most = self.options.balance_batch_max
@@ -530,7 +531,7 @@ class Controller:
         return handover.Impaired(full=self.brokers.full(), slow=slow)
 
     def _unfit(self, now: float) -> frozenset[int]:
-        """Live brokers that get no further work for now."""
+        """Live brokers that get no new leaderships or replicas: full, slow or in a crash loop."""
         return self._impaired().brokers | self.brokers.crash_loops.waiting(now)
 
     def next_deadline(self) -> float | None:

@@ -1,8 +1,8 @@
-"""Brokers in a crash loop get no leaders back until they stay up.
+"""Keeps leadership from returning to a broker in a crash loop until the broker stays up.
 
 Otherwise each crash would take their preferred partitions down again. Clients would lose their
-leader every few seconds, and groups their coordinator: each new one waits a whole session timeout
-for members that are dead.
+leader every few seconds, and groups their coordinator: each new coordinator waits a whole session
+timeout for members that are dead.
 """
 
 # After a broker has run for this many seconds, its next stop does not count as part of a loop.
@@ -34,7 +34,7 @@ class CrashLoops:
             self._waits[broker_id] = max(WAIT_MIN, 2 * lasted) if again else 0.0
 
     def waiting(self, now: float) -> frozenset[int]:
-        """Brokers that should not be given leaders yet."""
+        """Brokers that should not be given leadership yet."""
         return frozenset(
             broker_id
             for broker_id, wait in self._waits.items()

@@ -4,9 +4,10 @@ A broker may have replicas of thousands of partitions. Each batch is a Raft entr
 that no node is busy with one for long. The entry that fences a broker also changes every partition
 that it led. The remaining partitions still have a fenced replica in the ISR. That is safe: such a
 replica cannot be elected, it has everything the other in-sync replicas have, and nothing is
-acknowledged without it. If its broker returns before its batch comes up, it may stay. Leaders of
-partitions with active producers ask for its removal themselves, so the rest can wait. A new active
-controller finds the remaining work in the metadata.
+acknowledged without it. If the broker returns before the partition's batch is processed, the
+replica may stay in the ISR. Leaders of partitions with active producers ask for the replica's
+removal themselves, so the other partitions can wait. A new active controller finds the remaining
+work in the metadata.
 """
 
 from collections import deque

@@ -21,7 +21,7 @@ class ControlExtension(Protocol):
     """
 
     def take_over(self, now: float, image: MetadataImage) -> None:
-        """Take over, because this controller has become the active one."""
+        """Initialize from ``image``, because this controller has become the active one."""
         ...
 
     def decide(

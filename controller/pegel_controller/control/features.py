@@ -3,9 +3,9 @@
 For a feature with records of its own, all controllers must support it too. The level is chosen
 once; after that, only an operator changes it. A broker that does not support the level in use
 cannot join, because it would respond as if the feature did not exist. At level 0 it can join, as
-with Apache Kafka. That is how to go back to an older release; the feature is then no longer
-offered. A level that nothing uses yet does not keep an older broker out: the level is lowered when
-that broker joins.
+with Apache Kafka. So lowering the level to 0 allows a rollback to an older release; the feature is
+then no longer offered. A level that nothing uses yet does not keep an older broker out: the level
+is lowered when that broker joins.
 """
 
 from __future__ import annotations
@@ -55,8 +55,9 @@ def why_not(proposed: ProposedState, abilities: Abilities) -> str:
 
 
 def _level_in_use(proposed: ProposedState, name: str) -> int:
-    """Return the level that the cluster really needs: the level for dead letters counts only if a
-    group has them.
+    """Return the feature level that the cluster really needs.
+
+    The level that adds dead letters is needed only if some group has a dead-letter topic.
     """
     image, setting = proposed.image, dead_letters.TOPIC_SETTING
     level = level_of(image, name)

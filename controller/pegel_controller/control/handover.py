@@ -110,7 +110,7 @@ class Handovers:
 def _successor(
     proposed: ProposedState, key: PartitionKey, old: PartitionState, impaired: Impaired
 ) -> int:
-    """The first eligible in-sync replica of the target, preferably one that is not impaired."""
+    """Return the first eligible in-sync replica in ``old.target``, preferably not impaired."""
     eligible = proposed.eligible_for(key)
     fit = [r for r in old.target if r in old.isr and eligible(r)]
     return min(fit, key=impaired.rank, default=old.preferred_leader)

@@ -8,8 +8,8 @@ from pegel.runtime.clock import CLOCK_DRIFT
 from pegel_controller.metadata.records import Record
 from pegel_controller.metadata.wire import Wire
 
-# A new active controller fences nobody for this many seconds, in which all leases of its
-# predecessor end.
+# A new active controller fences nobody for this many seconds. By then, all leases that its
+# predecessor granted have expired.
 TAKEOVER_GRACE = 1.4
 
 
@@ -24,8 +24,8 @@ class ControllerOptions:
     lease: float = 1.2
     session_timeout: float = 2.0
     takeover_grace: float = TAKEOVER_GRACE
-    # How long an unclean recovery waits for other replicas, once the last one that had all records
-    # is back (see ``recovery``).
+    # How long an unclean recovery waits for the other replicas, after the replica that was the last
+    # to have all records has returned (see ``recovery``).
     recovery_timeout: float = 10.0
     balance_interval: float = 5.0
     balance_batch_max: int = 1000

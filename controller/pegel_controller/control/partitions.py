@@ -202,9 +202,10 @@ def _last_known(
 ) -> tuple[int, ...]:
     """Replicas that had every acknowledged record when they lost their page cache, latest first.
 
-    Their disks may still have those records, whether synced or by luck. When no trusted replica is
-    left, log ends are compared once the first of these has returned (`recovery`). A replica whose
-    disk is empty has nothing, and is kept only if there is no other.
+    Their disks may still have those records, whether synced or by luck. If ISR and ELR (`trusted`)
+    are empty, the controller waits for the first replica of this list to return, and then compares
+    log ends (`recovery`). A replica whose disk is empty has nothing, and is kept only if there is
+    no other.
     """
     known = [r for r in old.last_known_elr if r not in trusted and r != lost]
     was_known = lost in old.isr or lost in old.elr or lost in old.last_known_elr

@@ -17,7 +17,11 @@ REASON = "rack is back"
 
 
 class RackReturn:
-    """Plans these moves. It remembers metadata that allows none, so as not to scan it again."""
+    """Plans the moves of stand-ins to racks without a replica.
+
+    If a scan finds nothing to move, it is not repeated until the metadata or the set of unfit
+    brokers changes.
+    """
 
     def __init__(self) -> None:
         self._in_vain: tuple[object, object, Set[int]] | None = None
@@ -47,8 +51,9 @@ class RackReturn:
 def _slot(
     proposed: ProposedState, key: PartitionKey, state: PartitionState, unfit: Set[int]
 ) -> Slot | None:
-    """Return the next stand-in to move, but only if all replicas are in sync: otherwise the move
-    could not finish.
+    """Return the partition's next stand-in to move, or None.
+
+    Nothing is moved unless all replicas are in sync, because the move could not finish otherwise.
     """
     brokers = proposed.brokers
     if state.reassigning or not all(r in state.isr and r in brokers for r in state.replicas):

@@ -44,8 +44,8 @@ def alter(
 ) -> list[Record]:
     """Start, change or (target None) cancel one partition's reassignment; applied to `proposed`.
 
-    An operator's request leaves no `stand_ins`, even if it names the current replicas: they are
-    where somebody wants them from then on.
+    An operator's request clears `stand_ins` (see `rack_return`), even if it names the current
+    replicas: the operator has chosen this placement, so the controller must not change it.
 
     Raises:
         TopicError: the request is rejected; the message says what would be possible.

@@ -10,12 +10,13 @@ that end in the same epoch are prefixes of its log.)
 
 The controller waits for:
 
-- the *first* of the last known ELR, indefinitely: it was the last to have everything;
-- every other replica, up to `timeout` seconds after the first one could lead. That bounds the delay
-  if a disk never returns. A live replica whose log has failed has no log end, and is not waited
-  for;
-- every other replica indefinitely, if the first has lost its disk and no replica with records has
-  reported yet: an empty leader would make the one that may have the last copy delete it.
+- the *first* replica of the last known ELR, indefinitely: it was the last to have everything;
+- every other replica, up to `timeout` seconds after that first replica became able to lead. That
+  bounds the delay if a disk never returns. A live replica whose log has failed has no log end, and
+  is not waited for;
+- every other replica indefinitely, if the first replica has lost its disk and no replica with
+  records has reported yet: an empty leader would make its followers truncate, and one of them may
+  have the last copy.
 
 Log ends are soft state. Each is valid for one incarnation of its broker and one leader epoch, in
 which there is no leader and no log changes. A new active controller asks again and restarts the
@@ -46,7 +47,8 @@ class _Round:
     leader_epoch: int
     # For each replica: the broker epoch in which it reported, and its log end.
     ends: dict[int, tuple[int, End]] = field(default_factory=dict)
-    # Since when the first replica of the last known ELR can lead; None if it cannot.
+    # The time since which the first replica of the last known ELR is able to lead; None if it is
+    # not.
     since: float | None = None
 
 
@@ -57,8 +59,9 @@ class Recoveries:
         """`timeout`: seconds to wait for replicas other than the first of the last known ELR."""
         self.timeout = timeout
         self._rounds: dict[PartitionKey, _Round] = {}
-        # What each broker still has to report, and the metadata that was last scanned for that and
-        # by ``advance``. Until the metadata changes, partitions need not be scanned again.
+        # The partitions that each broker still has to report, and the metadata that was last
+        # scanned to find them and by ``advance``. The partitions need not be scanned again until
+        # the metadata changes.
         self._to_ask: dict[int, dict[PartitionKey, None]] = {}
         self._asked: dict[int, _Seen] = {}
         self._advanced: _Seen | None = None
@@ -93,7 +96,7 @@ class Recoveries:
         return tuple(found)
 
     def _may_tell(self, proposed: ProposedState, key: PartitionKey, broker: int) -> bool:
-        """Whether this live broker has such a replica and has not reported its log end yet."""
+        """Whether this live replica of a leaderless partition has yet to report its log end."""
         return (
             key in proposed.leaderless
             and broker in proposed.partition(key).replicas
@@ -104,7 +107,7 @@ class Recoveries:
     def take(
         self, now: float, proposed: ProposedState, request: ReportLogEndsRequest
     ) -> list[Record]:
-        """Process a broker's report, and make the elections it decides; applied to `proposed`."""
+        """Process a broker's report, and hold the elections it allows; applied to `proposed`."""
         reported: dict[PartitionKey, None] = {}
         for end in request.ends:
             key = (end.topic_id, end.partition)
@@ -230,7 +233,7 @@ def _may_have_an_end(proposed: ProposedState, key: PartitionKey, replica: int) -
 
 
 def _describe_ends(state: PartitionState, ends: Mapping[int, End]) -> str:
-    """A summary of the log ends that were compared, for people."""
+    """A summary of the log ends that were compared, for operators."""
     parts = []
     for replica in state.replicas:
         epoch, offset = ends.get(replica, (-1, -1))

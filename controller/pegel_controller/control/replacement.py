@@ -20,7 +20,7 @@ from pegel_controller.metadata.image import NO_LEADER, MetadataImage, PartitionS
 from pegel_controller.metadata.records import Record
 
 NEVER = float("inf")
-_FOR_GOOD = float("-inf")  # the "gone since" of a broker that is no longer registered
+_FOR_GOOD = float("-inf")  # used as the time since which an unregistered broker has been gone
 TIMEOUT_KEY = "replica.replacement.timeout.ms"
 MOVES_KEY = "replica.replacement.moves.max"
 # A single receiving broker must not become the bottleneck of the whole rebuild.
@@ -32,8 +32,8 @@ class Replacements:
 
     def __init__(self) -> None:
         self._gone_since: dict[int, float] = {}
-        # The lost brokers and the metadata for which nothing could be done. They are not examined
-        # again until one of the two changes.
+        # The lost brokers and the image of the last plan, if that plan found nothing to do.
+        # Planning is skipped until either changes.
         self._in_vain: tuple[set[int], MetadataImage] | None = None
 
     def clear(self) -> None:
@@ -68,9 +68,10 @@ class Replacements:
         )
 
     def is_behind(self, proposed: ProposedState) -> bool:
-        """Whether a broker has returned since the last plan.
+        """Whether a broker has returned since the last plan, so that another plan is due.
 
-        If it leaves again before the next one, its timeout keeps running.
+        Only a plan resets the broker's timeout. If the broker left again before the next plan, its
+        old timeout would keep running.
         """
         return any(broker not in proposed.absent for broker in self._gone_since)
 
@@ -142,7 +143,7 @@ def start_moves(
 def _stand_ins(
     proposed: ProposedState, old: PartitionState, target: Sequence[int]
 ) -> tuple[int, ...]:
-    """The replicas of `target` that the controller has chosen, and that share a rack."""
+    """Return the replicas of `target` that the controller chose and that share a rack."""
     racks = {r: proposed.brokers[r].rack for r in target if r in proposed.brokers}
     shared = {rack for rack, count in Counter(racks.values()).items() if count > 1} - {None}
     chosen = (r for r in target if r in old.stand_ins or r not in old.target)
@@ -208,8 +209,10 @@ def _chain(
     total: Mapping[int, int],
     giver: int,
 ) -> list[tuple[int, int]]:
-    """Return pairs of a slot and its new broker, last receiver first; none if the plan is as even
-    as possible.
+    """Find a chain of moves that shifts one replica from `giver` to a less loaded broker.
+
+    Returns pairs of a slot and its new broker, the last move first. The list is empty if there is
+    no such chain.
     """
     came_by: dict[int, int | None] = {giver: None}
     queue = deque([giver])

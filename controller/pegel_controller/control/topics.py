@@ -38,8 +38,8 @@ DUPLICATE_NAME = "Duplicate topic name."
 _LEGAL = re.compile(r"[a-zA-Z0-9._-]+")
 # The topic in which Kafka's controllers keep their log.
 _CONTROLLERS_LOG = "__cluster_metadata"
-# What the internal topics contain. A key's partition follows from its hash, so with another number
-# of partitions it would no longer be found.
+# What each internal topic stores, for error messages. Keys are assigned to partitions by hash, so
+# they would no longer be found if the number of partitions changed.
 _HOLDS = {
     "__consumer_offsets": "the offsets of consumer groups",
     "__share_group_state": "the progress of share groups",
@@ -307,8 +307,8 @@ def plan_deletions(
     """Records of DeleteTopics, and a result for each topic in ``wanted``.
 
     Deletion cannot be undone, so a topic is not deleted if the request is ambiguous: if an entry
-    has both name and id, or if a topic appears twice, by whatever key. ``allow`` is called for each
-    topic with its number of partitions, and raises `TopicError` if it must not be deleted.
+    has both name and id, or if a topic appears twice, whether by name or by id. ``allow`` is called
+    for each topic with its number of partitions, and raises `TopicError` if it must not be deleted.
     """
     named = Counter((item.name, item.topic_id) for item in wanted)
     by_name = [image.topics_by_name.get(item.name) for item in wanted if item.name is not None]
@@ -357,8 +357,9 @@ def plan_deletions(
 def _check_deletable(topic: TopicState) -> None:
     """Refuse to delete an internal topic unless it is already broken. Raises ``TopicError``.
 
-    While a partition has no leader, its groups cannot work. If its replicas are lost for good,
-    recreating the topic is the only way out.
+    A topic counts as broken while one of its partitions has no leader: the groups or transactions
+    in that partition cannot work. If the partition's replicas are lost for good, recreating the
+    topic is the only way out.
     """
     if topic.name in _HOLDS and all(p.leader >= 0 for p in topic.partitions):
         message = (
