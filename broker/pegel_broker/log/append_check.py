@@ -24,7 +24,7 @@ class AppendCheck(Protocol[Found]):
     def read(self, batch: Buffer) -> Found:
         """Return what ``decide`` needs to know about the batch.
 
-        It uses no other state, and may raise LogError.
+        It must not use any other state, and may raise LogError.
         """
         ...
 

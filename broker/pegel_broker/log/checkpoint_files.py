@@ -18,15 +18,16 @@ META_PROPERTIES_FILE = "meta.properties"
 LOCK_FILE = ".lock"
 CLEAN_SHUTDOWN_FILE = ".kafka_cleanshutdown"
 LEADER_EPOCH_FILE = "leader-epoch-checkpoint"
-# Pegel only: the checksum of a leader epoch file with more than ``FEW_EPOCHS`` entries.
+# Only Pegel has this file. It holds the checksum of a leader epoch file with more than
+# ``FEW_EPOCHS`` entries.
 LEADER_EPOCH_CHECKSUM_FILE = "leader-epoch-checksum"
 FEW_EPOCHS = 8
 PARTITION_METADATA_FILE = "partition.metadata"
 # Only Pegel has this file. It marks a log that is or was compacted, because the cleanup policy is
 # not known yet at startup.
 COMPACTED_FILE = "compaction"
-# Only Pegel has this file. It says up to which offset an earlier release has written, which did not
-# verify the batch headers of clients.
+# Only Pegel has this file. It records up to which offset each log was written by an earlier
+# release, which did not verify the headers of clients' batches.
 UNCHECKED_FILE = "unchecked-headers-checkpoint"
 LOG_SUFFIX = ".log"
 OFFSET_INDEX_SUFFIX = ".index"

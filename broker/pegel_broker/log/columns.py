@@ -1,8 +1,8 @@
 """Looks at one field of many fixed-size entries at once, without a Python object for each.
 
 Indexes and producer snapshots have up to millions of entries. A loop over them in Python takes
-seconds, and these functions take milliseconds. They work in slices, because the interpreter lets
-no other thread run during a single call, and the event loop is such a thread.
+seconds, and these functions take milliseconds. They work in slices, because a single call holds the
+GIL throughout, and a long one would block the event loop's thread.
 """
 
 from __future__ import annotations
@@ -48,5 +48,5 @@ def positions_after(values: Sequence[int], holds: Callable[[int, int], bool]) ->
 
 
 def ordered_prefix(values: Sequence[int], is_wrong: Callable[[int, int], bool]) -> int:
-    """How many values come before the first for which ``is_wrong(the value before, it)``."""
+    """Return the length of the longest prefix in which no two neighbours are ``is_wrong``."""
     return next(positions_after(values, is_wrong), len(values))

@@ -75,7 +75,10 @@ class LeaderEpochs:
             self.dirty = True
 
     def truncate_from_start(self, start_offset: int) -> None:
-        """Remove epochs that end before the new log start; the epoch around it now starts there."""
+        """Remove epochs that end before the new log start.
+
+        The epoch that contains the new log start now starts there.
+        """
         index = bisect_right(self._starts, start_offset) - 1
         if index < 0 or (index == 0 and self._starts[0] == start_offset):
             return

@@ -9,8 +9,7 @@ from dataclasses import dataclass
 
 _log = logging.getLogger("pegel.node")
 
-# The node reserves this many files for itself if the limit is high; otherwise it gets half of the
-# limit.
+# The node keeps half of the open-file limit for its own files, but at most this many.
 OWN_FILES_MAX = 20_000
 # A quarter of the node's own files is for those that are open only briefly: indexes, checkpoints,
 # connections to other nodes.
@@ -41,7 +40,7 @@ class OpenFiles:
 
     @classmethod
     def within(cls, limit: int, size_max: int = ANY_SIZE) -> OpenFiles:
-        """Give clients half of the files, or more if the logs do not need the rest."""
+        """Divide the limit: clients get half, or more if the node's own share is at its maximum."""
         own = min(limit // 2, OWN_FILES_MAX)
         passing = own // PASSING_SHARE
         kept_open = own - passing

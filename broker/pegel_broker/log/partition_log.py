@@ -55,10 +55,11 @@ from pegel_controller.metadata.image import INTERNAL_TOPICS
 # Copy a batch into memory of its own if the receive buffer that it would keep alive is this many
 # times larger.
 _PINNED_FACTOR = 4
-# How much of a partition a response holds in memory when no more files can be kept open for
-# responses.
+# The most bytes of one partition that a response holds in memory, once ``MAX_SENDING_FILES`` files
+# are open for responses.
 _BYTES_WITHOUT_FILE = 16 << 10
-# Up to this size, records are read at once even if they are only passed on.
+# Up to this size, records are read into memory at once, even if the caller would accept them as a
+# slice of the file.
 _AT_ONCE_BYTES = 64 << 10
 
 
@@ -120,7 +121,8 @@ class PartitionLog:
         self.on_deleted: Callable[[PartitionLog, asyncio.Future[None]], None] | None = None
         self.state = state = LogState(topic, partition, folder, config, loaded, ready=ready)
         if state.cleaned_offset > state.log_end_offset:
-            # The checkpoint belongs to a longer log: it is unknown which part of this one is clean.
+            # The cleaner checkpoint is beyond the log end, so it is unknown which part of this log
+            # is compacted.
             self.cleaned_offset = 0
         self._directory = checkpoints.directory
         self._segments = state.segments
@@ -130,7 +132,7 @@ class PartitionLog:
         self._files = FileReader(state, self._reads)
         self._log_start = LogStart(state, self._writer, checkpoints, self._tell_log_start)
 
-    # --- how it stands ---
+    # --- state ---
 
     @property
     def log_start_offset(self) -> int:
@@ -331,9 +333,9 @@ class PartitionLog:
         batch = encode_marker(marker, now_ms)
         self._check_writable(len(batch), own=True)
         if transaction_version < EPOCH_FOR_EACH:
-            # The next transaction has the same epoch. If this one's verification stayed, the next
-            # one's first batch would open it here without the coordinator knowing, and nobody would
-            # ever end it.
+            # The producer's next transaction has the same epoch, so revoke this transaction's
+            # verification. Otherwise the next transaction could begin here without the coordinator
+            # knowing, and nobody would ever end it.
             self.state.producers.revoke_verification(marker.producer_id)
         return self._lead(read_header(batch), batch, leader_epoch, now_ms)
 
@@ -390,7 +392,7 @@ class PartitionLog:
         )
 
     def write_at_once(self) -> None:
-        """Write pending appends now if that takes no time, because a client is waiting."""
+        """Write pending appends on the event loop if that is quick, because a client is waiting."""
         self._writer.write_at_once()
 
     def append_as_follower(self, records: Buffer, most: int | None = None) -> AppendResult:
@@ -591,13 +593,14 @@ class PartitionLog:
         if offset >= limit:
             return ReadResult([], 0, offset, offset)
         first = self._tail.first_offset
-        # Memory can answer if it has the offset, or if the offset lies in a gap before the
+        # Read from the cache if it has the offset, or if the offset lies in a gap just before the
         # unwritten batches.
         if 0 <= first <= offset or offset >= state.written_offset:
             found = self._tail.read(offset, max_bytes, limit, end, min_one)
             if memory_bytes is None or found.size <= memory_bytes or offset >= state.written_offset:
                 return found
-        # The caller's next fetch is answered once the files are truncated.
+        # The files cannot be read during a truncation. The caller fetches again, and is answered
+        # once the truncation is done.
         if state.truncation is not None:
             return ReadResult([], 0, offset, offset)
         read_from = partial(
@@ -615,11 +618,11 @@ class PartitionLog:
         )
 
     def aborted_from(self, start: int) -> FindAborted:
-        """Return a function for a read at ``start`` that begins now; it takes the offset at which
-        the read ends.
+        """Return a function that finds the aborted transactions of a read that begins now.
 
-        The function returns the producer id and first offset of each aborted transaction in
-        between, even if retention or compaction has removed their markers during the read.
+        The function takes the offset at which the read ends. It returns the producer id and first
+        offset of each aborted transaction between ``start`` and that offset, even if retention or
+        compaction has removed their markers during the read.
         """
         return partial(aborted_within, self.state.aborted, start)
 
@@ -715,7 +718,7 @@ class PartitionLog:
         return self._log_start.apply_retention(now_ms)
 
     def may_have_forgotten(self, now_ms: int) -> bool:
-        """Whether there may have been producers here that are no longer known."""
+        """Whether this log may have forgotten producers, through deleted records or expiration."""
         state, oldest = self.state, self._segments.all[0].first_timestamp
         if state.log_start_offset > 0:
             return True

@@ -30,7 +30,8 @@ class AppendResult:
     count: int
 
 
-# From the end offset of a read to its aborted transactions; see ``PartitionLog.aborted_from``.
+# Takes the end offset of a read and returns its aborted transactions; see
+# ``PartitionLog.aborted_from``.
 FindAborted = Callable[[int], list[tuple[int, int]]]
 
 

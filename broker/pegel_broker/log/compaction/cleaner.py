@@ -2,7 +2,7 @@
 
 In each round, every log that needs it gets one pass, the dirtiest first. A pass over a large log
 takes minutes or hours, so it pauses once per interval to let small logs have a pass, such as those
-of ``__consumer_offsets``. A part of the memory is reserved for them.
+of ``__consumer_offsets``. A part of the memory for keys is reserved for these small logs.
 """
 
 from __future__ import annotations
@@ -35,12 +35,13 @@ T = TypeVar("T")
 
 # An eighth of the memory is reserved for small logs.
 RESERVED_SHARE = 8
-# A log is small up to this multiple of the memory for keys. It then needs few passes, even if all
-# its keys differ.
+# A log counts as small if its size is at most this multiple of the memory for keys. It then needs
+# few passes, even if all its keys differ.
 SMALL_MULTIPLE = 2
 # Seconds until a log is tried again after an unexpected error.
 RETRY_AFTER = 600.0
-# Compaction is behind once it has used so many seconds of processor time and still has work.
+# Compaction counts as behind once it has used this many seconds of processor time without running
+# out of work.
 BEHIND_AFTER = 1.0
 # Seconds between two checks whether compaction still has to wait for other work.
 WAIT_CHECK = 0.25
@@ -54,10 +55,11 @@ class Cleaner:
     """Compacts logs with the policy ``compact``.
 
     ``all_in_sync(topic, partition)``: whether every replica is in the ISR. ``table_bytes`` returns
-    the current limit of the memory for keys, ``bytes_per_second`` that of what is read and written,
-    and ``interval`` the seconds between two looks for work. ``topic_stats``: where to count, by
-    topic; others are not counted. Compaction waits while ``must_wait()``: clients are waiting for
-    other work, which would get only half of the interpreter.
+    the current limit of the memory for keys, ``bytes_per_second`` the limit for reading and
+    writing, and ``interval`` the seconds between two checks for work. ``topic_stats`` has the
+    counters of each topic; topics that it lacks are not counted. Compaction pauses while
+    ``must_wait()`` is true: clients are then waiting for other work, which would otherwise have to
+    share the GIL with compaction.
     """
 
     def __init__(
@@ -123,8 +125,8 @@ class Cleaner:
     def roll_overdue(self) -> None:
         """Close active segments whose first record is older than ``max.compaction.lag.ms``.
 
-        Apache Kafka does this with the next append. If there is none, records that should be gone
-        by then would stay forever.
+        Apache Kafka does this with the next append. If nothing is appended, records that should be
+        gone by then would stay forever.
         """
         now_ms = self._world.clock.wall_ms()
         for log in filter(_may_compact, self._logs.logs()):
@@ -170,7 +172,7 @@ class Cleaner:
         return await self._run_pass(log, table_bytes - reserved, self._giving_way(log, table_bytes))
 
     def _giving_way(self, log: PartitionLog, table_bytes: int) -> Step:
-        """Steps for a pass over ``log``, between which smaller logs get their turns."""
+        """Return a ``Step`` for a pass over ``log`` that lets small logs have passes in between."""
         clock = self._world.clock
 
         async def step(call: Callable[[], T], size: int = 0) -> T:
@@ -181,7 +183,8 @@ class Cleaner:
                 for other in self._due():
                     if other is not log and _closed_bytes(other) < small_bytes:
                         await self._run_pass(other, table_bytes // RESERVED_SHARE, self._step)
-                # However many small logs there are, they get no more than half of the time.
+                # Delay the next turn of the small logs by as long as this one took. However many
+                # there are, they thus get no more than half of the time.
                 self._turn_at = clock.monotonic() + (clock.monotonic() - began)
             return await self._step(call, size)
 
@@ -240,7 +243,8 @@ class Cleaner:
         except GivenUpError:
             return True
         except Exception as error:
-            # After a truncation or retention, the files are not what the pass expected.
+            # A truncation or retention has changed the files during the pass, which explains the
+            # error.
             if not work.is_current():
                 return True
             if is_temporary(error):
@@ -279,7 +283,8 @@ class Cleaner:
     async def _step(self, call: Callable[[], T], size: int = 0) -> T:
         """Run ``call`` off the event loop, then pause; see ``pause_after``.
 
-        After ``size`` bytes the pause is longer if the limit requires it.
+        ``size`` is the number of bytes processed. The pause is extended if that is necessary to
+        stay within ``bytes_per_second``.
         """
         while self._must_wait():  # noqa: ASYNC110 (the other work knows nothing of the cleaner)
             await asyncio.sleep(WAIT_CHECK)
@@ -300,12 +305,14 @@ def pause_after(used: float, loop_used: float, *, is_behind: bool) -> float:
 
     Compaction shares the interpreter with the event loop, so it takes no more than half of the
     time. If compaction is behind, the pause depends on the time that the event loop has used since
-    the step before (``loop_used``). So it gets nearly a whole core on an idle broker, and half of
-    one again once the event loop is busy for a sixteenth of the time. That threshold is low because
-    the event loop waits for the interpreter after every system call while a step runs.
+    the step before (``loop_used``). Compaction then gets nearly a whole core on an idle broker, and
+    falls back to half a core once the event loop is busy for a sixteenth of the time. That
+    threshold is low because the event loop waits for the interpreter after every system call while
+    a step runs.
 
-    Waits for the disk, the interpreter or a core do not count: pausing for those too would slow
-    compaction down twice over on a busy broker, which needs it most.
+    Time spent waiting for the disk, the GIL or a core does not lengthen the pause. Otherwise a busy
+    broker, which needs compaction most, would slow it down twice: by the waits and by longer
+    pauses.
     """
     return min(used, 8 * loop_used) if is_behind else used
 
@@ -329,7 +336,7 @@ def _closed_bytes(log: PartitionLog) -> int:
 
 
 def _cleanable(log: PartitionLog, now_ms: int) -> Sequence[decisions.SegmentSpan]:
-    """Return the closed segments with complete files, as far as they may be compacted."""
+    """Return the oldest segments that are closed, synced and ready for compaction."""
     spans = []
     for segment, following in pairwise(log.segments):
         if segment.index is not None or following.base_offset > log.recovery_point:

@@ -101,7 +101,8 @@ class CompactionPass:
         log = self._log
         if log.deleted or log.offline is not None or log.truncation is not None:
             raise GivenUpError
-        # Retention removes segments from the start, which does not affect the others.
+        # It is enough to check the newest segment of the pass. Retention may remove older ones
+        # without affecting the rest.
         if not log.state.segments.has(self._newest):
             raise GivenUpError
 
@@ -183,8 +184,8 @@ class CompactionPass:
         """Add what is known of these producers; a log may have too many to look at all of them."""
         producers = self._log.producers
         return rules._replace(
-            # Uncommitted batches may yet be truncated; the one before them is then the producer's
-            # last.
+            # Use each producer's last committed batch, because uncommitted batches may yet be
+            # truncated.
             producer_ends=producers.last_offsets(self._log.high_watermark, producer_ids),
             marked_epochs=producers.marked_epochs(producer_ids),
         )

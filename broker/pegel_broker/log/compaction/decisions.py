@@ -6,12 +6,12 @@ batch of a producer is kept, if necessary without records, so that its sequence 
 Records of aborted transactions are removed, and a marker is removed after the last record of its
 transaction.
 
-Where the rules differ from Kafka's, more is kept. A tombstone is kept until all replicas are in
-sync, and its horizon counts from the pass that removed the deleted records *here*, whatever another
-replica had recorded: a consumer that read the old value, from any replica, must be able to find the
-tombstone. The same applies to a marker and the records of its transaction. The first batch of a
-leader epoch is kept too: followers learn from it where the epoch started, which decides how they
-truncate.
+Where the rules differ from Kafka's, Pegel keeps more. A tombstone is kept until all replicas are in
+sync, and its delete horizon counts from the pass that removed the key's older records on *this*
+replica, even if another replica has set an earlier horizon. The reason is that a consumer that read
+the old value, from any replica, must be able to find the tombstone. The same applies to a marker
+and the records of its transaction. The first batch of a leader epoch is kept too: followers learn
+from it where the epoch started, which decides how they truncate.
 """
 
 from __future__ import annotations
@@ -56,7 +56,8 @@ class Transactions:
         self.removed: set[int] = set()
 
     def is_aborted(self, header: BatchHeader) -> bool:
-        # There may be many, so this is done here and not on the event loop.
+        # There may be many aborted transactions, so they are decoded here, on first use, and not on
+        # the event loop.
         if self._ranges is None:
             self._ranges = {}
             for one in decode_entries(self._aborted):
@@ -78,7 +79,7 @@ class Transactions:
             self._begun.add(header.producer_id)
 
     def end(self, header: BatchHeader) -> bool:
-        """End a transaction at its marker; return whether the pass has found any of its batches."""
+        """End a transaction at its marker; return whether the pass has seen any batch of it."""
         is_left = header.producer_id in self._begun
         self._begun.discard(header.producer_id)
         return is_left
@@ -153,9 +154,7 @@ class KeyMap:
         return True
 
     def skip_to(self, offset: int) -> None:
-        """Move on to ``offset``, below which there is nothing more: a segment may have lost its
-        last batches.
-        """
+        """Advance ``end_offset`` over a gap that compaction has left at the end of a segment."""
         self.end_offset = max(self.end_offset, offset)
 
     def survivors(self, *, keep_tombstones: bool) -> Keep:
@@ -173,10 +172,11 @@ class Rules(NamedTuple):
     Attributes:
         producer_ends: the last offset of each producer's last batch, by producer id. Like
             ``marked_epochs``, it only has to cover the producers of the batches at hand.
-        marked_epochs: the epoch by producer id, for producers of which only a marker is known.
+        marked_epochs: the epoch of each producer that has written no batch since its last
+            transaction marker.
         epoch_starts: start offsets of the leader epochs.
-        all_in_sync: whether every replica is in the ISR. Others may have a value whose tombstone
-            they have yet to fetch.
+        all_in_sync: whether every replica is in the ISR. A replica outside it may still have a
+            value, and not yet have fetched the tombstone that deletes it.
     """
 
     now_ms: int
@@ -254,9 +254,11 @@ def _compact_batch(
     """Return what remains of the batch: None, a new batch, or a view of ``chunk`` if it is
     unchanged.
     """
-    # This pass is the first to remove what the tombstones in this batch delete.
+    # If the batch is in the dirty part, this pass is the first to remove the records that its
+    # tombstones delete.
     is_dirty = header.last_offset >= keys.start_offset
-    # A tombstone that does not supersede anything must be kept as long as what it deletes.
+    # If the batch is not known to be committed, its tombstones remove no older records. They must
+    # then not expire either, or they would be gone before the records that they delete.
     counts = keys.transactions.counts(header)
     expired = counts and _has_expired(header, keys, rules)
     horizon_ms = rules.horizon_ms if counts else None
@@ -286,13 +288,13 @@ def _compact_batch(
 def _has_expired(header: BatchHeader, keys: KeyMap, rules: Rules) -> bool:
     """Whether the delete horizon has passed.
 
-    A batch that has one stores it as its base timestamp.
+    A batch with a delete horizon stores it in the field for the base timestamp.
     """
     return (
         header.has_delete_horizon
         and rules.now_ms >= header.base_timestamp
-        # In the dirty part, this pass removes the records that the tombstone deletes, so its
-        # horizon begins only now.
+        # A tombstone in the dirty part never counts as expired: this pass is only now removing the
+        # records that it deletes, so its horizon starts anew.
         and header.last_offset < keys.start_offset
         and rules.all_in_sync
     )
@@ -318,7 +320,8 @@ def _compact_marker(
     if header.base_offset < keys.transactions.known_from:
         return whole
     if is_left:
-        # A horizon in the dirty part was replicated from another broker, so it begins anew here.
+        # A delete horizon in the dirty part was set by another broker and replicated, so this
+        # replica sets a new one.
         renews = is_dirty and header.has_delete_horizon
     elif header.has_delete_horizon and not is_dirty:
         return None if _has_expired(header, keys, rules) and not stays else whole
@@ -427,7 +430,7 @@ def group(
 
 
 def _balanced(spans: list[SegmentSpan]) -> list[list[SegmentSpan]]:
-    """Split a group so that no segment is merged with others that together are smaller.
+    """Split a group so that no segment makes up more than half of a merge.
 
     Otherwise every pass would copy a large segment to add a small one to it. This way, a record is
     copied for a merge only if its segment doubles in size, and few small segments are left over.

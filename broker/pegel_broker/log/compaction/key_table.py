@@ -32,8 +32,8 @@ _OFFSET_BYTES: Final = 4
 # The bytes allowed for the length of each key, when checking whether keys fit.
 _LENGTH_BYTES_MAX: Final = 5
 _KEYS_BETWEEN_PAUSES: Final = 512
-# From this number of slots on, the processor takes longer to find the memory page of a slot than
-# for the rest of a look-up. The table then asks Linux for huge pages.
+# With this many slots or more, a TLB miss takes longer than the rest of a look-up. The table then
+# asks Linux for huge pages.
 _MANY_SLOTS: Final = 1 << 18
 _HUGE_PAGES: Final[int] = getattr(mmap, "MADV_HUGEPAGE", 0)
 
@@ -41,8 +41,8 @@ _HUGE_PAGES: Final[int] = getattr(mmap, "MADV_HUGEPAGE", 0)
 class KeyTable:
     """Open addressing: each slot holds the position of an entry, or 0 if it is free.
 
-    The bits of a slot that no position needs have some of the key's hash. So a search rarely has to
-    read the entries of other keys, each of which would be a cache miss.
+    The bits of a slot that the position does not need hold a part of the key's hash. So a search
+    rarely has to read the entries of other keys, each of which would be a cache miss.
 
     An entry is an offset (relative to ``base_offset``), the length of the key, and the key. The
     memory is mapped, so only the pages in use count, and they return to the system with the table.
@@ -124,8 +124,8 @@ class KeyTable:
         Returns the slot's number, the bits of the key's hash that a slot stores, and the position
         of the key's entry or 0.
 
-        Python seeds its hash at random, so clients cannot choose keys that collide. Only the slot
-        depends on it: what fits and what is found is the same in every run.
+        Python seeds its hash at random, so clients cannot choose keys that collide. Only the choice
+        of slot depends on the seed: what fits and what is found is the same in every run.
         """
         slots, mask, position_mask = self._slots, self._mask, self._position_mask
         hashed: i64 = hash(name)

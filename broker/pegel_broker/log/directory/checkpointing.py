@@ -35,18 +35,21 @@ from pegel_broker.log.state import LogState
 
 # Kafka: replica.high.watermark.checkpoint.interval.ms.
 CHECKPOINT_INTERVAL = 5.0
-# How many small files of logs are written at a time, and the length of the pause afterwards as a
-# multiple of the time that this took. All writes share the device's journal, and wait for these.
+# How many per-log files (leader epochs, topic id) are written at a time, and the pause afterwards,
+# as a multiple of the time that the writes took. The pause is needed because all writes share the
+# file system's journal, so appends wait for these files.
 FILES_AT_ONCE = 8
 REST_FACTOR = 2
 
 _CONTENT: dict[str, Callable[[LogState], int | None]] = {
-    # Recovery treats a log that ends below this offset as damaged. A follower that is catching up
-    # knows a high watermark beyond what it has written, so that one cannot be stored.
+    # Recovery treats a log that ends below this checkpoint as damaged. A follower that is catching
+    # up may know a high watermark beyond what it has written, so the checkpoint is capped at the
+    # written offset.
     HIGH_WATERMARK_FILE: lambda log: min(log.high_watermark, log.written_offset),
     RECOVERY_POINT_FILE: lambda log: log.recovery_point,
-    # Kafka includes only logs that start within their first segment. But as long as the files of
-    # removed segments exist, a restart would find them, and deleted records would be back.
+    # Kafka checkpoints the log start offset only if it lies within the first segment. Pegel also
+    # does so while removed segments still have files: otherwise a restart would find those files,
+    # and deleted records would reappear.
     LOG_START_FILE: lambda log: (
         log.log_start_offset
         if log.removals or log.log_start_offset > log.segments.first_offset
@@ -83,10 +86,10 @@ class DirectoryCheckpoints:
         self._loop = asyncio.get_running_loop()
 
     def on_loaded(self) -> None:
-        """Save the tails that took long to recover, without waiting for their turns.
+        """Save at once the logs that took long to recover (see ``write/saving.py``).
 
         Otherwise a save and its checkpoint would take about ten seconds. A broker that crashed
-        again within this time would have to recover the same tails again.
+        again within this time would have to recover the same records again.
         """
         if self.saves.save_urgent():
             self.directory.run("background", lambda: None, lambda _: self.write_checkpoints())
@@ -154,9 +157,10 @@ class DirectoryCheckpoints:
         self._named.update(dict.fromkeys(keys))
 
     def before_making(self, key: tuple[str, int], make: Callable[[], None]) -> None:
-        """Call ``make`` to create a log once no checkpoint has an earlier log of the same name.
+        """Call ``make`` to create a log, but first remove its predecessor from the checkpoints.
 
-        Otherwise, after a crash, the new log would seem to lack what the old one had synced.
+        A deleted log with the same name may still be listed there. After a crash, the new log would
+        then seem to lack what the old one had synced.
         """
         if key not in self._named:
             make()
@@ -205,12 +209,12 @@ class DirectoryCheckpoints:
     def _write_some_files(self) -> None:
         """Write a few files at a time, with pauses in between if there are many.
 
-        Each takes two syncs, and all other writes to the device wait for them. A topic with a
+        Each file takes two syncs, and all other writes to the device wait for them. A topic with a
         thousand partitions has thousands of such files.
         """
         self._files_handle = None
         if self._batches_in_flight and self._marked(FILES_AT_ONCE + 1) > FILES_AT_ONCE:
-            return  # this is called again when they are written
+            return  # this method is called again when the files in flight are written
         began = self._loop.time()
 
         def written(_result: None) -> None:
@@ -274,7 +278,7 @@ class DirectoryCheckpoints:
 
         self.directory.run("background", write_all, done)
 
-    # --- directories that are going ---
+    # --- directories that are being deleted ---
 
     def rename_away(self, folder: str, target: str, done: Callable[[bool], None]) -> None:
         """Rename the directory of a log. All renames of one event loop turn share one sync.

@@ -1,8 +1,8 @@
 """Decides whose records are accepted when a log directory's disk is almost full.
 
-Clients are rejected first. Then followers can still replicate what clients were promised, consumer
-groups can commit their offsets, and there is room for checkpoints, indexes and the metadata log: a
-node with a full disk continues to do everything except accept new records.
+Clients are rejected first. Then followers can still replicate records that were already accepted,
+consumer groups can commit their offsets, and there is room for checkpoints, indexes and the
+metadata log: a node with a full disk continues to do everything except accept new records.
 """
 
 from __future__ import annotations
@@ -83,8 +83,8 @@ class DiskReserve:
         """Whether ``size`` more bytes are accepted.
 
         Args:
-            own: replicated records, which another broker has already accepted, or committed offsets
-                of consumer groups.
+            own: the bytes may use the reserve. This is true for replicated records, which another
+                broker has already accepted, and for committed offsets of consumer groups.
         """
         gate = self._own if own else self._clients
         admitted = gate.admits(self.free, size) and not self._exhausted

@@ -38,17 +38,18 @@ MAX_UNWRITTEN_BYTES = 64 << 20
 # a client down.
 CROWDED_BYTES = 16 << 20
 # Batches kept in memory after they are written, for followers and consumers at the log end. A
-# client may have five requests of a megabyte in flight; with less than that, followers would have
+# client may have five requests of a megabyte in flight; with a smaller cache, followers would have
 # to read them back from the file.
 TAIL_CACHE_BYTES = 8 << 20
 # Each cached batch counts as this many bytes more, for its Python objects. A small batch takes
 # several times its own size.
 CACHED_BATCH_BYTES = 512
 # Writes up to this size that need no sync are done by the event loop itself while the write queue
-# is idle: writing to the page cache takes microseconds, handing over to a thread and back a
-# hundred. After a slow write, the queue does all writes for this many times as long, so a slow disk
-# blocks the event loop for at most a fiftieth of the time. A disk that hangs blocks it once: this
-# broker is then silent, which the others notice.
+# is idle: writing to the page cache takes microseconds, while handing over to a thread and back
+# takes a hundred. After a slow write on the event loop, all writes go to the queue for a fixed
+# multiple of that write's duration, so a slow disk blocks the event loop for at most a fiftieth of
+# the time. A disk that hangs can block the event loop once. This broker then falls silent, which
+# the other nodes notice.
 AT_ONCE_BYTES, AT_ONCE_PIECES = 64 << 10, 32
 LONG_WRITE, LONG_WRITE_PAUSES = 0.002, 50
 # The most files that are kept open because they are being sent, even if their segment is gone.
@@ -220,10 +221,11 @@ class LogDirectory:
         self._files = files
         self.segment_bytes_max = files.size_max
         self._writers = Writers(world.disk, files.writers)
-        self.lacks = False  # whether it is offline only because a shutdown ended the retries
+        # Whether the directory is offline only because a shutdown gave up waiting for a resource.
+        self.lacks = False
         # Queues that are waiting for disk space, file handles or memory.
         self._short: set[str] = set()
-        self._was_full = False  # whether the last log message said so
+        self._was_full = False  # whether the last log message said that the disk is full
         self._looked_at = 0.0
         self._look_timer: asyncio.TimerHandle | None = None
         self._on_offline = on_offline
@@ -302,8 +304,8 @@ class LogDirectory:
     def enqueue(self, log: WritableLog) -> None:
         """Ask ``log`` for its writes after the next event loop turn or the write in progress.
 
-        In that turn, waiting followers are sent the new records, so that they write them at the
-        same time.
+        The extra turn lets waiting followers get the new records first, so that they write them in
+        parallel with this broker.
         """
         self._dirty[log] = None
         if self._writing is None and not self._scheduled:
@@ -311,7 +313,7 @@ class LogDirectory:
             self._loop.call_soon(self._loop.call_soon, self._submit)
 
     def write_at_once(self) -> None:
-        """Write what is pending now if that takes no time, because a client is waiting."""
+        """Write what is pending on the event loop if that is quick, because a client is waiting."""
         if self._may_write_at_once(self.clock.monotonic()):
             self._write(at_once=True)
 
@@ -431,9 +433,9 @@ class LogDirectory:
             return
         if outcome.error is None:
             total, free, is_held = outcome.result()
-            # After a write has failed for lack of space, only an attempt to hold the reserve again
-            # shows whether there is room. The reported free space reflects neither quotas nor other
-            # processes that write there.
+            # After a write has failed for lack of space, the disk counts as having room again only
+            # once the reserved space could be allocated again. The reported free space is not
+            # enough, because it reflects neither quotas nor other processes that write there.
             if self.room.exhausted and is_held and not self._short:
                 self.room.exhausted = False
             self.room.look(total, free, self.unwritten_bytes)
@@ -480,9 +482,7 @@ class LogDirectory:
         self.on_shortage(error)
 
     def on_shortage(self, error: BaseException) -> None:
-        """Free what this directory can do without, because something has failed for lack of a
-        resource.
-        """
+        """React to a shortage: release the reserved disk space, or close half of the readers."""
         if lacks_room(error):
             if not self.room.exhausted:
                 self.room.exhausted = True

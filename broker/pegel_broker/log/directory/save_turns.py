@@ -1,7 +1,8 @@
-"""Decides which log of a directory saves its tail next (see ``write/saving.py``).
+"""Decides which log of a directory is saved next (see ``write/saving.py``).
 
-A save takes about five syncs, and other writes to the device wait for them. So the logs take turns,
-the longest tail first, and the number of syncs does not grow with the number of logs.
+A log's *tail* is what it has appended since its last save. A save takes about five syncs, and other
+writes to the device wait for them. So the logs take turns, the longest tail first, and the number
+of syncs does not grow with the number of logs.
 """
 
 from __future__ import annotations
@@ -14,7 +15,8 @@ from pegel_broker.log.directory.log_directory import LogDirectory
 
 # Seconds between two saves.
 INTERVAL = 2.0
-# While a tail is this many times as long as it should be, the next save follows sooner.
+# While some log's tail is ``URGENT`` times the length at which a save is due, saves are only
+# ``URGENT_INTERVAL`` seconds apart.
 URGENT, URGENT_INTERVAL = 8, 0.1
 
 
@@ -59,7 +61,8 @@ class SaveTurns:
 
     def _on_turn(self) -> None:
         directory, waiting = self._directory, self._waiting
-        # A save can wait: for a slow disk to finish the last one, and for a full one to have room.
+        # Saves are not urgent, so skip this turn if the disk is still busy with the last one, or is
+        # full.
         if waiting and directory.background.is_idle and not directory.room.refuses_clients:
             longest = max(waiting, key=attrgetter("urgency"))
             del waiting[longest]

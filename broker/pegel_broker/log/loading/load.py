@@ -234,7 +234,8 @@ class _Loader:
         first = self._segments[0].base_offset
         self._load_segments()
         end = self._log_end_offset
-        # An empty log may start within a batch, and nothing is missing without that batch.
+        # An empty log may have a start offset within a batch that it never received. No records are
+        # missing then, so the log ends at its start offset.
         if end == first:
             end = start
         if end < options.recovery_point:
@@ -331,13 +332,15 @@ class _Loader:
             if base in self._has_aborted:
                 data = read_if_there(self._disk, path) or b""
                 intact = intact_entries(data, base)
-                # This file was synced, so it is not torn.
+                # A file below the snapshot was synced, so an invalid entry is damage and not a torn
+                # write.
                 if intact != data and end <= replay.start:
                     problem = "an aborted transaction is invalid; its records would be visible"
                     raise CorruptLogError(path, len(intact), problem)
                 kept = entries_below(intact, min(replay.start, end))
             again = entries_between(replay.aborted, base, end)
-            if again or kept != data:  # even if the file has ``again``, it may not be synced
+            # Rewrite ``again`` even if the file has it, as it may not be synced.
+            if again or kept != data:
                 write_tail(self._disk, path, len(kept), again, sync=True)
             pieces += kept, again
         return b"".join(pieces)
@@ -379,9 +382,10 @@ class _Loader:
     def _check_start(self) -> None:
         """Reject a log start offset that cannot be right: the checkpoint file has no checksum.
 
-        Only committed records are deleted. After a clean shutdown, all checkpoints are from the
-        same moment. A process that was killed leaves a log end above the log start, except during a
-        truncation, which first lowers the other two checkpoints to 0.
+        After a clean shutdown, the log start cannot be above the high watermark: only committed
+        records are deleted, and all checkpoints are from the same moment. After the process was
+        killed, the log start cannot be above the log end. The exception is an interrupted
+        truncation, which first lowers the recovery point and the high watermark to 0.
         """
         options, end = self._options, self._log_end_offset
         if end == self._segments[0].base_offset:
@@ -396,7 +400,8 @@ class _Loader:
     def _load_segments(self) -> None:
         options = self._options
         segments = self._segments
-        # A flush moves the recovery point too. Only a snapshot shows that the indexes are complete.
+        # The recovery point alone does not show that the indexes are complete, because a flush
+        # moves it too. Only a producer snapshot shows that.
         saved = min(options.recovery_point, self._replay.start)
         for number, segment in enumerate(segments):
             following = segments[number + 1] if number + 1 < len(segments) else None
@@ -468,7 +473,9 @@ class _Loader:
             segment.first_timestamp = read_header(read(0, HEADER_SIZE)).newest_ms
         replay.catch_up(resumed.offset)
         newest = NO_EPOCH
-        # Assigning an epoch drops the later ones, which only a scan of all later batches restores.
+        # In the tail of the log, every epoch that is found is assigned; elsewhere only new ones
+        # are. Assigning an epoch drops all later ones, and they are restored only if all later
+        # batches are scanned too.
         is_tail = following is None or (
             not options.clean and following.base_offset > options.recovery_point
         )

@@ -74,7 +74,8 @@ async def close_directory(
     def write_finals(_future: object) -> None:
         if directory.offline is None:
             directory.writes.submit(finish).add_done_callback(on_done)
-        # An earlier save may have failed, for example, and these saves would vouch for its files.
+        # The directory is offline, so skip the final saves. An earlier save may have failed, and a
+        # later one would make recovery trust its incomplete files.
         else:
             done.set_result(None)
 

@@ -294,8 +294,8 @@ class LogManager:
             disk.make_directories(log.folder)
             disk.open(path, create=True).close()
             if not disk.exists(metadata):
-                # The file is not synced here. It survives a crash of the process, and after
-                # ``mark_id`` also a crash of the host.
+                # The file is not synced here, so at first it only survives a crash of the process.
+                # ``mark_id`` syncs it later.
                 file = disk.open(metadata, create=True)
                 file.append([data])
                 file.close()
@@ -355,9 +355,9 @@ class LogManager:
 
         Directories that are offline or fail now are not marked. ``broker_epoch`` is that of the
         current registration, or -1 if no controller has registered this broker. In that case
-        nothing was written, and the previous state is preserved: either a clean shutdown, or a loss
-        that no controller knows of yet, which a mark without an epoch does not hide (KIP-966
-        compares the epochs).
+        nothing was written in this run, and the outcome of the previous run is preserved. If that
+        run lost data and no controller knows yet, a clean-shutdown file without an epoch does not
+        hide the loss, because the controller compares broker epochs (KIP-966).
         """
         if self._closed:
             return

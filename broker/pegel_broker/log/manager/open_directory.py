@@ -171,7 +171,8 @@ def _open_locked(disk: Disk, path: str, options: OpenOptions, lock: Lock) -> Ope
             recovery_point=named.get(RECOVERY_POINT_FILE, 0),
             high_watermark=named.get(HIGH_WATERMARK_FILE, 0),
             cleaned_offset=named.get(CLEANER_FILE, 0),
-            # After a clean shutdown the cluster relies on this broker having everything.
+            # After a clean shutdown, the cluster relies on this broker having all its records.
+            # Missing records are then damage, even if the host has restarted.
             page_cache_lost=options.page_cache_lost and not opened.clean,
             gaps=options.gaps,
             index_interval_bytes=options.index_interval,
@@ -187,7 +188,8 @@ def _open_locked(disk: Disk, path: str, options: OpenOptions, lock: Lock) -> Ope
     _lower_high_watermarks(disk, path, checkpoints[HIGH_WATERMARK_FILE], opened.logs)
     _doubt_old_segments(disk, path, opened.logs)
     if mark is not None:
-        # The files change from now on, so the mark must be gone even if the host crashes.
+        # The logs change from now on, so the removal of the clean-shutdown file must survive a
+        # crash of the host.
         disk.remove(f"{path}/{CLEAN_SHUTDOWN_FILE}")
         disk.sync_directory(path)
     return opened
@@ -259,8 +261,8 @@ def _lower_high_watermarks(
 def _doubt_old_segments(disk: Disk, path: str, logs: list[FoundLog]) -> None:
     """Mark the segments that an earlier release has written: see ``Segment.doubtful``.
 
-    The first start of this release records how far they extend, in a file that new directories have
-    too. So a directory without the file is from an earlier release.
+    The first start of this release writes a file that records how far those segments extend. New
+    directories get that file too. So a directory without the file is from an earlier release.
     """
     data = read_if_there(disk, f"{path}/{UNCHECKED_FILE}")
     found = {
@@ -271,7 +273,7 @@ def _doubt_old_segments(disk: Disk, path: str, logs: list[FoundLog]) -> None:
     ends = {key: contents.log_end_offset for key, contents in found.items()}
     rows = None
     if data is not None:
-        with contextlib.suppress(CheckpointError):  # if the file is torn, all segments are in doubt
+        with contextlib.suppress(CheckpointError):  # a torn file marks all segments as doubtful
             rows = decode_offsets(data)
     unchecked = {}
     for key, contents in found.items():
@@ -286,6 +288,6 @@ def _doubt_old_segments(disk: Disk, path: str, logs: list[FoundLog]) -> None:
             disk.write_file(f"{path}/{UNCHECKED_FILE}", content)
         except OSError as error:
             if not lacks_room(error):
-                # A full disk is tolerated: the next start writes the file. More segments are in
-                # doubt then, but nothing is lost.
+                # Only a full disk is tolerated: the next start writes the file. More segments count
+                # as doubtful then, but nothing is lost.
                 raise

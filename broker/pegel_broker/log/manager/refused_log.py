@@ -15,8 +15,8 @@ class OfflineLog(PartitionLog):
 
     It is not in ``DirectoryCheckpoints.logs``, whose state is checkpointed. Instead its old
     checkpoint lines are preserved, and the clean-shutdown file lists it as offline, so that every
-    later start finds the same damage. With lower checkpoints, or trusting in the clean shutdown,
-    the damaged part would be taken for valid, or for torn and truncated.
+    later start finds the same damage. Otherwise a later start would either trust the clean shutdown
+    and accept the damaged part, or see lower checkpoints and truncate that part as a torn write.
     """
 
     __slots__ = ()

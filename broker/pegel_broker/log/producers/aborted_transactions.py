@@ -3,8 +3,8 @@
 Each has an entry of 34 bytes. Entries are stored in the ``.txnindex`` file of the segment that
 contains the transaction's marker, in Apache Kafka's format. A log has all of them in memory.
 
-The functions that remove entries return a copy. So a read that began before still has the entries
-for the batches that it returns.
+The functions that remove entries return a copy. So a read that began before the removal still has
+the entries for the batches that it returns.
 """
 
 from __future__ import annotations

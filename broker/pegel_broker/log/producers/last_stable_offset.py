@@ -26,8 +26,9 @@ class OpenTransactions:
     def __init__(self, begun: Mapping[int, int]) -> None:
         """``begun``: the producer ids of open transactions, by first offset."""
         self._open = OrderedDict(sorted(begun.items()))  # the transactions without a marker
-        # Offsets of the markers that are not committed, and where the oldest transaction began just
-        # before each. A replica that does not know the high watermark yet may have very many.
+        # Two parallel arrays: the offset of each uncommitted marker, and the first offset of the
+        # oldest open transaction just before that marker. Arrays save memory: a replica that does
+        # not know the high watermark yet may have very many such markers.
         self._markers, self._oldest_before = array("q"), array("q")
         self.first_offset = self.first_open_offset
 

@@ -136,8 +136,8 @@ class ProducerTable:
                 f"expected (last seen {known})",
             )
         if not header.is_transactional and producer.transaction_first_offset >= 0:
-            # This holds in any epoch. The transaction's marker will have the old epoch, and would
-            # be rejected after this batch.
+            # A non-transactional batch is rejected even if it has a newer epoch. The open
+            # transaction's marker will have the old epoch, and would be rejected after this batch.
             raise LogError(
                 ErrorCode.INVALID_TXN_STATE,
                 f"producer {producer_id} is in a transaction, and this batch is not",
@@ -331,10 +331,10 @@ def _is_in_transaction(producer: Producer | None, epoch: int) -> bool:
 
 
 def _check_order(header: BatchHeader, verification: VerificationState, *, is_first: bool) -> None:
-    """No batch of a producer may overtake the first one of its transaction.
+    """Check that no batch of a producer overtakes the first batch of its transaction.
 
-    This applies only within an epoch: somebody else may have claimed a later one, and must not stop
-    the current producer.
+    This applies only within an epoch. A batch with a later epoch may still be waiting for
+    verification, and must not block the current producer.
     """
     first = header.base_sequence
     if first > verification.lowest_sequence or (

@@ -24,8 +24,9 @@ from pegel_broker.log.segments.segment import (
     snapshot_path,
 )
 
-# Snapshots of Kafka and of format 3 have only one batch of each producer. The others, which
-# distinguish a retry from a gap, are read again from this many bytes before the snapshot.
+# Snapshots written by Kafka, or in data format 3, have only the last batch of each producer. Its
+# earlier batches are needed to tell a retry from a gap, so they are read from this many bytes of
+# the log before the snapshot.
 REFILL_BYTES = 512 << 10
 # To bound its memory, a long replay packs the producers after ``PACK_AFTER`` of their batches.
 # Packing copies all producers, so with very many it waits for proportionally more batches.
@@ -78,9 +79,8 @@ class ProducerReplay:
     def _load_snapshot(self, at_most: int) -> Snapshot:
         """Load the newest usable snapshot.
 
-        One from before the first segment is of no use, because the batches in between are gone.
-
-        A transaction whose marker was among them would stay open forever.
+        A snapshot from before the first segment is unusable, because the batches in between are
+        gone. A transaction whose marker was among them would stay open forever.
         """
         while self.snapshots:
             offset = self.snapshots[-1]

@@ -1,8 +1,8 @@
 """Producer snapshots: Kafka's ``.snapshot`` file, which also serves as a table in memory.
 
-Every start of a program gets a new producer id, so a log may know millions. As objects they would
-take ten times the memory, and seconds to load or save. The entries of a snapshot are sorted by id
-instead, and searched where they are.
+A producer gets a new id each time it starts, so a log may know millions. As objects they would take
+ten times the memory, and seconds to load or save. The entries of a snapshot are sorted by id
+instead, and searched in their encoded form.
 
 In memory, the entries are in parts, and a changed snapshot shares the parts that did not change.
 Ids grow with time, so new producers change only the last part, and expired ones mostly the first.
@@ -92,7 +92,7 @@ class Snapshot:
     def has_earlier_batches(self) -> bool:
         """Whether some producer has several entries.
 
-        If so, every producer has an entry for each kept batch.
+        If so, Pegel wrote the snapshot, and every producer has an entry for each kept batch.
         """
         return self._entries > self._producers
 

@@ -26,7 +26,8 @@ from pegel_broker.log.producers.producer import (
 # Producer id, epoch, last sequence, last offset, offset delta, timestamp, coordinator epoch, first
 # offset of the open transaction.
 ENTRY = struct.Struct(">qhiqiqiq")
-# A part ends with the producer that has this entry, which makes it about 1.5 MB.
+# Entries per part, which makes a part about 1.5 MB. A part may have a few more, because one
+# producer's entries are never split.
 PART_ENTRIES = 1 << 15
 _TIMESTAMP_AT, _TRANSACTION_AT = 26, 38
 _NOT_NEGATIVE = re.compile(rb"[\x00-\x7f]")
@@ -59,7 +60,7 @@ class SnapshotPart:
 
     def open_transactions(self) -> dict[int, int]:
         """Return the producer id of each open transaction, by the transaction's first offset."""
-        # The offset is -1 without a transaction, which its first byte is enough to tell.
+        # Without a transaction the offset is -1, which its first byte is enough to show.
         first_bytes = self.entries[_TRANSACTION_AT :: ENTRY.size]
         numbers = (match.start() for match in _NOT_NEGATIVE.finditer(first_bytes))
         found = (ENTRY.unpack_from(self.entries, number * ENTRY.size) for number in numbers)

@@ -99,8 +99,9 @@ class ProducerStore:
         return self._frozen
 
     def adopt(self, packed: FrozenProducers) -> None:
-        """Replace the snapshot and changes that ``packed`` was made from, unless a later packing
-        has done so.
+        """Use ``packed`` in place of the snapshot and the changes that it was made from.
+
+        Does nothing if a newer result has already been adopted.
         """
         assert not packed.changes
         frozen = self._frozen

@@ -10,14 +10,15 @@ from __future__ import annotations
 class VerificationState:
     """Verification state of one producer in one partition: requested or confirmed.
 
-    The log discards it with the first batch, which uses it up, and with any marker, because the
-    coordinator may have confirmed the transaction that the marker ended.
+    The log discards this state when the transaction's first batch is appended. It also does so for
+    any marker, because the confirmation may have been for the transaction that the marker ended.
 
-    A batch that claims a higher epoch affects the order of batches immediately, but takes nothing
-    away from the producer with the current epoch: the claim may yet be rejected.
+    A batch with a higher epoch updates ``epoch`` and ``lowest_sequence`` immediately. But the
+    producer with the current epoch keeps its confirmation, because the coordinator may yet reject
+    the higher epoch.
 
     Attributes:
-        epoch: the highest epoch claimed by a batch.
+        epoch: the highest epoch of any waiting batch.
         lowest_sequence: the lowest sequence number of the batches with that epoch that wait for
             verification. Later batches must not overtake it, or it could never be appended.
         has_own_epoch: whether each transaction has an epoch of its own (version 2).

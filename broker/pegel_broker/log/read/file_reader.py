@@ -85,7 +85,8 @@ class FileReader:
         while not segments.all[number].size and number + 1 < len(segments.all):
             number += 1
         segment = segments.all[number]
-        # These three describe one moment. Whatever is written during the read lies beyond them.
+        # Take these three limits together, before the read. Anything that is written during the
+        # read lies beyond them.
         end, end_offset = segment.written, self._end_offset(number)
         gap_end = min(end_offset, self._state.written_offset, limit_offset)
         if not end:
@@ -107,7 +108,8 @@ class FileReader:
         pick = read_batches
         if to_send:
             pick = partial(find_batches, window=_WINDOW_BYTES)
-            # With gaps, only the header of a batch says where that batch ends.
+            # The index allows skipping batches only in a log without gaps. With gaps, only the
+            # header of a batch says where that batch ends.
             if not self._state.has_gaps:
                 pick = partial(pick, known=_indexed(segment, wanted.limit_offset))
         try:
@@ -160,8 +162,9 @@ class FileReader:
         return following[0].base_offset if following else self._state.log_end_offset
 
     def _start(self, segment: Segment, offset: int) -> tuple[int, int]:
-        """Return the byte position of a batch at or before ``offset``, and its largest possible
-        distance.
+        """Return the byte position of a batch at or before ``offset``, from which to search.
+
+        The second value estimates how many bytes at most lie between it and the wanted batch.
         """
         hint = self._next_read
         if (
@@ -170,7 +173,7 @@ class FileReader:
             and hint[1] is segment
             and hint[2] < segment.written
         ):
-            return hint[2], 0  # if the end was compacted away, the next segment continues
+            return hint[2], 0  # the previous read ended exactly here
         if segment.index is None:
             return (0, 0) if offset <= segment.base_offset else (_UNKNOWN, 8192)
         relative = max(offset - segment.base_offset, 0)

@@ -162,7 +162,9 @@ class SegmentIndex:
             bytearray(times[: TIME_ENTRY_SIZE * _valid_time_entries(times)]),
         )
         if len(index.times) < len(times):
-            # The largest timestamp is known only up to here. The last entry may be the damaged one.
+            # The time index is damaged, and its last valid-looking entry may be wrong too. Drop
+            # that entry and shorten the offset index to match, because the largest timestamp is
+            # known only up to there.
             del index.times[-TIME_ENTRY_SIZE:]
             index.truncate(last_time_entry(index.times)[1])
         return index

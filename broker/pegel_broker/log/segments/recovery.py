@@ -23,10 +23,10 @@ Reader = Callable[[int, int], Buffer]
 BATCH_COST = 16 << 10
 
 SCAN_CHUNK_BYTES = 1 << 20
-HEADER_SCAN_CHUNK_BYTES = 64 << 10  # larger batches are skipped
+HEADER_SCAN_CHUNK_BYTES = 64 << 10  # of a larger batch, the rest is skipped without being read
 # The search for valid batches after an invalid one computes checksums over at most this many bytes.
-# Beyond that it assumes that there is one: rejecting a good log loses nothing, but truncating one
-# does.
+# Beyond that it assumes that a valid batch exists, so the log counts as damaged. Taking a log
+# offline by mistake loses no data, but truncating it by mistake does.
 SEARCH_BUDGET_BYTES = 256 << 20
 
 

@@ -141,7 +141,7 @@ def write_tail(disk: Disk, path: str, saved: int, data: bytes, *, sync: bool) ->
     file = disk.open(path, create=True)
     try:
         size = file.size()
-        if size < saved:  # this cannot happen: the caller still has all that a crash may lose
+        if size < saved:  # not expected: a crash cannot lose the ``saved`` bytes
             raise OSError(f"{path} has {size} bytes where {saved} were written")
         if size > saved:
             file.truncate(saved)

@@ -32,7 +32,8 @@ def begin_at(
     disk = directory.disk
     directory.drop_reader(replaced)
     fresh = Segment(state.folder, base_offset, directory.clock.wall_ms())
-    snapshots = state.segments.snapshots  # these would seem to cover the new batch
+    # Remove these, or recovery would take them to cover the new batch.
+    snapshots = state.segments.snapshots
     state.segments.adopt([fresh], [])
     writer.forget((replaced,))
 

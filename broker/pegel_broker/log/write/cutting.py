@@ -1,7 +1,8 @@
 """The file operations of a truncation. Everything here blocks, and can be repeated.
 
-The files that describe batches go first, and durably. If a power failure brought back a snapshot or
-an index entry after the log has grown again, recovery would trust it for other batches.
+Producer snapshots and index entries are removed before the batches that they describe, and the
+removal is synced. If a power failure brought back a snapshot or an index entry after the log has
+grown again, recovery would apply it to the new batches.
 """
 
 from __future__ import annotations

@@ -63,7 +63,7 @@ class SavePoint:
         """
         active = state.segments.all[-1]
         assert active.index is not None
-        active.index.add_time_entry()  # if nothing more is appended, the index is complete
+        active.index.add_time_entry()  # completes the index, in case nothing more is appended
         return cls(
             segment=active,
             size=active.size,
@@ -79,11 +79,13 @@ class SavePoint:
 
         Returns the packed producers.
 
-        Each file is synced before the next is written, because it vouches for those before it: an
-        index entry for its batch, and the snapshot for the aborted transactions below its offset.
+        Each file is synced before the next is written, because recovery relies on this order: an
+        index entry implies that its batch is synced, and the snapshot implies the same for the
+        aborted transactions below its offset.
 
-        Returns None if the segment has no file, unless it is closed. Retention may remove it while
-        the save waits for disk space, and then only the snapshot knows its producers.
+        Returns None if the segment is still active and has no file. For a closed segment the
+        snapshot is written even without a file: retention may have removed the segment while the
+        save waited for disk space, and then only the snapshot has its producers.
         """
         segment = self.segment
         if not disk.exists(segment.path()):
@@ -123,8 +125,7 @@ class LogSaver:
     # --- when ---
 
     def on_loaded(self) -> None:
-        """Ask for a save if one is due, also that of a segment which was closed just before a
-        crash.
+        """Request a save if the tail is long, or a crash interrupted a closed segment's save.
 
         Compaction waits for that save's recovery point, and retention needs its snapshot.
         """
@@ -140,10 +141,10 @@ class LogSaver:
             self.consider()
 
     def consider(self) -> None:
-        """Ask for a turn if the tail is long."""
+        """Request a save from ``SaveTurns`` if the tail is long."""
         self._due_at = self._worthwhile_cost()
         if self._state.tail_cost >= self._due_at:
-            self._due_at += self._state.tail_cost  # asking once is enough
+            self._due_at += self._state.tail_cost  # so that the next append does not ask again
             self._checkpoints.saves.request(self)
         else:
             self._checkpoints.saves.forget(self)
@@ -174,15 +175,16 @@ class LogSaver:
             point = self.unwritten.pop(0)
             if point.closes:
                 directory.run("write", point.segment.close_writer)
-            # Recovery finds only those leader epochs in the log that begin in its tail.
+            # Write the leader epochs before the save: recovery rebuilds only the epochs that begin
+            # after the last save.
             self._checkpoints.write_epochs(state)
             directory.run("background", partial(self._write, point), partial(self._saved, point))
 
     def _write(self, point: SavePoint) -> FrozenProducers | None:
         """Write one save point.
 
-        After a save has failed for good, later ones are skipped, because they would vouch for its
-        files.
+        After a save has failed for good, later ones are skipped, because recovery would then trust
+        the files that the failed save left incomplete.
         """
         if self._state.deleted or (self._writing or point) is not point:
             return None
@@ -221,5 +223,5 @@ class LogSaver:
             self._checkpoints.directory.run("background", pack, store.adopt)
 
     def release(self) -> None:
-        """Give up any turn, because the log is deleted or has failed."""
+        """Withdraw any request for a save, because the log is deleted or has failed."""
         self._checkpoints.saves.forget(self)

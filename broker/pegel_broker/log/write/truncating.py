@@ -60,7 +60,8 @@ class LogTruncation:
             self._lower_checkpoints()
             return
         unique = f"{self._checkpoints.next_unique():032x}"
-        # If the process ends meanwhile, the next start removes the folder with the first name.
+        # The copy is made under the ``-delete`` name, so if the process dies before the copy is
+        # complete, the next start removes it.
         incomplete, target = (
             f"{directory.path}/{renamed_directory_name(state.topic, state.partition, unique, end)}"
             for end in (DELETED_DIRECTORY_SUFFIX, STRAY_DIRECTORY_SUFFIX)
@@ -88,8 +89,8 @@ class LogTruncation:
         if state.truncation is not truncation:  # deleted or failed meanwhile
             return
         segments = state.segments
-        # The new end is not known yet, because the offset may be within a batch. These two values
-        # are certainly below it.
+        # The new log end is not known yet, because the offset may be within a batch. ``floor`` and
+        # ``saved`` are certainly not above it.
         floor = saved = 0
         if not truncation.fully and truncation.offset > segments.first_offset:
             floor = segments.all[segments.number_of(truncation.offset)].base_offset
@@ -147,7 +148,7 @@ class LogTruncation:
         )
 
     def _take_over(self, contents: Contents | None) -> None:
-        """Continue with what is left."""
+        """Continue with the part of the log that is left after the truncation."""
         state, truncation = self._state, self._truncation
         if state.truncation is not truncation or contents is None:  # deleted or failed meanwhile
             return

@@ -29,7 +29,7 @@ class LogWriter:
 
     Attributes:
         tail: the newest batches, including all that are not in the files yet.
-        saver: completes the files of full segments, and keeps the part short that recovery reads.
+        saver: completes the files of full segments, and limits how much recovery has to read.
     """
 
     __slots__ = (
@@ -107,7 +107,7 @@ class LogWriter:
         self.saver.on_appended(size)
 
     def write_at_once(self) -> None:
-        """Write pending appends now if that takes no time, because a client is waiting."""
+        """Write pending appends on the event loop if that is quick, because a client is waiting."""
         if self._pending_bytes <= AT_ONCE_BYTES and not self._state.config.flushes:
             self._directory.write_at_once()
 
@@ -216,7 +216,7 @@ class LogWriter:
         tail.drop_first()
         return True
 
-    # --- who waits ---
+    # --- waiting for syncs ---
 
     def flush(self) -> asyncio.Future[None]:
         """Sync everything appended so far.
@@ -271,7 +271,7 @@ class LogWriter:
         self._directory.enqueue(self)
         self.look_idle()
 
-    # --- what is not written any more ---
+    # --- removed segments and failures ---
 
     def whole_segments(self) -> int:
         """How many of the oldest segments are completely written.
