@@ -10,7 +10,7 @@ from pegel_controller.config import Value, group_configs, group_overrides, value
 from pegel_controller.metadata import MetadataImage
 from pegel_controller.metadata.group_configs import groups_with_configs
 
-# In place of the name of a group without settings of its own.
+# The cache key for all groups that have no settings of their own.
 _COMMON = ""
 
 

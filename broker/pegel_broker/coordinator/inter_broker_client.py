@@ -21,8 +21,8 @@ from pegel.runtime.plurals import span
 from pegel_broker.security.sasl.sasl import BrokerCredentials
 from pegel_controller.metadata import MetadataDelta, MetadataImage
 
-# Seconds. A broker that has returned should be found soon, and the kernel retries a connection only
-# once a second.
+# Seconds to wait for a connection. It is short so that a broker that has returned is found soon,
+# but allows for the kernel's retry after one second.
 CONNECT_TIMEOUT = 2.0
 _RECONNECT_BACKOFF_MAX = 0.25
 # After this long without a response the connection is replaced, even if the caller would wait
@@ -102,7 +102,8 @@ class InterBrokerClient:
             old, new = change.old, change.new
             if old is None or new is None or new.fenced or not old.fenced:
                 continue
-            # If this broker has returned, its connections to all others are just as old.
+            # If this broker itself has returned, its connections to all other brokers may be dead
+            # as well.
             for other in self._image().brokers if node_id == self._node_id else (node_id,):
                 if self._pool is not None:
                     self._pool.withdraw_all(other)

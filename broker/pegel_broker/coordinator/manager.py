@@ -111,8 +111,9 @@ class CoordinatorManager:
                 lambda: transaction_version(self.image),
                 self.markers.of(partition),
             ),
-            # A write that may still be committed is treated as if it were: only then is the outcome
-            # known.
+            # Never time out a write. A write that timed out could still be committed, so the
+            # coordinator has to wait for the outcome before it decides anything else about that
+            # transactional id.
             commit_timeout=math.inf,
         )
         self.markers = MarkerSender(peers, lambda: self.image, self.transactions)
@@ -202,7 +203,7 @@ class CoordinatorManager:
         return None if state is None else state.topic_id
 
     def is_loading(self) -> bool:
-        """Whether clients have to wait for a coordinator that replays its log."""
+        """Whether any coordinator is still replaying its log, so that its clients have to wait."""
         return any(runtime.is_loading() for runtime in self.runtimes)
 
     def loading(self) -> tuple[tuple[UUID, int], ...]:
@@ -252,7 +253,7 @@ class CoordinatorManager:
         return self.partition_of(GROUPS, group_id)
 
     def locate(self, kind: CoordinatorKind, key: str) -> tuple[ErrorCode, int]:
-        """The broker that coordinates ``key``; -1 with an error."""
+        """Return an error code, and the broker that coordinates ``key`` (-1 on error)."""
         partition = self.partition_of(kind, key)
         if partition != NO_PARTITION:
             leader = self.image.topics_by_name[kind.topic].partitions[partition].leader

@@ -47,7 +47,8 @@ class Pattern:
         """Whether the pattern matches the whole of ``text``."""
         began = self._thread_time()
         found = self._compiled.fullmatch(text.encode())
-        # The upper bound keeps a pause of the garbage collector from counting against the pattern.
+        # Cap the measured time at the most that RE2 could have needed, so that a pause of the
+        # garbage collector does not count against the pattern.
         used = min(self._thread_time() - began, self._instructions * len(text) * _STEP_SECONDS_MAX)
         self._extra_seconds = max(0.0, self._extra_seconds + used - _USUAL_SECONDS_PER_TEXT)
         if self._extra_seconds > EXTRA_SECONDS_MAX:

@@ -29,9 +29,10 @@ from pegel_broker.replication.partition.replica import LocalReplica
 
 _log = logging.getLogger("pegel.broker")
 
-# Seconds. If a partition joins the transaction, the coordinator has to write that first.
+# Seconds to wait for a coordinator. If the request adds a partition to the transaction, the
+# coordinator has to commit a record before it responds.
 TIMEOUT = 10.0
-# The first version for brokers: one request can contain many transactions.
+# The first version of AddPartitionsToTxn for brokers: one request can contain many transactions.
 _BROKERS_FROM = 4
 
 
@@ -73,9 +74,11 @@ class TransactionVerification:
         now_ms: int,
         on_answer: Callable[[ErrorCode], None],
     ) -> ErrorCode | None:
-        """NONE if no verification is needed (any more), an error if the epoch is too old.
+        """Start verifying the producer's transaction for this partition, if that is necessary.
 
-        None: the coordinator is being asked, and ``on_answer`` will be called with its response.
+        Returns NONE if no verification is needed (any more), or an error if the epoch is too old.
+        Returns None if the coordinator is being asked; ``on_answer`` is then called with its
+        response.
         """
         _, producer_id, epoch, joins = producer
         try:
@@ -84,7 +87,8 @@ class TransactionVerification:
             )
         except LogError as error:
             return error.code
-        # A verified batch may be about to be appended.
+        # The transaction is already open here, or it is verified and its first batch is about to be
+        # appended.
         if verification is None or verification.is_for(epoch):
             return ErrorCode.NONE
         if not self._questions:
@@ -98,7 +102,7 @@ class TransactionVerification:
     async def enter(
         self, replica: LocalReplica, producer: TransactionalProducer, now_ms: int
     ) -> ErrorCode:
-        """Return an error unless a coordinator may write for this producer's transaction."""
+        """Verify a transaction before a coordinator writes in it; return the error code."""
         answer: asyncio.Future[ErrorCode] = asyncio.get_running_loop().create_future()
 
         def on_answer(error: ErrorCode) -> None:

@@ -22,7 +22,8 @@ from pegel_broker.replication.partition.partition import Leader
 from pegel_broker.replication.partition.replica import LocalReplica
 from pegel_broker.replication.results import PartitionProduceResult
 
-# For all producers together. Beyond this they get a retriable error.
+# The most bytes of waiting batches, for all producers together. Beyond this, producers get a
+# retriable error.
 WAITING_BYTES_MAX = 64 << 20
 _NOT_APPENDED = 2**63 - 1
 # An error after which all clients, old ones too, retry without refreshing their metadata.
@@ -70,13 +71,15 @@ class TransactionalProduce:
         version: int,
     ) -> PartitionProduceResult | DelayedProduce:
         """Like ``ReplicaManager.produce``; ``version`` is that of the request."""
-        if not isinstance(replica.core.state, Leader):  # it returns the right error
+        # The replica manager returns the right error.
+        if not isinstance(replica.core.state, Leader):
             return self._replicas.produce(*replica.key, records, acks, timeout_ms)
         key = replica, producer
         line = self._lines.get(key)
         if line is None:
             if not self._replicas.is_checking(replica):
-                # No batch needs the last verification any more, and its transaction may have ended.
+                # Revoke the previous verification: no queued batch needs it any more, and its
+                # transaction may have ended.
                 replica.log.producers.revoke_verification(producer.producer_id)
             error = self._verification.ask(
                 replica,

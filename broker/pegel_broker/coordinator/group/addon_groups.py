@@ -1,4 +1,4 @@
-"""How an add-on brings a further kind of group into the group coordinator.
+"""The interface through which an add-on adds another kind of group to the group coordinator.
 
 Such groups share names, timers and the log with classic and consumer groups. They have requests of
 their own, commit no offsets, and do not expire. Without the add-on, their records are skipped, and
@@ -47,7 +47,7 @@ class AddOnGroups(Protocol):
         ...
 
     def on_due(self, now: Moment, group_id: str, members: Sequence[str], effects: Effects) -> None:
-        """The timers of these members have expired. The group may be of another kind."""
+        """Handle the expired timers of these members. Ignore groups of another kind."""
         ...
 
     def timing(self, group: Any) -> Mapping[str, tuple[int, int]]:

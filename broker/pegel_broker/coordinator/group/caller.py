@@ -6,7 +6,7 @@ from typing import NamedTuple
 
 
 class Caller(NamedTuple):
-    """The client that sends a request, and the version for the response."""
+    """The client that sent a request, and the request's version, which the response must use."""
 
     client_id: str
     host: str

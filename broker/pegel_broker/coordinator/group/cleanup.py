@@ -24,7 +24,8 @@ from pegel_broker.coordinator.runtime.topic_index import TopicIndex
 
 _RETENTION = TimerKey(TimerKind.RETENTION)
 _STEP = TimerKey(TimerKind.CLEANUP)
-# The deletion of a consumer group is a write of its own, which takes as long as this many checks.
+# Deleting a consumer group takes a write of its own, so it counts as this many checks towards the
+# size of a step.
 _CHECKS_PER_DELETION = 50
 
 
@@ -61,8 +62,9 @@ class CleanupStep:
 class Cleanup:
     """The background work of one ``GroupShard``.
 
-    A group is done only when a step finds nothing to remove in it. So whatever the log refuses is
-    written again, and the next coordinator continues from the state that it has replayed.
+    A group is done only when a step finds nothing to remove in it. So tombstones that the log
+    refuses are written again, and the next coordinator continues from the state that it has
+    replayed.
     """
 
     def __init__(
@@ -82,7 +84,8 @@ class Cleanup:
         self._forget_if_vacant = forget_if_vacant
         # The groups that may have offsets of each topic.
         self._index: TopicIndex[_Topic, str] = TopicIndex()
-        # Known once this broker is the coordinator. Before, its metadata may be older than the log.
+        # Returns the id of a live topic by its name. It is set only once this broker is the
+        # coordinator, because until then the broker's metadata may be older than the log.
         self._live: Callable[[str], UUID | None] | None = None
         # Groups that the current check for expiration has not finished; the last one is next.
         self._unchecked: list[str] = []
@@ -174,7 +177,8 @@ class Cleanup:
             offsets = group.offsets.all_of(topic, partition)
             are_left = [self.is_of_deleted_topic(topic, offset) for offset in offsets]
             has_any = has_any or any(are_left)
-            # A tombstone would also delete what an open transaction has for the new topic.
+            # Write no tombstone if an open transaction has an offset for a new topic of the same
+            # name, because the tombstone would delete that offset too.
             if all(are_left):
                 self._add_tombstone(step, group, topic, partition)
             if has_any and step.is_full:

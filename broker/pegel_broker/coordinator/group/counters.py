@@ -17,11 +17,11 @@ class GroupCounters:
     Can be read at any time. A field made with ``counter`` is a metric.
     """
 
-    # Classic ones, and new epochs of groups with the protocol of KIP-848.
+    # Counts rebalances of classic groups, and new epochs of groups with the protocol of KIP-848.
     rebalances: int = counter("group_rebalances_total", "Rebalances started.")
     offset_commits: int = counter("offset_commits_total", "Partitions whose offset was committed.")
-    # A member that is not waiting for a response learns it from its next request, which gets
-    # UNKNOWN_MEMBER_ID, as do those of members that were evicted or have left.
+    # A removed member that is not waiting for a response finds out from its next request. That
+    # request gets UNKNOWN_MEMBER_ID, the same error as for members that were evicted or have left.
     heartbeat_expirations: int = counter(
         "group_heartbeat_expirations_total",
         "Members removed because they sent no heartbeats.",

@@ -21,8 +21,9 @@ class CommittedOffset(NamedTuple):
 
     Times are in ms since the epoch.
 
-    ``expire_timestamp`` is -1 if the retention setting applies. ``reached_timestamp``: of the first
-    commit of this offset in a row; consumers may commit the same one again and again.
+    ``expire_timestamp`` is -1 if the retention setting applies. ``reached_timestamp`` is when the
+    group first committed this offset. It stays the same while consumers commit the same offset
+    again and again.
     """
 
     offset: int
@@ -110,8 +111,8 @@ class _TopicOffsets:
 class OffsetTable:
     """Offsets by topic and partition.
 
-    Offsets in open transactions are stored separately. Whatever was written last counts: an offset
-    whose transaction is committed does not replace one that was written after it.
+    Offsets in open transactions are stored separately. Log order decides: when a transaction
+    commits, its offset does not replace one that was written later.
     """
 
     __slots__ = ("_by_topic", "_count", "_open", "_written_by")
@@ -119,10 +120,11 @@ class OffsetTable:
     def __init__(self) -> None:
         self._by_topic: dict[str, _TopicOffsets] = {}
         self._count = 0
-        # For each partition, each producer's last offset in an open transaction, in log order. None
-        # if a later offset already counts.
+        # For each partition, each producer's last offset in an open transaction, in log order. The
+        # offset is None if a later one has already taken effect.
         self._open: dict[tuple[str, int], dict[int, CommittedOffset | None]] = {}
-        # Where to look for a producer's offsets. Some may be gone.
+        # For each producer, the partitions for which it has written offsets in its open
+        # transaction. Some of these offsets may have been removed since.
         self._written_by: dict[int, dict[tuple[str, int], None]] = {}
 
     def __len__(self) -> int:
@@ -215,7 +217,7 @@ class OffsetTable:
     ) -> None:
         """Add an offset that counts once the transaction of ``producer_id`` is committed."""
         written = self._open.setdefault((topic, partition), {})
-        written.pop(producer_id, None)  # it is the last one now
+        written.pop(producer_id, None)  # so that the new entry comes last, in log order
         written[producer_id] = offset
         self._written_by.setdefault(producer_id, {})[topic, partition] = None
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import dataclass
 
-# No client exceeds these by accident. They limit the memory that a broker needs.
+# These limits bound the memory that a broker needs. No client exceeds them by accident.
 MAX_MEMBER_METADATA_BYTES = 1 << 20
 MAX_GROUP_METADATA_BYTES = 32 << 20
 # A new member that waits for others to join is removed after this time (seconds), as in Kafka.

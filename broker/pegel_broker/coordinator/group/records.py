@@ -124,7 +124,8 @@ def offset_record(
             reached_timestamp=value.commit_timestamp,
         )
         expires = value.expire_timestamp != NO_EXPIRY
-        # That version has no leader epoch, and neither have the requests with a retention time.
+        # The record version with an expiration time has no leader epoch. Nothing is lost, because
+        # requests with a retention time have none either.
         assert not expires or value.leader_epoch == -1
         version = OFFSET_COMMIT_WITH_EXPIRY_VERSION if expires else OFFSET_COMMIT_VERSION
         encoded = _value(value, version)

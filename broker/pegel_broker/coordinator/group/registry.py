@@ -16,7 +16,7 @@ from pegel_broker.coordinator.runtime.effects import Record
 Group = ClassicGroup | ModernGroup[Any]
 
 
-# As in ListGroups.
+# The group types, as ListGroups reports them.
 CLASSIC, CONSUMER = "classic", "consumer"
 
 
@@ -25,7 +25,7 @@ def type_of(group: Group) -> str:
 
 
 def state_of(group: Group) -> str:
-    """Named as in Kafka's tools."""
+    """Return the group's state, named as in Kafka's tools."""
     return group.state.value if isinstance(group, ClassicGroup) else group.state
 
 
@@ -46,7 +46,7 @@ def is_empty(group: Group) -> bool:
 
 
 class Groups(dict[str, Group]):
-    """Groups by name. Counts the states of classic groups; those of others are looked up."""
+    """The groups by id. Classic groups are counted by state, others only on demand."""
 
     def __init__(self, counters: GroupCounters, max_groups: int) -> None:
         super().__init__()
@@ -54,7 +54,7 @@ class Groups(dict[str, Group]):
         self._max_groups = max_groups
 
     def count_in(self, counters: GroupCounters) -> None:
-        """Count all groups there, now and from now on."""
+        """Add the current groups to ``counters``, and count all later changes there too."""
         for state, count in self._counters.groups_by_state.items():
             counters.groups_by_state[state] += count
         self._counters = counters
@@ -83,10 +83,11 @@ class Groups(dict[str, Group]):
         if found is None:
             return False
         if order.replayed(found.group_id):
-            return True  # it took effect when it was written
+            return True  # this coordinator applied the record when it wrote it
         group = self.get(found.group_id)
-        # A deleted group is not revived: in a compacted log, the record with its new epoch may come
-        # last, and until then a standby could drop the group with its new members.
+        # Create a new object instead of reusing a deleted group. In a compacted log, the record
+        # with the new group epoch may come after those of the members. Until then the old object
+        # would still count as deleted, and a standby could drop it together with its new members.
         if not isinstance(group, kind) or group.is_deleted:
             if found.value is None:
                 return True

@@ -7,7 +7,8 @@ from typing import NamedTuple
 
 from pegel.runtime.clock import Clock
 
-# Only the last members of a connection are remembered, and the last ones that were lost.
+# The most members that are remembered for one connection, and among those whose connection was
+# lost. The oldest are forgotten first.
 _OF_PEER_MAX = 1_000
 _LOST_MAX = 10_000
 Owner = tuple[str, str]
@@ -39,14 +40,15 @@ class Session(NamedTuple):
 class MemberConnections:
     """The connection that each member used last.
 
-    When a process is killed, its connections close at once, but its sessions last on. All members
-    are named by their group and id.
+    When a process is killed, its connections close at once, but its sessions continue until they
+    time out. Members are identified by group id and member id.
     """
 
     def __init__(self, clock: Clock) -> None:
         self._clock = clock
         self._peers: dict[Owner, str] = {}
-        # When each member was first heard: by connection, and of those that have lost theirs.
+        # When each member was first heard. ``_members`` has this by connection, and ``_lost`` for
+        # the members whose connection has closed.
         self._members: dict[str, OrderedDict[Owner, float]] = {}
         self._lost: OrderedDict[Owner, float] = OrderedDict()
 
@@ -63,7 +65,8 @@ class MemberConnections:
         members = self._members.setdefault(peer, OrderedDict())
         members[owner] = self._clock.monotonic() if began is None else began
         self._peers[owner] = peer
-        if len(members) > _OF_PEER_MAX:  # most have left: a process may need a new one every time
+        # Most of them have left: a client may get a new member id at every join.
+        if len(members) > _OF_PEER_MAX:
             oldest, _ = members.popitem(last=False)
             del self._peers[oldest]
 

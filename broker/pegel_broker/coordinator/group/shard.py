@@ -70,7 +70,7 @@ from pegel_broker.coordinator.runtime.effects import (
 from pegel_broker.coordinator.runtime.record_codec import is_too_long
 from pegel_broker.coordinator.runtime.timers import Timers
 
-# Per batch.
+# The most tombstones in one batch.
 MAX_TOMBSTONES = 1_000
 
 Kind = TypeVar("Kind", bound=AddOnGroups)
@@ -99,7 +99,8 @@ class GroupShard:
 
     Methods with a ``handle`` respond through the effects that they return.
 
-    ``is_standby``: until ``on_loaded``, another broker may coordinate these groups, and count them.
+    ``is_standby``: until ``on_loaded``, another broker may coordinate these groups, so they are
+    left out of this broker's metrics.
     """
 
     def __init__(
@@ -142,8 +143,8 @@ class GroupShard:
         )
         # Producers with an open transaction, and the groups that they have committed offsets for.
         self._open: dict[int, dict[str, None]] = {}
-        # While this broker takes over: the groups that are left, the last one next, and the effects
-        # of restoring the others.
+        # While this broker takes over the partition: the groups that are still to be restored, in
+        # reverse order, and the effects of restoring the others.
         self._unrestored: list[Group] | None = None
         self._restore_effects = Effects()
 
@@ -223,7 +224,8 @@ class GroupShard:
             if group is not None:
                 group.persisted = None
         elif group_id not in self._order:
-            # Otherwise, the group has become one of another kind meanwhile, or is back already.
+            # Skip the record if the group has uncommitted writes as a consumer or share group. It
+            # has then changed its kind since this record, and may even have changed back.
             (group or self._make_classic(group_id)).persisted = value
 
     def _replay_offset(self, record: OffsetRecord) -> None:
@@ -326,9 +328,10 @@ class GroupShard:
         return effects
 
     def _forget_vacant_of(self, now: Moment, write: Write) -> None:
-        """The tombstones may have deleted their groups.
+        """Forget the groups that the tombstones in ``write`` have deleted.
 
-        As in Kafka, a group that has only lost its last offset stays until the next expiration.
+        As in Kafka, a group that has only lost its last offset stays until the next check for
+        expiration.
         """
         names = dict.fromkeys(
             found.key.group
@@ -448,7 +451,8 @@ class GroupShard:
         requests.join(group, now, request, caller, handle, effects)
         self._forget_if_vacant(now, group)
         if is_new and request.group_id in self.groups:
-            # As in Kafka, the next coordinator knows that there is such a group.
+            # As in Kafka, write a record for the new group, so that the next coordinator knows that
+            # it exists.
             value = GroupMetadataValue(
                 protocol=None, leader=None, current_state_timestamp=now.wall_ms
             )
@@ -596,7 +600,8 @@ class GroupShard:
         """Write the offsets, or respond with ``refusal`` for each if there is one."""
         effects = Effects()
         if not refusal and len(group_id) * len(offsets) > WRITE_MAX_BYTES:
-            # Each record has the name. A small request could take gigabytes before it is refused.
+            # Each record repeats the group id, so a small request could produce gigabytes of
+            # records. Refuse it before they are built.
             refusal = ErrorCode.INVALID_COMMIT_OFFSET_SIZE
         if refusal:
             effects.reply(handle, (refusal,) * len(offsets))
@@ -671,7 +676,7 @@ class GroupShard:
             effects.reply(handle, errors)
         return effects
 
-    # -- ends
+    # -- deletion
 
     def delete_group(self, group_id: str, handle: Handle) -> Effects:
         """Responds with a tuple of one ErrorCode."""

@@ -12,14 +12,15 @@ class TimerKind(StrEnum):
     MEMBER = "member"
     JOIN = "join"
     SYNC = "sync"
-    # A check for expired offsets begins, and the next step of removing offsets.
+    # RETENTION starts a check for expired offsets; CLEANUP runs the next step of removing offsets.
     RETENTION = "retention"
     CLEANUP = "cleanup"
-    # Of consumer groups with the protocol of KIP-848: the next target may be computed, ...
+    # The remaining kinds are for groups with the protocol of KIP-848. At this deadline, the next
+    # target assignment may be computed.
     ASSIGNMENT = "assignment"
-    # ... a member has to have given up partitions, ...
+    # By this deadline, a member must have given up its revoked partitions.
     REVOCATION = "revocation"
-    # ... and a member with the classic protocol has to have joined, or asked for its partitions.
+    # By these deadlines, a member with the classic protocol must have sent JoinGroup or SyncGroup.
     CLASSIC_JOIN = "classic join"
     CLASSIC_SYNC = "classic sync"
 

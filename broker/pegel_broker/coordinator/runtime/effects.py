@@ -147,11 +147,11 @@ class Large(Protocol):
     """
 
     def restore_some(self, now: Moment) -> bool:
-        """Do a step of the work of ``on_loaded``. False if no more than one is left."""
+        """Do one step of the work of ``on_loaded``. Return False if at most one step is left."""
         ...
 
     def release_some(self, effects: Effects) -> bool:
-        """Do a step of the work of ``on_unload``. False if no more than one is left."""
+        """Do one step of the work of ``on_unload``. Return False if at most one step is left."""
         ...
 
 
@@ -162,7 +162,8 @@ class InTransactions(Protocol):
     def replay_open(self, producer_id: int, record: Record) -> None:
         """Apply a record of an open transaction.
 
-        If that is committed, the record counts from this place in the log.
+        If the transaction is committed, the record takes effect as of its own position in the log,
+        not that of the marker.
         """
         ...
 
@@ -185,5 +186,5 @@ class Cumulative(Protocol):
 
     @property
     def needed_from(self) -> int:
-        """The offset of the oldest record that still counts."""
+        """The offset of the oldest record that the state machine still needs."""
         ...

@@ -1,9 +1,10 @@
-"""Reduces a part of a coordinator's log to what counts: the newest record of each key, in order.
+"""Reduces a part of a coordinator's log to the newest record of each key, in log order.
 
 The topic is compacted, so only the last record of each key counts, whether or not the log cleaner
 has run. A group that commits every second has thousands of records with the same key, and one that
-commits in transactions has a marker after each of them. A record in a transaction counts from its
-place in the log, once a marker commits it. Until then it replaces only records of its own producer.
+commits in transactions has a marker after each of them. A record in a transaction takes effect once
+a marker commits it, but as of its own position in the log. Until then it replaces only records of
+its own producer.
 
 The last tombstone of each key is kept as well, because a tombstone also deletes what open
 transactions have written for its key.
@@ -23,7 +24,9 @@ _Newest = dict[bytes, tuple[int, bytes | None]]
 
 
 class Stretch:
-    """Takes batches and markers in log order. Afterwards, replay ``ended`` and then ``left``.
+    """A part of the log that is being reduced.
+
+    Add its batches and markers in log order. Afterwards, replay ``ended`` and then ``left``.
 
     Attributes:
         count: number of records added.

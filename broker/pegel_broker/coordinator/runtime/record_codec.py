@@ -9,7 +9,7 @@ from pegel.protocol.compiler import struct_codec
 from pegel.protocol.schema import Struct, StructType
 from pegel.protocol.wire import Writer
 
-# In all arrays of one record together.
+# The most elements in all arrays of one record together.
 MAX_ELEMENTS = 1_000_000
 # Strings in these records have an int16 length. Current request versions allow longer ones.
 STRING_MAX_BYTES = 32_767

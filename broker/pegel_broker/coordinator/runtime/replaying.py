@@ -22,18 +22,20 @@ LOAD_CHUNK_BYTES = 256 * 1024
 # or three milliseconds. A chunk has thousands, and the broker has to serve its clients meanwhile.
 LOAD_SLICE = 128
 DECODE_SLICE = 768
-# Turns of the event loop between two slices. A replicated write needs about eight on each broker.
-# With more, a busy broker would take minutes to load its coordinators.
+# Turns of the event loop between two slices. A replicated write needs about eight turns on each
+# broker, so more turns here would speed up writes, but a busy broker would then take minutes to
+# load its coordinators.
 TURNS_BETWEEN_SLICES = 2
 
 
 async def replay_batches(machine: StateMachine, pieces: Sequence[memoryview]) -> int:
-    """Replay what counts in these batches. Returns the number of records.
+    """Replay these batches, skipping superseded records. Returns the number of records.
 
     Raises:
         CorruptBatchError, ValueError: a batch or a record is invalid.
     """
-    # A chunk of large records has less than a slice, and reading it may not have waited either.
+    # Always yield once. A chunk of large records may have fewer records than one slice, and reading
+    # it may not have yielded either.
     await _give_way()
     if isinstance(machine, Cumulative):
         return await _replay_all(machine, pieces)
@@ -48,8 +50,8 @@ async def replay_batches(machine: StateMachine, pieces: Sequence[memoryview]) ->
         elif (marker := marker_of(columns)) is not None:
             stretch.end(marker.producer_id, committed=marker.committed)
         elif header.is_transactional and not header.record_count:
-            # Compaction has removed its record, because none of the transaction's records were left
-            # that count.
+            # This is a marker whose record compaction has removed, because none of the
+            # transaction's records were left. Treat it as an abort.
             stretch.end(header.producer_id, committed=False)
     if open_to is not None:
         for producer_id, committed in stretch.ended.items():

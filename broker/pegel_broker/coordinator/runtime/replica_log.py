@@ -16,7 +16,8 @@ from pegel_broker.replication.partition.replica import LocalReplica
 
 # Seconds between attempts to read after a temporary error.
 READ_RETRY = 0.1
-# The active segment is not closed for compaction before it has this size: 8,000 single commits.
+# The active segment is closed early for compaction only once it has this size, which is about 8,000
+# commits of a single offset.
 ROLL_BYTES = 1024 * 1024
 
 
@@ -108,7 +109,7 @@ class ReplicaLog(LocalReplicaLog):
         self._state = state
 
     def follow_epoch(self) -> None:
-        """Stay valid if this broker has succeeded itself, as when a replica is moved away.
+        """Stay valid if this broker also leads the next epoch, as after a replica was removed.
 
         After a gap in the epochs, another broker may have been the coordinator meanwhile.
         """

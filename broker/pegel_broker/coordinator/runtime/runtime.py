@@ -50,7 +50,8 @@ from pegel_broker.coordinator.runtime.standby import Standbys
 
 _log = logging.getLogger("pegel.broker")
 
-# A broker that may have been replaced must not expire anybody. It checks again after this time.
+# Seconds until timers are checked again if this broker may have been replaced as coordinator. In
+# that state it must not expire any member or transaction.
 NO_LEASE_RETRY = 0.1
 # State machines whose timers run in one iteration of the event loop.
 TIMERS_AT_ONCE = 4
@@ -58,7 +59,7 @@ TIMERS_AT_ONCE = 4
 REPLAYED_AT_ONCE = 1_000
 # Uncommitted writes of one partition; more are rejected.
 MAX_PENDING_WRITES = 10_000
-# Records that no longer count are deleted once there are this many.
+# Records that the state machine no longer needs are deleted once there are this many.
 DELETE_AT_ONCE = 10_000
 _NO_TRANSACTION = Transaction(-1, -1)
 
@@ -125,12 +126,12 @@ class CoordinatorLog(Protocol):
         ...
 
     def delete_before(self, offset: int) -> None:
-        """These records do not count any more."""
+        """Delete the records before ``offset``, which the state machine no longer needs."""
         ...
 
 
 class _Pending:
-    """An appended write. ``told``: the requester has already got an error instead of a result.
+    """An appended write. ``told``: the requester has already got a timeout, or there is none.
 
     ``settled``: for callers who wait for this write although they did not make it. ``marker``: this
     is a transaction marker, which no state machine requested.
@@ -168,7 +169,7 @@ class LoadedShard(Generic[S]):
         self.task: asyncio.Task[None] | None = None
 
     def use(self, machine: S) -> None:
-        """What the machine can do is found out once, as checking for a protocol is slow."""
+        """Set the state machine, and check once which protocols it implements, as that is slow."""
         self.machine = machine
         self.cumulative = _cumulative(machine)
         self.in_transactions = _in_transactions(machine)
@@ -296,7 +297,8 @@ class CoordinatorRuntime(Generic[S]):
             self._replaying -= 1
         await self._restore(shard.machine)
         took = self._clock.monotonic() - started
-        # Markers appended meanwhile, of which those up to this offset have been loaded.
+        # Markers that were appended during the load are in ``pending``. Drop those that the load
+        # has already replayed.
         while shard.pending and shard.pending[0].end_offset <= offset:
             shard.pending.popleft().settle(ErrorCode.NONE)
         log.watch(partial(self._on_high_watermark, shard))
@@ -492,7 +494,7 @@ class CoordinatorRuntime(Generic[S]):
                 self._arm_at(pending.deadline)
                 return
             shard.given_up += 1
-            if pending.told:  # nobody here waits for a marker
+            if pending.told:  # a marker, for which no requester waits here
                 continue
             pending.told = True
             error = coordinator_error(ErrorCode.REQUEST_TIMED_OUT)

@@ -55,7 +55,10 @@ class LocalLog(Protocol):
         ...
 
     def may_have_lost_tombstones(self, offset: int, seconds: float) -> bool:
-        """Whether compaction may have removed some from ``offset`` on, in the last ``seconds``."""
+        """Whether compaction may have dropped tombstones from ``offset`` on recently.
+
+        ``seconds`` says how far to look back.
+        """
         ...
 
     def roll_if_large(self, now_ms: int) -> None:
@@ -85,7 +88,8 @@ class Standby(Generic[S]):
     def _start_over(self) -> None:
         self.machine = self._make()
         self.offset = self.log.start_offset
-        # The leader epoch of the last offset replayed, and when all that was committed had been.
+        # The leader epoch of the last replayed offset, and when this standby last had replayed
+        # everything that was committed.
         self._epoch: int | None = None
         self._caught_up_at: float | None = None
 
@@ -97,10 +101,11 @@ class Standby(Generic[S]):
         return self.retry_at is not None or self.log.high_watermark - self.offset > FEW_RECORDS
 
     def _is_outdated(self) -> bool:
-        """Whether the log does not continue what has been replayed.
+        """Whether the log no longer matches what this standby has replayed.
 
         Even committed records are truncated after an unclean election, or when the only in-sync
-        replica has lost its page cache. The epoch tells, as it does between replicas (KIP-101).
+        replica has lost its page cache. Comparing leader epochs detects this, as it does between
+        replicas (KIP-101).
         """
         if self._epoch is None:
             return self.offset != self.log.start_offset
@@ -156,9 +161,10 @@ class Standby(Generic[S]):
             return self.machine, self.offset
 
     def resume(self) -> None:
-        """This broker is not the coordinator any more.
+        """Become a standby again, because this broker is no longer the coordinator.
 
-        Its state machine cannot be kept: it has run ahead of the log.
+        The coordinator's state machine cannot be reused, because it may have changes that are not
+        committed.
         """
         if self.is_taken:
             self.is_taken = False
@@ -166,7 +172,7 @@ class Standby(Generic[S]):
 
 
 class Standbys(Generic[S]):
-    """Those of one internal topic, by partition. They wait while ``is_busy()``."""
+    """The standbys of one internal topic, by partition. They pause while ``is_busy()``."""
 
     def __init__(
         self, topic: str, clock: Clock, make: Callable[[int], S], is_busy: Callable[[], bool]
@@ -209,7 +215,8 @@ class Standbys(Generic[S]):
         while True:
             now = self._clock.monotonic()
             await asyncio.sleep(next_tick(now, INTERVAL) - now)
-            # A broker that has just started gets its own partitions back once they are loaded.
+            # Catch up first on the partitions for which this broker is the preferred leader: after
+            # a restart, it gets them back only once they are loaded.
             for partition in sorted(self._standbys, key=self._priority):
                 await self._catch_up(partition)
 

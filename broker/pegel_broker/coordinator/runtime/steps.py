@@ -10,7 +10,8 @@ TOMBSTONES_PER_STEP = 25
 CHECKS_PER_STEP = 1_000
 # Groups that one step restores or gives up, when their partition moves.
 GROUPS_PER_STEP = 250
-# Seconds until a step is repeated, if the log has refused it or something was in the way.
+# Seconds until a step is repeated, if the log has refused its write or the step could not make
+# progress.
 STEP_RETRY = 0.5
-# A deadline that has always passed, for code that is not told the time.
+# A deadline that is always in the past, for code that does not know the current time.
 AT_ONCE = 0.0

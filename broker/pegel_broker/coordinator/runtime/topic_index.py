@@ -1,4 +1,4 @@
-"""Finds what a state machine stores about a deleted topic, without a look at everything else."""
+"""Finds what a state machine stores about a deleted topic, without scanning everything else."""
 
 from __future__ import annotations
 
@@ -55,6 +55,6 @@ class TopicIndex(Generic[T, K]):
         return topic in self._deleted
 
     def leftovers(self, most: int) -> list[tuple[T, K]]:
-        """The first keys of deleted topics."""
+        """Return up to ``most`` pairs of a deleted topic and a key that is still stored for it."""
         found = ((topic, key) for topic in self._deleted for key in self._keys[topic])
         return list(islice(found, most))

@@ -32,7 +32,7 @@ class ProducerIdAndEpoch(NamedTuple):
 
 
 def check_producer(known: TransactionMetadata | None, producer: ProducerIdAndEpoch) -> ErrorCode:
-    """Why the request is not from the current producer of this transactional id, if so."""
+    """Return an error unless the request is from the current producer of this transactional id."""
     if known is None or known.producer_id != producer.producer_id:
         return ErrorCode.INVALID_PRODUCER_ID_MAPPING
     if known.producer_epoch != producer.producer_epoch:
@@ -41,10 +41,10 @@ def check_producer(known: TransactionMetadata | None, producer: ProducerIdAndEpo
 
 
 def may_go_on(known: TransactionMetadata, expected: ProducerIdAndEpoch) -> bool:
-    """Whether this may be the last producer with this transactional id.
+    """Whether the request may come from the latest producer of this transactional id.
 
-    If no transaction is open, its epoch is checked later. Kafka always does that, so a producer
-    from long ago can end the transaction of its successor.
+    The epoch is checked here only if a transaction is open; otherwise it is checked later. Kafka
+    always checks it later, which lets a long-fenced producer end its successor's transaction.
     """
     if expected.producer_id == known.producer_id:
         return known.state is not State.ONGOING or expected.producer_epoch == known.producer_epoch
@@ -61,7 +61,11 @@ def next_identity(known: TransactionMetadata, version: int) -> ProducerIdResult:
 def old_end_decision(
     known: TransactionMetadata, producer: ProducerIdAndEpoch, *, commit: bool
 ) -> ErrorCode | None:
-    """Return None to end the transaction, NONE if it has ended this way, or else an error."""
+    """Decide an EndTxn request before transaction version 2.
+
+    Returns None if the transaction has to be ended now, NONE if it has already ended with this
+    outcome, or else an error.
+    """
     if error := check_producer(known, producer):
         return error
     if known.state is State.ONGOING:

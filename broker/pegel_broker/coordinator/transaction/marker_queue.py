@@ -24,10 +24,10 @@ from pegel_broker.coordinator.transaction.states import State
 # Results of ``leader`` for a partition without a leader, and for a deleted one.
 NO_LEADER = -1
 DELETED = -2
-# In one request.
+# The most markers in one request.
 MAX_MARKERS = 1_000
-# The partition does not need this transaction's marker (any more): a later transaction has begun
-# there, or nothing can have been written.
+# The errors which mean that the partition does not need this transaction's marker (any more): a
+# later transaction has begun there, or nothing can have been written.
 _DONE = {
     ErrorCode.NONE,
     ErrorCode.INVALID_PRODUCER_EPOCH,

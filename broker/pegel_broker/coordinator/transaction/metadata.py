@@ -19,7 +19,8 @@ from pegel_broker.coordinator.transaction.states import (
 
 NO_ID = -1
 NO_EPOCH = -1
-# No producer gets the last epoch, so that the producer with the one before it can still be fenced.
+# No producer is given the highest epoch. It is kept free so that a producer with the epoch before
+# it can still be fenced.
 LAST_EPOCH = 32_767
 # From this transaction version on, each transaction has its own epoch.
 EPOCH_PER_TRANSACTION = 2
@@ -88,7 +89,8 @@ class TransactionMetadata(NamedTuple):
         assert self.state in IDLE
         is_new = expected_epoch is None or self.producer_epoch == NO_EPOCH
         if not is_new and expected_epoch != self.producer_epoch:
-            # The producer is fenced, unless it did not get the response with its current epoch.
+            # The producer is fenced, unless it is retrying with its previous epoch because the
+            # response with the current one was lost.
             return self._began(timeout_ms, now_ms) if expected_epoch == self.last_epoch else None
         last_epoch = NO_EPOCH if expected_epoch is None else self.producer_epoch
         if not self.needs_id:

@@ -70,9 +70,11 @@ def by_topic(partitions: Iterable[TopicPartition]) -> dict[str, list[int]]:
 def write_record(
     transactional_id: str, known: TransactionMetadata | None, transaction_version: int
 ) -> Record:
-    """``transaction_version`` is the cluster's: a release that only knows 0 can then read it.
+    """Encode the record of a transactional id; ``known`` is None for a tombstone.
 
-    The record's ``decoded`` is all of ``known``, with the fields that are not in the log.
+    The record's version follows the cluster's ``transaction_version``, so at version 0 a release
+    that knows no other can read it. The record's ``decoded`` is all of ``known``, including the
+    fields that are not in the log.
     """
     key = key_of(transactional_id)
     if known is None:

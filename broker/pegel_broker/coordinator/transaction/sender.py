@@ -58,7 +58,8 @@ class MarkerSender:
         # One for each broker with a request in flight.
         self._tasks: dict[int, asyncio.Task[None]] = {}
         self._sorting: asyncio.TimerHandle | None = None
-        # In the event loop's time, because not every loop's handles can tell it.
+        # When the ``_sorting`` timer is due, in the event loop's time. It is stored because not
+        # every loop's timer handles report it.
         self._sorts_at = 0.0
 
     def of(self, state_partition: int) -> MarkersOfPartition:
@@ -160,7 +161,7 @@ class MarkerSender:
             producer,
             partitions,
         )
-        if error:  # no lease at the moment: repeating a marker is harmless
+        if error:  # this broker cannot act as coordinator right now; repeating a marker is harmless
             self._try_again(ending, partitions)
 
 

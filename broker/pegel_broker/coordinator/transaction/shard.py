@@ -54,19 +54,19 @@ RETRY = 0.25
 class Markers(Protocol):
     """Sends the markers of ended transactions.
 
-    If necessary, the next coordinator calls it again.
+    If the coordinator changes before all markers are written, the new one sends them again.
     """
 
     def send(self, transactional_id: str, prepared: TransactionMetadata) -> None:
-        """Have a marker written in all partitions of ``prepared``, and ``on_marked`` called."""
+        """Write a marker to all partitions of ``prepared``, and report that to ``on_marked``."""
         ...
 
 
 class _TimerKind(IntEnum):
-    TIMEOUT = 0  # of the open transaction
-    COMPLETE = 1  # has to be written again
-    WAIT_TIMEOUT = 2  # of waiting requests
-    EXPIRY = 3  # a check of all ids begins
+    TIMEOUT = 0  # the open transaction times out
+    COMPLETE = 1  # the record that completes a transaction has to be written again
+    WAIT_TIMEOUT = 2  # waiting requests time out
+    EXPIRY = 3  # a check for expired ids begins
     EXPIRY_STEP = 4
 
 
@@ -149,7 +149,8 @@ class TransactionShard:
         # Partitions that still need a marker, for ids in a prepared state.
         self._unmarked: dict[str, set[TopicPartition]] = {}
         self._waiting: dict[str, list[_Waiting]] = {}
-        # Ids for which requests have waited in vain since the last progress.
+        # Ids for which a waiting request has timed out. Further requests for them fail at once,
+        # until the write in progress has finished.
         self._stuck: set[str] = set()
         # Ids that the current check for expiration has not looked at; the last one is next.
         self._unchecked: list[str] = []
@@ -188,7 +189,10 @@ class TransactionShard:
         return effects
 
     def on_failed(self, now: Moment, write: Write, error: ErrorCode) -> Effects:
-        """Nothing was written: there is no timeout for writes while this broker coordinates."""
+        """Handle a write that the log has refused.
+
+        Writes of this coordinator never time out, so a failure means that nothing was written.
+        """
         effects = Effects()
         if error in TOO_LARGE:
             error = ErrorCode.UNKNOWN_SERVER_ERROR
@@ -217,7 +221,8 @@ class TransactionShard:
     ) -> None:
         """Like ``_release``, but waiting requests fail first if another broker may coordinate.
 
-        This broker may only lack its lease for a moment, so it continues with these ids.
+        The ids are released even then, because this broker may only have lost its lease for a
+        moment.
         """
         if error is ErrorCode.NOT_COORDINATOR:
             for transactional_id in transactional_ids:
@@ -253,7 +258,7 @@ class TransactionShard:
         self.known = TransactionTable()
         return effects
 
-    # -- what producers ask
+    # -- requests of producers
 
     def init_producer_id(
         self,
@@ -406,7 +411,8 @@ class TransactionShard:
 
         known = self.known.get(transactional_id)
         own = () if known is None else (known.producer_id, known.previous_id, known.next_id)
-        # Older producers are told so whatever becomes of the transaction; others wait, as in Kafka.
+        # Before transaction version 2, a wrong producer id is rejected at once, because no write in
+        # progress can change that answer. Newer producers wait their turn, as in Kafka.
         if version < EPOCH_PER_TRANSACTION and own and producer.producer_id not in own:
             effects = Effects()
             effects.reply(handle, ProducerIdResult(ErrorCode.INVALID_PRODUCER_ID_MAPPING))
@@ -496,7 +502,7 @@ class TransactionShard:
         else:
             self._schedule_expiry_step(now.seconds)
 
-    # -- one after the other
+    # -- one write at a time for each id
 
     def _state(self, transactional_id: str) -> State | None:
         known = self.known.get(transactional_id)
@@ -579,7 +585,7 @@ class TransactionShard:
         *,
         fence: bool = False,
     ) -> TransactionMetadata | None:
-        """None if the epochs are used up and no new producer id is available yet."""
+        """Return the prepared state, or None if a new producer id is needed but unavailable."""
         fresh_id = None
         if version >= EPOCH_PER_TRANSACTION and known.needs_id:
             fresh_id = self._take_id()

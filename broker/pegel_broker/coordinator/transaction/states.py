@@ -37,8 +37,8 @@ IDLE = frozenset({State.EMPTY, State.COMPLETE_COMMIT, State.COMPLETE_ABORT})
 # The outcome is decided, but some partitions do not have their marker yet.
 PREPARED = frozenset({State.PREPARE_COMMIT, State.PREPARE_ABORT})
 
-# Legal previous states. The missing states are never written: an expired id is deleted, and fencing
-# a producer and ending its transaction are one step.
+# The legal previous states of each state. Kafka's other states are never written here: an expired
+# id is simply deleted, and fencing a producer and ending its transaction are one step.
 BEFORE: Mapping[State, frozenset[State]] = {
     State.EMPTY: IDLE,
     State.ONGOING: IDLE | {State.ONGOING},

@@ -1,7 +1,8 @@
-"""Brings partitions to members that have a replica in their rack, as far as balance allows.
+"""Makes an assignment rack-aware by swapping partitions between members, keeping it balanced.
 
-Two members trade one partition each if more of them are near their readers then. Everybody keeps as
-many as before, unless there are more members than partitions.
+A partition is *near* its owner if it has a replica in the owner's rack, and *far* if its replicas
+are all in other racks. Two members trade one partition each if that leaves fewer far partitions.
+Every member keeps the same number of partitions, unless there are more members than partitions.
 """
 
 from __future__ import annotations
@@ -16,18 +17,20 @@ from pegel_broker.coordinator.group.assignors.spec import Numbered, Subscriber
 Racks = Mapping[int, Sequence[Sequence[str]]]
 # Each round takes linear time, and usually the third one finds nothing more to trade.
 MAX_ROUNDS = 16
-# Offers of members with other topics, of which one may not read what it would get.
+# The most offers that are examined for one trade. If members subscribe to different topics, an
+# offer may not fit, because one side does not subscribe to the topic that it would get.
 _MOST_LOOKS = 16
 
 _Place: TypeAlias = tuple[int, int]
-# By the owner's rack, and a rack with a replica; None there: those that are not near their owner.
+# The partitions on offer, keyed by the owner's rack and a rack that has a replica. If the second
+# rack is None, the entry lists the partitions that are not near their owner.
 _Offers: TypeAlias = dict[tuple[str | None, str | None], deque[_Place]]
 
 
 def trade_for_racks(
     members: Sequence[Subscriber], target: Mapping[str, Numbered], racks: Racks
 ) -> dict[str, Numbered]:
-    """The target after all trades; members without a rack read equally well from everywhere."""
+    """Return the target after all trades. For a member without a rack, no partition is far."""
     if all(member.topics == members[0].topics for member in members):
         return trade_with_spares(members, target, racks)
     return _trade_all(members, target, racks)
@@ -36,10 +39,10 @@ def trade_for_racks(
 def trade_with_spares(
     members: Sequence[Subscriber], target: Mapping[str, Numbered], racks: Racks
 ) -> dict[str, Numbered]:
-    """Trade partitions between members that may each have any of them.
+    """Trade partitions between members that all subscribe to the same topics.
 
-    If there are more of them than partitions, those that would have nothing join the trade, with a
-    partition that does not exist.
+    If there are more members than partitions, those without a partition take part too. Each gets a
+    placeholder partition to trade with, which is removed afterwards.
     """
     sizes = {
         member.member_id: sum(map(len, target[member.member_id].values())) for member in members
@@ -55,7 +58,8 @@ def trade_with_spares(
     for member in members:
         if sizes[member.member_id]:
             padded[member.member_id] = target[member.member_id]
-        elif spares[member.rack] < places:  # more cannot be needed in a rack
+        # A rack never needs more spares than there are partitions.
+        elif spares[member.rack] < places:
             padded[member.member_id] = {topic: frozenset([count + spares.total()])}
             spares[member.rack] += 1
         else:
@@ -72,7 +76,8 @@ def _trade_all(
     members: Sequence[Subscriber], target: Mapping[str, Numbered], racks: Racks
 ) -> dict[str, Numbered]:
     known = {member.member_id: member for member in members}
-    # In an order that does not depend on the owners: next time, there is nothing more to trade.
+    # Sort by partition, so that the order does not depend on the owners. Running the trades again
+    # on the result then changes nothing.
     owners = dict(
         sorted(
             ((topic, partition), known[member_id])
@@ -101,23 +106,24 @@ def _is_far(place: _Place, owner: Subscriber, racks: Racks) -> bool:
 
 
 def _trade(owners: dict[_Place, Subscriber], racks: Racks) -> bool:
-    """Run one round of trades, each of which brings a partition nearer; return whether any."""
+    """Run one round of trades that reduce the far partitions; return whether there were any."""
     far = [place for place, owner in owners.items() if _is_far(place, owner, racks)]
     offers: _Offers = {}
     nowhere = [place for place in owners if not racks[place[0]][place[1]]]
     for place in (*nowhere, *far):
         offers.setdefault((owners[place].rack, None), deque()).append(place)
-    # First those that are far from their owner too.
+    # Offer far partitions first, because trading one of those helps both members.
     for place in dict.fromkeys([*far, *owners]):
         for rack in racks[place[0]][place[1]]:
             offers.setdefault((owners[place].rack, rack), deque()).append(place)
     traded = False
     for place in far:
         owner = owners[place]
-        if not _is_far(place, owner, racks):  # somebody has traded for it in this round
+        if not _is_far(place, owner, racks):  # the partition was already traded in this round
             continue
         where = racks[place[0]][place[1]]
-        # If nobody near it has something from the owner's rack, then what is far from both.
+        # Prefer a trade that gives the owner a partition in its own rack. Otherwise accept a
+        # partition that is not near its current owner either.
         choice = [
             *((near, owner.rack) for near in (*where, None)),
             *((near, None) for near in where),
@@ -143,10 +149,10 @@ def _find_exchange(
     while offers and looks < _MOST_LOOKS:
         other = offers.popleft()
         giver = owners[other]
-        if giver.rack != rack:  # it was traded in this round
+        if giver.rack != rack:  # the offered partition was already traded in this round
             continue
         if other[0] in owner.topics and place[0] in giver.topics:
             return other
-        offers.append(other)  # it may fit another one
+        offers.append(other)  # the offer may still fit another member
         looks += 1
     return None

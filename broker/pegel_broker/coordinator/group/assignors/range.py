@@ -1,8 +1,8 @@
 """The assignor ``range``: members get the same partition numbers of each topic, for joins.
 
-This holds for topics with the same subscribers and equally many partitions, which are divided as if
-they were one. A new group gets consecutive partitions; later, members keep what they have as long
-as balance allows.
+This holds for topics with the same subscribers and the same number of partitions, which are divided
+as if they were one. A new group gets consecutive partitions; later, members keep what they have as
+long as balance allows.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ class _TopicClass(NamedTuple):
 
 
 def assign_range(members: Sequence[Subscriber], counts: Mapping[int, int]) -> dict[str, Numbered]:
-    """An ``Assignor``. Subscribers of a topic get equally many of its partitions, or one more."""
+    """Assign ranges. A topic's subscribers differ by at most one partition of that topic."""
     owners: dict[int, list[tuple[int, str]]] = {}
     for member in in_order(members):
         for topic, numbers in member.assigned.items():
@@ -47,8 +47,12 @@ def assign_range(members: Sequence[Subscriber], counts: Mapping[int, int]) -> di
 def trade_numbers_for_racks(
     members: Sequence[Subscriber], target: Mapping[str, Numbered], racks: Racks
 ) -> dict[str, Numbered]:
-    """Like ``trade_for_racks``, for a target of ``assign_range``: a number is traded for all topics
-    that are divided alike, if more of their partitions are near their readers then."""
+    """Like ``trade_for_racks``, for a target of ``assign_range``.
+
+    Topics that are divided in the same way must stay aligned, so members trade a partition number
+    for all of these topics at once. The trades are kept only if more partitions end up in their
+    owner's rack.
+    """
     traded = {member_id: dict(part) for member_id, part in target.items()}
     for alike in _alike(members, {topic: len(where) for topic, where in racks.items()}):
         near = [
@@ -99,7 +103,8 @@ def _divide(
 ) -> dict[str, list[int]]:
     """The partition numbers of each subscriber."""
     held: dict[str, list[int]] = {member.member_id: [] for member in alike.takers}
-    # Topics may have been divided differently until now: whoever has a number in most of them.
+    # The topics may have been divided differently until now. Each partition number goes to the
+    # member that owns it in the most topics.
     had = Counter(
         place for topic in alike.topics for place in owners.get(topic, ()) if place[0] < alike.size
     )

@@ -13,8 +13,9 @@ from uuid import UUID
 # Partition numbers by topic id; topics without partitions are left out.
 Partitions = Mapping[UUID, frozenset[int]]
 NO_PARTITIONS: Partitions = {}
-# The same as assignors see it. Topics have numbers, in the order of their ids: thousands of members
-# may have a million subscriptions, and looking up a UUID takes five times as long.
+# The same mapping as assignors see it, with each topic id replaced by a number, in the order of the
+# ids. Thousands of members may have a million subscriptions, and looking up a UUID takes five times
+# as long as looking up a number.
 Numbered = Mapping[int, frozenset[int]]
 
 
@@ -34,7 +35,7 @@ class Subscriber(NamedTuple):
     rack: str | None = None
 
 
-# From the members and the partition counts of all topics that they subscribe to, to the new target.
+# Takes the members and the partition count of each subscribed topic, and returns the new target.
 Assignor = Callable[[Sequence[Subscriber], Mapping[int, int]], dict[str, Numbered]]
 
 

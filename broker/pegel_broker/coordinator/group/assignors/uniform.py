@@ -1,8 +1,8 @@
 """The assignor ``uniform``: members get equally many partitions, and keep those that they have.
 
 If all members subscribe to the same topics, the result is balanced, and no partition moves without
-need. Otherwise, partitions go to the subscribers with the fewest, and move as long as that brings a
-topic's subscribers closer together.
+need. Otherwise, partitions go to the subscribers with the fewest, and are moved as long as that
+narrows the gap between the partition counts of a topic's subscribers.
 """
 
 from __future__ import annotations
@@ -41,7 +41,7 @@ def assign_uniform(members: Sequence[Subscriber], counts: Mapping[int, int]) -> 
 def _keep(
     members: Sequence[Subscriber], counts: Mapping[int, int]
 ) -> tuple[dict[str, _Held], dict[int, list[int]]]:
-    """What members have and still subscribe to, and all other partitions, in order."""
+    """Return the partitions that each member can keep, and the remaining ones in order."""
     held: dict[str, _Held] = {}
     read = frozenset[int]().union(*(member.topics for member in members))
     taken: _Held = {topic: set() for topic in read}
@@ -98,9 +98,10 @@ def _give_up(held: _Held, count: int) -> Iterator[tuple[int, int]]:
 
 
 class _Topic:
-    """A topic while it is assigned.
+    """The state of one topic during an assignment.
 
-    Members are places in their list. ``holders``: those that have partitions of the topic.
+    Members are identified by their index in the list of members. ``holders`` has the topic's
+    partitions that each member holds.
     """
 
     __slots__ = ("free", "holders", "subscribers")
@@ -117,7 +118,10 @@ def _share_by_subscription(
     free: Mapping[int, list[int]],
     counts: Mapping[int, int],
 ) -> None:
-    """There may be a million subscriptions: rounds skip topics in which nothing can move."""
+    """Assign and balance the partitions among members with different subscriptions.
+
+    There may be a million subscriptions, so each round skips the topics in which nothing can move.
+    """
     topics = {topic: _Topic(partitions) for topic, partitions in free.items()}
     for place, member in enumerate(members):
         for topic in member.topics:
@@ -126,7 +130,8 @@ def _share_by_subscription(
             if partitions:
                 topics[topic].holders[place] = partitions
     loads = [_size(held[member.member_id]) for member in members]
-    # Topics with many partitions for each subscriber leave the least choice.
+    # Assign the topics with the most partitions per subscriber first, because they leave the least
+    # choice.
     order = sorted(
         topics,
         key=lambda t: (-counts[t] / len(topics[t].subscribers), len(topics[t].subscribers), t),
@@ -158,7 +163,8 @@ def _hand_out(topic: _Topic, loads: list[int]) -> None:
 def _even_out(topic: _Topic, loads: list[int], least: int) -> int:
     """Move partitions from the subscribers with the most to those with the fewest.
 
-    Nobody at all has fewer than ``least``. Returns how many have moved.
+    ``least`` is the smallest number of partitions that any member of the group has. Returns how
+    many partitions have moved.
     """
     givers = [(-loads[place], place) for place in topic.holders]
     if -min(givers, default=(0, 0))[0] - least <= 1:

@@ -77,7 +77,8 @@ class ClassicGroup:
         self._newcomer = False
         # The generation whose assignment is being written.
         self._assigning: int | None = None
-        # Uncommitted records of this group. It must still exist when they are committed.
+        # The number of this group's uncommitted writes. The group must still exist when they are
+        # committed.
         self._writing = 0
 
     # -- what there is
@@ -149,7 +150,7 @@ class ClassicGroup:
             self.pending_sync.add(member_id)
 
     def forget_pending(self, now: Moment, member_id: str, effects: Effects) -> None:
-        """A client that was given a member id will not join with it: stop waiting for it."""
+        """Stop waiting for a client that was given a member id but will not join with it."""
         del self.pending[member_id]
         self.timers.cancel(self.member_key(member_id))
         if self.state is State.PREPARING_REBALANCE:
@@ -252,7 +253,7 @@ class ClassicGroup:
         self.state_since_ms = now.wall_ms
 
     def die(self, now: Moment) -> None:
-        """Mark the group as forgotten, in case somebody still refers to it."""
+        """Move the group to the state Dead, in case some code still refers to it."""
         self._become(now, State.DEAD)
         for kind in (TimerKind.JOIN, TimerKind.SYNC):
             self.timers.cancel(TimerKey(kind, self.group_id))
@@ -298,7 +299,7 @@ class ClassicGroup:
             self.complete_join(now, effects)
 
     def on_join_timer(self, now: Moment, effects: Effects) -> None:
-        """The time to join is over, unless an empty group is still filling up (KIP-134)."""
+        """End the join phase, or extend the initial delay if members keep arriving (KIP-134)."""
         if self.state is not State.PREPARING_REBALANCE:
             return
         if self._initial and self._newcomer and self._initial_left > 0:
@@ -371,7 +372,7 @@ class ClassicGroup:
         effects.write([record], GroupAssignment(self.group_id, self.generation))
 
     def assign(self, effects: Effects, assignments: dict[str, bytes]) -> None:
-        """Store the leader's assignment. A repetition has no effect while it is written."""
+        """Store the leader's assignment. Does nothing if that is already being written."""
         if self._assigning != self.generation:
             self._assigning = self.generation
             self._write(effects, assignments)

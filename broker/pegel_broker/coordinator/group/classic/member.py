@@ -36,7 +36,7 @@ class Member:
     assignment: bytes = b""
     joining: PendingRequest | None = None
     syncing: PendingRequest | None = None
-    # Has joined for the first time and is not part of a generation yet.
+    # Whether the member has joined for the first time, and is not part of a generation yet.
     is_new: bool = False
 
     @property

@@ -27,11 +27,12 @@ from pegel_broker.coordinator.group.options import (
 from pegel_broker.coordinator.group.records import group_record
 from pegel_broker.coordinator.runtime.effects import Effects, Handle, Moment
 
-# JoinGroup versions from which clients support these.
+# The first JoinGroup versions in which clients support these features.
 KNOWS_MEMBER_ID_REQUIRED = 4
 KNOWS_SKIP_ASSIGNMENT = 9
 
-# Length of the client id in a member id, so that the result always fits into a record.
+# At most this much of the client id goes into a member id, so that the member id always fits into a
+# record.
 _PREFIX_MAX = 255
 
 
@@ -71,7 +72,8 @@ def join(
     elif request.group_instance_id is not None:
         _join_static(group, now, request, caller, waiting, effects)
     elif caller.version >= KNOWS_MEMBER_ID_REQUIRED:
-        # If the client does not get the response, no member must be left behind that nobody uses.
+        # Only hand out a member id, and let the client join again with it (KIP-394). If this
+        # response is lost, no unused member is left behind in the group.
         member_id = new_member_id(group.random, caller.client_id)
         group.pending[member_id] = None
         deadline = now.seconds + request.session_timeout_ms / 1000
@@ -102,8 +104,8 @@ def _has_room(group: ClassicGroup, request: JoinGroupRequest) -> bool:
     if size > MAX_MEMBER_METADATA_BYTES or others + size > MAX_GROUP_METADATA_BYTES:
         return False
     if group.state is State.PREPARING_REBALANCE:
-        # A group that is too large (the limit may have been lowered) accepts those that rejoin
-        # first.
+        # If the group is too large (the limit may have been lowered), the members that rejoin first
+        # keep their places.
         return (known is not None and known.joining is not None) or group.joined < limit
     if group.state is State.EMPTY:
         return request.member_id in group.pending or len(group.pending) < limit
@@ -234,10 +236,10 @@ def _rejoin_without_rebalance(
     waiting: PendingRequest,
     effects: Effects,
 ) -> None:
-    """The assignment stays. The response is sent once the new member id is committed.
+    """Let a static member keep its assignment; respond once its new member id is committed.
 
     A leader that supports ``skip_assignment`` continues to monitor the group (KIP-814). An older
-    one is told that the previous member id is the leader, so that it does not compute an
+    leader is told that the previous member id is the leader, so that it does not compute an
     assignment, which nobody would accept.
     """
     knows = waiting.version >= KNOWS_SKIP_ASSIGNMENT
@@ -271,7 +273,7 @@ def static_rejoin_committed(
 def static_rejoin_failed(
     group: ClassicGroup, now: Moment, context: StaticRejoin, error: ErrorCode, effects: Effects
 ) -> None:
-    """The record has the wrong member id: a rebalance will write a correct one."""
+    """Fail the join and rebalance, so that a record with the new member id gets written."""
     member = group.members.get(context.member_id)
     if member is None or member.joining is None or group.state is not State.STABLE:
         return
@@ -381,7 +383,8 @@ def may_commit(group: ClassicGroup, now: Moment, request: OffsetCommitRequest) -
     if group.state is State.DEAD:
         return ErrorCode.COORDINATOR_NOT_AVAILABLE
     if generation < 0 and group.state is State.EMPTY:
-        # A simple commit to an empty group: there is no member whose progress it could undo.
+        # A commit without a generation is allowed in an empty group, because there is no member
+        # whose progress it could undo.
         return ErrorCode.NONE
     if generation < 0 and not member_id and request.group_instance_id is None:
         return ErrorCode.UNKNOWN_MEMBER_ID

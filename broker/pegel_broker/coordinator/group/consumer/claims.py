@@ -1,4 +1,4 @@
-"""Maps partitions and instance ids to the member that has them, in whatever order it is told."""
+"""Maps partitions and instance ids to their owners, whatever the order of the updates."""
 
 from __future__ import annotations
 
@@ -9,11 +9,11 @@ K = TypeVar("K", bound=Hashable)
 
 
 class Claims(dict[K, str]):
-    """The member that claims each key. Change it only with ``claim`` and ``release``.
+    """The member that owns (*claims*) each key. Change it only with ``claim`` and ``release``.
 
-    While a compacted log is replayed, a member may still have what it has long given up, so several
-    members can claim one key for a while. Every claim is remembered: when one member releases the
-    key, another member's claim takes effect.
+    While a compacted log is replayed, a member may still appear to own a key that it gave up long
+    ago, so several members can claim one key for a while. Every claim is remembered: when one
+    member releases the key, another member's claim takes effect.
     """
 
     __slots__ = ("_contested",)

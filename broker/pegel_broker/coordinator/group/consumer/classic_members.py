@@ -1,8 +1,8 @@
 """Members with the classic protocol in a consumer group of KIP-848, while it is migrated.
 
-To them, the group looks like a classic one without a leader: JoinGroup tells the member's epoch as
-its generation, and SyncGroup its partitions. A rebalance concerns only those whose partitions
-change.
+To them, the group looks like a classic one without a leader: JoinGroup returns the member's epoch
+as the generation, and SyncGroup returns its partitions. A rebalance involves only the members whose
+partitions change.
 """
 
 from __future__ import annotations
@@ -52,7 +52,7 @@ from pegel_broker.coordinator.group.timer_keys import TimerKey, TimerKind
 def check_join(
     work: GroupOperation, group: ConsumerGroup, request: JoinGroupRequest
 ) -> JoinGroupResponse | None:
-    """The response, if the client has to join again with a member id. Raises GroupRequestError."""
+    """Return a response if the client must rejoin with a member id. Raises GroupRequestError."""
     assert work.caller is not None
     if not work.options.may_upgrade and not work.options.may_downgrade:
         raise GroupRequestError(ErrorCode.INCONSISTENT_GROUP_PROTOCOL)
@@ -226,9 +226,10 @@ def sync(
 
 
 def heartbeat(work: GroupOperation, group: ConsumerGroup, request: HeartbeatRequest) -> ErrorCode:
-    """Whether the member has to join again, to give up partitions or to get some.
+    """Handle a heartbeat; return REBALANCE_IN_PROGRESS if the member has to join again.
 
-    There may be no other members, so a new target is computed here too.
+    A member joins again to give up partitions or to get some. A new target is computed here too,
+    because the group may have no other member whose request would trigger that.
     """
     member, classic = _classic_member(
         group, request.member_id, request.group_instance_id, request.generation_id
@@ -260,7 +261,10 @@ def _waits_for_partitions(group: ConsumerGroup, member: ConsumerMember) -> bool:
 def leaving(
     group: ConsumerGroup, identities: list[MemberIdentity]
 ) -> tuple[list[str], list[ErrorCode]]:
-    """Who leaves, and a result for each identity, which admins may give by instance id alone."""
+    """Return the members that leave, and a result for each of ``identities``.
+
+    Admin clients may identify a member by its instance id alone.
+    """
     found: dict[str, None] = {}
     errors = []
     for identity in identities:

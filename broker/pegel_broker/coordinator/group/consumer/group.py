@@ -21,7 +21,7 @@ from pegel_broker.coordinator.group.offsets import OffsetTable
 
 
 class ResolvedRegex(NamedTuple):
-    """What a regular expression matched: ``version`` is the metadata's, ``time_ms`` the wall's."""
+    """The topics that a regular expression matched, at which metadata version and wall time."""
 
     topics: frozenset[str]
     version: int
@@ -29,14 +29,15 @@ class ResolvedRegex(NamedTuple):
 
 
 class ConsumerGroup(ModernGroup[ConsumerMember]):
-    """Attributes beside those of all modern groups:
+    """A consumer group, with these attributes in addition to those of ``ModernGroup``.
 
-    static_ids: the member that has each instance id.
-    owners: the member that may be reading each partition. Nobody else gets it.
-    patterns: how many members subscribe by each regular expression.
-    resolved: the topics of each.
-    classic_members, classic_protocols: how many members use the classic protocol, and how many
-        of them support each assignor of it.
+    Attributes:
+        static_ids: the member that has each instance id.
+        owners: the member that may be reading each partition. Nobody else gets that partition.
+        patterns: how many members subscribe by each regular expression.
+        resolved: the topics that each regular expression matches.
+        classic_members, classic_protocols: how many members use the classic protocol, and how many
+            of them support each client-side assignor.
     """
 
     group_type = "consumer"
@@ -54,7 +55,8 @@ class ConsumerGroup(ModernGroup[ConsumerMember]):
         self.assignors: Counter[str] = Counter()
         self.classic_members = 0
         self.classic_protocols: Counter[str] = Counter()
-        # Kafka before 4.1 has written it. The next change of the group deletes it.
+        # Whether the log has a partition metadata record, which Kafka wrote before 4.1. The next
+        # group epoch deletes that record.
         self.has_partition_metadata = False
 
     # -- records

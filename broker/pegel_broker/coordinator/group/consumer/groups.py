@@ -59,14 +59,15 @@ from pegel_broker.coordinator.runtime.effects import Effects, Handle, Moment, Re
 from pegel_broker.coordinator.runtime.record_codec import is_too_long
 from pegel_broker.coordinator.runtime.timers import Timers
 
-# In one batch, which the log refuses if it is too large.
+# The most members that are removed in one batch. The log refuses a batch that is too large.
 MAX_REMOVED = 1_000
 
 
 class ConsumerGroups:
     """The consumer groups of one partition.
 
-    ``options`` returns the settings of a group, ``order`` is that of all groups of the shard.
+    ``options`` returns the settings of a group, and ``order`` is the ``CommitOrder`` that all
+    groups of the shard share.
 
     ``make_classic`` returns a new classic group that is not in ``groups`` yet.
     """
@@ -105,7 +106,7 @@ class ConsumerGroups:
         return self._groups.replay(record, ConsumerGroup, self._order)
 
     def on_loaded(self, now: Moment, group: ConsumerGroup) -> None:
-        """Members get their full session timeout, and time to give up partitions."""
+        """Restart the session timeouts, and the timeouts for revoking partitions."""
         work = self._work(now, Changes(), group.group_id)
         for member_id, (session_ms, _) in self.timing(group).items():
             work.set_timer(TimerKind.MEMBER, group.group_id, member_id, session_ms)
@@ -272,7 +273,8 @@ class ConsumerGroups:
         known, updated = classic_members.joining_member(work, group, request)
         response = classic_members.join(work, group, request, known, updated)
         if may_downgrade(work, group, ()):
-            # It has replaced the last member with the consumer protocol.
+            # This classic member has replaced the last member that used the consumer protocol, so
+            # the group becomes a classic group.
             rebalances = group.assignment_epoch < group.epoch
             new = self._downgrade(work, group, [], effects)
             if rebalances:
@@ -337,7 +339,8 @@ class ConsumerGroups:
     def give_up_empty(self, group_id: str, effects: Effects) -> None:
         """Turn an empty consumer group into a classic group, because a classic member joins.
 
-        Nothing has to be undone if these records are refused. The classic group's next one counts.
+        Nothing has to be undone if these records are refused. The classic group's next record
+        supersedes the consumer group anyway.
         """
         group = self.get(group_id)
         if group is not None and not group.members:
@@ -351,14 +354,15 @@ class ConsumerGroups:
     def on_due(
         self, now: Moment, group_id: str, due: list[tuple[TimerKind, str]], effects: Effects
     ) -> None:
-        """Timers of the group: their kinds, and the members whose time is up."""
+        """Handle the group's expired timers; ``due`` has the kind and member id of each."""
         group = self.get(group_id)
         if group is None:
             return
         changes = Changes()
         work = self._work(now, changes, group.group_id)
         late = dict.fromkeys(member_id for _, member_id in due if member_id in group.members)
-        for member_id in list(late)[MAX_REMOVED:]:  # it is their turn at once, in another batch
+        # Remove the rest right afterwards, in another batch.
+        for member_id in list(late)[MAX_REMOVED:]:
             work.set_timer(TimerKind.MEMBER, group_id, member_id, 0)
             del late[member_id]
         for kind, member_id in due:

@@ -1,4 +1,4 @@
-"""ConsumerGroupHeartbeat: members join, stay, follow their assignment and leave with it."""
+"""ConsumerGroupHeartbeat, with which members join, get their assignment, stay alive and leave."""
 
 from __future__ import annotations
 
@@ -35,14 +35,14 @@ JOINS = 0
 LEAVES = -1
 # From this version on, members choose their ids.
 _HAS_ID_FROM = 1
-# A member that waits for its partitions comes back after this time at the latest.
+# The longest heartbeat interval for a member that has not reached its target assignment yet.
 SOON_MS = 1_000
 
 
 def check_request(
     request: ConsumerGroupHeartbeatRequest, version: int, assignors: tuple[str, ...]
 ) -> None:
-    """What can be said without knowing the group. Raises GroupRequestError."""
+    """Validate what can be checked without the group's state. Raises GroupRequestError."""
     epoch = request.member_epoch
     if version >= _HAS_ID_FROM or epoch > 0 or epoch == LEAVES:
         _check_text(request.member_id, "MemberId")
@@ -162,7 +162,7 @@ def _with_request(
     return replace(member, **changed) if changed else member
 
 
-# -- who it is
+# -- identifying the member
 
 
 def _member(
@@ -220,7 +220,11 @@ def check_static(group: ConsumerGroup, member_id: str, instance_id: str) -> Cons
 
 
 def _check_epoch(member: ConsumerMember, epoch: int, reported: ReportedPartitions) -> None:
-    """The response with the latest epoch may have been lost; others are from the past."""
+    """Raise FENCED_MEMBER_EPOCH unless the member joins or has its current epoch.
+
+    The previous epoch is accepted too if the member reports only partitions that are still assigned
+    to it, because the response with the current epoch may have been lost.
+    """
     if epoch in (JOINS, member.epoch):
         return
     if epoch == member.previous_epoch < member.epoch and reported.is_within(member.assigned):
@@ -237,7 +241,7 @@ def _check_epoch(member: ConsumerMember, epoch: int, reported: ReportedPartition
 def take_over(
     work: GroupOperation, group: ConsumerGroup, old: ConsumerMember, member_id: str
 ) -> ConsumerMember:
-    """Give a static member that is back with a new id everything that its former id had."""
+    """Transfer a static member's state from its former member id to its new one."""
     member = replace(old, member_id=member_id, epoch=0, previous_epoch=0)
     target = group.target_of(old.member_id)
     drop_member(work, group, old.member_id)
@@ -251,7 +255,7 @@ def take_over(
 
 
 def leaving_member(group: ConsumerGroup, request: ConsumerGroupHeartbeatRequest) -> ConsumerMember:
-    """Who leaves. Raises GroupRequestError."""
+    """Return the member that the request wants to remove. Raises GroupRequestError."""
     if request.instance_id is not None:
         return check_static(group, request.member_id, request.instance_id)
     member = group.members.get(request.member_id)

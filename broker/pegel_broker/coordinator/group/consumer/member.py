@@ -14,7 +14,7 @@ from pegel_broker.coordinator.group.consumer.records import (
 )
 from pegel_broker.coordinator.group.modern.group import NO_EPOCH, MemberState, ModernMember
 
-# By topic id and partition: the member epoch in which the member got it.
+# By topic id and partition: the member epoch in which the partition was assigned to the member.
 Owned = Mapping[UUID, Mapping[int, int]]
 NOTHING: Owned = {}
 # The epoch of a static member that is away but keeps its place.

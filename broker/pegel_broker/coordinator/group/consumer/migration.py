@@ -1,7 +1,7 @@
 """Turns a running classic group into one with the protocol of KIP-848, and back.
 
-The group changes when the first member joins with the new protocol, and back when the last one of
-those has left. All members keep their partitions.
+The group is converted when the first member joins with the new protocol, and converted back when
+the last such member has left. All members keep their partitions.
 """
 
 from __future__ import annotations

@@ -11,7 +11,7 @@ from pegel_broker.coordinator.group.consumer.member import ConsumerMember
 
 # From this version of OffsetCommit on, clients understand member epochs.
 _KNOWS_EPOCHS = 9
-# The same for TxnOffsetCommit.
+# From this version of TxnOffsetCommit on, clients understand member epochs.
 _KNOWS_EPOCHS_IN_TRANSACTIONS = 6
 
 
@@ -22,9 +22,10 @@ def may_commit(
     partitions: Iterable[tuple[UUID, int]],
     version: int,
 ) -> ErrorCode:
-    """A commit with an earlier epoch counts if the member has had the partitions since then.
+    """Return NONE if the member may commit offsets for these partitions, or else the error.
 
-    So a rebalance does not interfere with commits of partitions that stay where they are.
+    A commit with an earlier epoch is accepted if the member has owned the partitions since that
+    epoch. So a rebalance does not interfere with commits of partitions that stay where they are.
     """
     if epoch < 0 and not group.members:
         return ErrorCode.NONE
@@ -44,7 +45,11 @@ def may_commit_in_transaction(
     partitions: Iterable[tuple[UUID, int]],
     version: int,
 ) -> ErrorCode:
-    """Older clients know TxnOffsetCommit only with the errors of the classic protocol."""
+    """Like ``may_commit``, for TxnOffsetCommit.
+
+    Older clients know only the errors of the classic protocol, so they get ILLEGAL_GENERATION for a
+    wrong epoch.
+    """
     if epoch < 0 and (not group.members or (not member_id and instance_id is None)):
         return ErrorCode.NONE
     member = group.members.get(member_id)
@@ -71,7 +76,7 @@ def _outdated(member: ConsumerMember) -> ErrorCode:
 
 
 def may_fetch(group: ConsumerGroup, member_id: str | None, epoch: int) -> ErrorCode:
-    """Tools read offsets without being a member."""
+    """Check the member and epoch of an OffsetFetch. Admin clients may leave both out."""
     if member_id is None and epoch < 0:
         return ErrorCode.NONE
     member = group.members.get(member_id or "")

@@ -12,9 +12,9 @@ class ConsumerOptions:
     Times are in ms. Defaults are Kafka's.
 
     Attributes:
-        assignment_interval_ms: at least this time lies between two targets of a group.
+        assignment_interval_ms: the minimum time between two target assignments of a group.
         assignors: those that members may ask for; the first one is the default.
-        may_upgrade: whether a running classic group may become one of these.
+        may_upgrade: whether a running classic group may become a consumer group.
         may_downgrade: the reverse, once only classic members are left.
         max_classic_size: ``group.max.size``, for a group that becomes a classic one.
     """

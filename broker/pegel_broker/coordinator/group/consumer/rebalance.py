@@ -1,7 +1,8 @@
 """The steps of a rebalance, which requests with both protocols share.
 
-A changed subscription starts a new group epoch, which gets a new target, towards which the member
-then moves. Each function writes records, which take effect at once.
+A changed subscription starts a new group epoch. The coordinator computes a target assignment for
+that epoch, and each member then moves towards its part of the target. Each function writes records,
+which take effect at once.
 """
 
 from __future__ import annotations
@@ -43,7 +44,7 @@ ASSIGNORS: Mapping[str, Assignor] = {"uniform": assign_uniform, "range": assign_
 class GroupOperation(NamedTuple):
     """One request to a group, or a timer that is due, with everything that it needs.
 
-    ``caller`` None: a timer. ``may_describe``: whether the caller may see a topic.
+    ``caller`` is None for a timer. ``may_describe``: whether the caller may see a topic.
     """
 
     now: Moment
@@ -84,8 +85,8 @@ def subscribe(
 ) -> bool:
     """Store what a request says about a member. Returns whether its subscription has changed.
 
-    If so, or if its topics, its rack or the group's assignor have changed, a new group epoch
-    begins.
+    A new group epoch begins if the subscription, the subscribed topics' metadata, the member's rack
+    or the group's assignor has changed.
     """
     has_new_assignor = False
     if updated != known or updated.member_id not in group.members:
@@ -99,7 +100,8 @@ def subscribe(
             work.changes.write(group, r.REGULAR_EXPRESSION, None, known.regex)
     if updated.regex:
         changed |= _resolve(work, group, updated.regex)
-    # A static member may be back in another rack, and other partitions are near it.
+    # A static member may have restarted in another rack, which calls for a new rack-aware
+    # assignment.
     has_moved = updated.rack_id != known.rack_id
     follow_topics(work, group, changed=changed or has_new_assignor or has_moved)
     return changed
@@ -130,7 +132,7 @@ def _resolve(work: GroupOperation, group: ConsumerGroup, pattern: str) -> bool:
 
 
 def follow_topics(work: GroupOperation, group: ConsumerGroup, *, changed: bool = False) -> None:
-    """Begin a new group epoch if subscriptions have ``changed``, or their topics have."""
+    """Begin a new group epoch if ``changed`` is set, or the subscribed topics have changed."""
     if not changed and group.checked_at == work.topics.index:
         return
     metadata_hash = work.topics.hash_of(group.topic_names)
@@ -152,7 +154,8 @@ def update_target(work: GroupOperation, group: ConsumerGroup) -> None:
         return
     due = group.assignment_time_ms + work.options.assignment_interval_ms
     wait = due - work.now.wall_ms
-    # A clock that was set back must not stop the group.
+    # Never wait longer than the interval: if the wall clock was set back, the group would otherwise
+    # get no new target for a long time.
     if group.assignment_time_ms and 0 < wait <= work.options.assignment_interval_ms:
         work.set_timer(TimerKind.ASSIGNMENT, group.group_id, "", wait)
         return
@@ -202,7 +205,7 @@ def advance(
     return updated
 
 
-# -- members that go
+# -- removing members
 
 
 def drop_member(work: GroupOperation, group: ConsumerGroup, member_id: str) -> None:

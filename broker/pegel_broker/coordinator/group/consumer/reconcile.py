@@ -1,8 +1,8 @@
 """Moves a member towards its part of the target, one step for each heartbeat.
 
-It gives up partitions first, and confirms that with its next heartbeat. Only then does it enter
-the target's epoch, and gets those new partitions that nobody else may be reading. So every
-partition has one reader at a time, and members that keep theirs notice nothing.
+The member gives up partitions first, and confirms that with its next heartbeat. Only then does it
+enter the target's epoch, and get those new partitions that nobody else may be reading. So every
+partition has one reader at a time, and members that keep their partitions notice nothing.
 """
 
 from __future__ import annotations

@@ -1,8 +1,8 @@
-"""What one request changes in groups that run ahead of their log.
+"""The changes of one request, for groups whose records take effect before they are committed.
 
 A group's records take effect when they are decided, and the next request builds on them. If the log
 refuses them, they are undone. Nobody is told about them before they are committed: ``CommitOrder``
-keeps the responses back, also those to requests that changed nothing but saw the changes.
+holds back the responses, including those to requests that changed nothing but saw the changes.
 """
 
 from __future__ import annotations
@@ -26,7 +26,8 @@ class Changes:
 
     def __init__(self) -> None:
         self.records: list[Record] = []
-        # How many of them are those of modern groups.
+        # How many of the records belong to consumer or share groups, and so have taken effect ahead
+        # of the log.
         self.ahead = 0
         self._undo: list[Undo] = []
 
@@ -51,7 +52,7 @@ class Changes:
             self._undo.append(undo)
 
     def also(self, undo: Undo) -> None:
-        """Something without a record has changed."""
+        """Register a function that undoes a change for which there is no record."""
         self._undo.append(undo)
 
     def undo(self) -> None:
@@ -83,13 +84,13 @@ class Reply(NamedTuple):
 
 @dataclass(slots=True, eq=False)
 class GroupWrite:
-    """Context of a write of such a group. ``left``: its records that are not committed yet."""
+    """Context of a consumer or share group's write; ``left`` counts its uncommitted records."""
 
     group_id: str
     changes: Changes
     left: int
     replies: list[Reply] = field(default_factory=list)
-    # The requesters have been told that it takes too long. It may still be committed.
+    # Whether the requesters have already got a timeout. The write may still be committed.
     late: bool = False
 
 

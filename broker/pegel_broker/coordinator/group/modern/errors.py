@@ -23,7 +23,7 @@ def missing_group(group_id: str, kind: str, *, exists: bool) -> GroupRequestErro
 
 
 def why_not_committed(error: ErrorCode) -> str:
-    """Return the message for a member whose change of the group the log did not commit."""
+    """Return the error message for a member whose change to the group was not committed."""
     if error is ErrorCode.GROUP_MAX_SIZE_REACHED:
         return (
             "The group has too many members or partitions: its new assignment does not fit into a "

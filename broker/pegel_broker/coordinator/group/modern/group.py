@@ -27,7 +27,7 @@ from pegel_broker.coordinator.group.modern.records import (
 from pegel_broker.coordinator.group.offsets import OffsetTable
 
 Undo = Callable[[], object]
-# What Kafka starts with; the first member gets the next epoch.
+# The epoch of a new group, as in Kafka. The first member gets the next epoch.
 FIRST_EPOCH = 1
 NO_EPOCH = -1
 
@@ -81,24 +81,26 @@ M = TypeVar("M", bound=ModernMember)
 class ModernGroup(ABC, Generic[M]):
     """Base class of consumer and share groups.
 
-    Changed only by ``apply``, and by what ``undo`` returned.
+    The state changes only through ``apply`` and the functions that ``undo`` returns.
 
     Attributes:
-        epoch, metadata_hash: of the subscriptions, and of the topics as they were then.
-        assignment_epoch, assignment_time_ms: of the target.
-        target: by member id. A partition of a consumer group is in one part only.
+        epoch, metadata_hash: the group epoch, and a hash of the subscribed topics when it began.
+        assignment_epoch, assignment_time_ms: the group epoch for which the target was computed,
+            and when.
+        target: the partitions of each member id. In a consumer group, no two members share one.
         subscribed: how many members subscribe to each topic by its name.
-        empty_since_ms: when this coordinator first found no members in it; -1: it has some. It is
-            not in the log, so a new coordinator starts again.
+        empty_since_ms: when this coordinator first found the group empty; -1 if it has members.
+            This is not in the log, so a new coordinator starts again.
         checked_at: ``TopicIndex.index`` for which ``metadata_hash`` has been compared; -1: not yet.
     """
 
-    # As in ListGroups.
+    # The group type, as ListGroups reports it.
     group_type: ClassVar[str]
     protocol_type: ClassVar[str]
     formats: ClassVar[Mapping[int, RecordFormat]]
     kinds: ClassVar[RecordTypes]
-    # What records replace as a whole.
+    # The attributes that records replace as a whole, so that ``undo`` can simply restore their
+    # values.
     plain: ClassVar[tuple[str, ...]] = (
         "epoch",
         "metadata_hash",
@@ -123,7 +125,7 @@ class ModernGroup(ABC, Generic[M]):
     # -- records
 
     def apply(self, record: ModernRecord) -> None:
-        """The record takes effect."""
+        """Apply a record to the group's state."""
         kind, _, part, value = record
         kinds = self.kinds
         if kind == kinds.group:
@@ -165,7 +167,7 @@ class ModernGroup(ABC, Generic[M]):
 
     @abstractmethod
     def stored(self) -> list[tuple[int, str]]:
-        """The kinds and parts of all its records, in the order in which they are to be deleted."""
+        """Return the type and ``part`` of each of the group's records, in the order of deletion."""
 
     @property
     def is_deleted(self) -> bool:
@@ -207,12 +209,12 @@ class ModernGroup(ABC, Generic[M]):
 
     @property
     def generation(self) -> int:
-        """What classic groups call the epoch."""
+        """The group epoch, under the name that classic groups use."""
         return self.epoch
 
     @property
     def protocol_name(self) -> str | None:
-        """Assignors of clients are not used."""
+        """Always None, because the coordinator assigns the partitions, not a client."""
         return None
 
     def target_of(self, member_id: str) -> Partitions:

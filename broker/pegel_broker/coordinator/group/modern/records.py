@@ -1,7 +1,7 @@
 """The records of groups with server-side assignment, in Kafka's format (version 0 of each).
 
-All keys have the group's name, and some a second one: a member's id or a regular expression. What
-each type of record contains is up to the kind of group.
+Every key has the group id, and some keys have a second name, called ``part``: a member's id or a
+regular expression. What each type of record contains is up to the kind of group.
 """
 
 from __future__ import annotations
@@ -58,7 +58,7 @@ class RecordFormat(NamedTuple):
 
 
 class RecordTypes(NamedTuple):
-    """The numbers of the records that groups of all kinds have."""
+    """The record type numbers that one kind of group uses for the records common to all kinds."""
 
     group: int
     member: int

@@ -1,4 +1,4 @@
-"""Computes a group's next target assignment from its members, their topics and the present one."""
+"""Computes a group's next target assignment from its members, topics and current target."""
 
 from __future__ import annotations
 
@@ -19,7 +19,8 @@ from pegel_broker.coordinator.group.modern.topics import TopicIndex
 
 M = TypeVar("M", bound=ModernMember)
 
-# How their targets get nearer to the members; ``shared`` ignores racks, as in Kafka.
+# For each assignor, the function that makes its target rack-aware. ``shared`` has none, because it
+# ignores racks, as in Kafka.
 _TRADES: Mapping[
     Assignor, Callable[[Sequence[Subscriber], Mapping[str, Numbered], Racks], dict[str, Numbered]]
 ] = {assign_uniform: trade_for_racks, assign_range: trade_numbers_for_racks}
@@ -61,8 +62,10 @@ def next_target(
 def changed_parts(
     group: ModernGroup[Any], target: Mapping[str, Partitions]
 ) -> dict[str, Partitions]:
-    """The parts of a new target that need a record: those that differ, and the first one of each
-    member, even if it is empty."""
+    """Return the members' parts of a new target that need a record.
+
+    These are the parts that have changed, and each member's first part, even if it is empty.
+    """
     return {
         member_id: partitions
         for member_id, partitions in target.items()

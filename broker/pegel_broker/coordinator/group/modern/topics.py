@@ -1,4 +1,4 @@
-"""The topics that groups subscribe to: what there is, what matches a pattern, what has changed."""
+"""The topics that groups subscribe to: which exist, which match a pattern, which have changed."""
 
 from __future__ import annotations
 
@@ -29,7 +29,8 @@ class TopicIndex:
     """The cluster's topics as all groups of a broker see them; ``follow`` keeps them up to date.
 
     Attributes:
-        index: of the metadata that it shows. Whatever was derived from an earlier one may be wrong.
+        index: the index of the current metadata. Anything derived at an earlier index may be
+            outdated.
         created_at: the index of the last metadata with a new topic.
     """
 
@@ -56,7 +57,7 @@ class TopicIndex:
             for text, (pattern, names) in list(self._matches.items()):
                 try:
                     names.update(filter(pattern.matches, created))
-                except PatternError:  # whoever uses it next is told
+                except PatternError:  # the next use of the pattern matches anew and gets the error
                     del self._matches[text]
 
     def named(self, name: str) -> TopicState | None:
