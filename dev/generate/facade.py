@@ -529,7 +529,7 @@ def generate(facade: Facade) -> str:
             f"class {facade.name}{'(ABC, Generic[K, V])' if facade.name in ONCE_ASYNC else ''}:",
             f'    """{facade.summary} without asyncio, from any thread.',
             "",
-            f"    Same names and types as ``pegel.{facade.inner}``, whose words hold here too.",
+            f"    Names, types and behaviour are those of ``pegel.{facade.inner}``.",
             '    """',
             "",
             "\n\n".join(methods),

@@ -246,9 +246,9 @@ class ReplicaManager:
     async def acknowledge(self, given_up: Iterable[tuple[UUID, int, int]], timeout: float) -> None:
         """Wait up to ``timeout`` seconds until the ISR has everything written to these partitions.
 
-        Records that only this broker has acknowledged would be lost with its leadership. And a
-        producer that waits for acks=all and learns of the new leader first considers its writes
-        rejected: librdkafka may then write them again under a new producer epoch.
+        Otherwise, records that only this broker has would be lost when the leader changes. Also, a
+        producer with acks=all could learn of the new leader before it gets its response. It would
+        consider its writes rejected, and librdkafka may resend them under a new producer epoch.
         """
         found = [self._partitions.get_by_id(topic_id, number) for topic_id, number, _ in given_up]
         await self._catch_up([(h, h.log.log_end_offset) for h in found if h is not None], timeout)

@@ -47,7 +47,7 @@ from pegel.types import CommittedOffset, TopicPartition
 class Admin:
     """Admin calls of one client without asyncio, from any thread.
 
-    Same names and types as ``pegel.admin.admin.Admin``, whose words hold here too.
+    Names, types and behaviour are those of ``pegel.admin.admin.Admin``.
     """
 
     def __init__(self, portal: Portal, inner: AsyncAdmin) -> None:

@@ -45,7 +45,7 @@ from pegel.types import Headers, K, RecordMetadata, SendResult, TopicPartition, 
 class Client:
     """A client of one cluster without asyncio, from any thread.
 
-    Same names and types as ``pegel.client.AsyncClient``, whose words hold here too.
+    Names, types and behaviour are those of ``pegel.client.AsyncClient``.
     """
 
     def __init__(

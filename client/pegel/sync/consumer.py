@@ -30,7 +30,7 @@ Offsets = (
 class Consumer(ABC, Generic[K, V]):
     """Reads records without asyncio, from any thread.
 
-    Same names and types as ``pegel.consumer.consumer.Consumer``, whose words hold here too.
+    Names, types and behaviour are those of ``pegel.consumer.consumer.Consumer``.
     """
 
     def __init__(self, portal: Portal, inner: AsyncConsumer[K, V]) -> None:

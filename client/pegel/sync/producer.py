@@ -23,7 +23,7 @@ _CLOSE_TIMEOUT = 10.0
 class Producer(ABC, Generic[K, V]):
     """Writes records without asyncio, from any thread.
 
-    Same names and types as ``pegel.producer.producer.Producer``, whose words hold here too.
+    Names, types and behaviour are those of ``pegel.producer.producer.Producer``.
     """
 
     def __init__(self, portal: Portal, inner: AsyncProducer[K, V]) -> None:

@@ -11,7 +11,7 @@ from pegel.sync.portal import Caller
 class Transaction:
     """The block that is one transaction without asyncio, from any thread.
 
-    Same names and types as ``pegel.producer.transaction.Transaction``, whose words hold here too.
+    Names, types and behaviour are those of ``pegel.producer.transaction.Transaction``.
     """
 
     def __init__(self, portal: Caller, inner: AsyncTransaction) -> None:

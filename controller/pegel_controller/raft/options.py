@@ -10,7 +10,8 @@ class RaftOptions:
     """Timeouts and limits of a Raft node. Times are in seconds, sizes in bytes.
 
     Raises:
-        ValueError: the values would make elections unstable, or a window empty.
+        ValueError: the timeouts would make elections unstable, or a limit on appends or on
+            in-flight data is below 1.
     """
 
     heartbeat_interval: float = 0.200

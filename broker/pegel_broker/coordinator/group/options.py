@@ -31,7 +31,7 @@ class GroupOptions:
 
     @classmethod
     def from_numbers(cls, number: Callable[[str], int]) -> GroupOptions:
-        """From the values of the broker configs with the same names."""
+        """Build the options from broker configs; ``number(name)`` returns a config's value."""
         return cls(
             session_timeout_min_ms=number("group.min.session.timeout.ms"),
             session_timeout_max_ms=number("group.max.session.timeout.ms"),

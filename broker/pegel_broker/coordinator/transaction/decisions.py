@@ -77,7 +77,9 @@ def old_end_decision(
 def end_decision(
     known: TransactionMetadata, producer: ProducerIdAndEpoch, *, commit: bool
 ) -> ErrorCode | None:
-    """Like ``old_end_decision``, if each transaction has its own epoch (KIP-890).
+    """Decide an EndTxn request from transaction version 2 on (KIP-890).
+
+    Each transaction has its own epoch. The results mean the same as in ``old_end_decision``.
 
     A producer that did not get the response repeats the request with the previous epoch. With the
     current epoch, the request is for the *next* transaction, which can be aborted before the

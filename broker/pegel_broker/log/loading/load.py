@@ -224,7 +224,9 @@ class _Loader:
         self._has_aborted = set(files[TRANSACTION_INDEX_SUFFIX])
         self._log_start_offset = max(options.log_start_offset, bases[0])
         self._log_end_offset = 0
-        self._indexed_bytes = 0  # bytes of the last segment that its index files lack
+        # How many bytes of the last segment were indexed during loading, because its index files
+        # did not cover them.
+        self._indexed_bytes = 0
         self._epochs, self._epochs_are_intact = self._read_epochs()
         self._replay = self._replay_from(at_most=2**63 - 1)
 

@@ -79,8 +79,8 @@ async def close_directory(
         else:
             done.set_result(None)
 
-    # This runs after everything in the background queue, and then in the write queue, which owns
-    # the open files.
+    # First wait for everything in the background queue. Then run ``finish`` in the write queue,
+    # which owns the open files.
     directory.background.submit(lambda: None).add_done_callback(write_finals)
     await done
 

@@ -32,7 +32,7 @@ def begin_at(
     disk = directory.disk
     directory.drop_reader(replaced)
     fresh = Segment(state.folder, base_offset, directory.clock.wall_ms())
-    # Remove these, or recovery would take them to cover the new batch.
+    # The producer snapshots must go, or recovery would assume that they cover the new batch.
     snapshots = state.segments.snapshots
     state.segments.adopt([fresh], [])
     writer.forget((replaced,))

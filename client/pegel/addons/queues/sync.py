@@ -15,7 +15,7 @@ from pegel.sync.portal import Portal
 class Queue:
     """Jobs for one worker without asyncio, from any thread.
 
-    Same names and types as ``pegel.addons.queues.queue.Queue``, whose words hold here too.
+    Names, types and behaviour are those of ``pegel.addons.queues.queue.Queue``.
     """
 
     def __init__(self, portal: Portal, inner: AsyncQueue) -> None:

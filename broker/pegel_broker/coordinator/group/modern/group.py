@@ -33,7 +33,7 @@ NO_EPOCH = -1
 
 
 class MemberState(IntEnum):
-    """How far a member is on its way to the target; the numbers are those of its record.
+    """A member's progress towards its target assignment. The values are stored in the log.
 
     A member in ``UNREVOKED_PARTITIONS`` has to give up partitions first. One in
     ``UNRELEASED_PARTITIONS`` waits for some that others still have.

@@ -123,6 +123,6 @@ class TopicIndex:
 
 
 def _hash(described: object) -> int:
-    """64 bits, signed as in the records of groups."""
+    """Return a hash as a signed 64-bit integer, the type in which group records store it."""
     digest = blake2b(json.dumps(described).encode(), digest_size=8).digest()
     return int.from_bytes(digest, "big", signed=True)

@@ -14,7 +14,7 @@ from pegel.sync.portal import Portal
 class Election:
     """An office that one of several candidates has at a time, without asyncio, from any thread.
 
-    Same names and types as ``pegel.addons.locks.election.Election``, whose words hold here too.
+    Names, types and behaviour are those of ``pegel.addons.locks.election.Election``.
     """
 
     def __init__(self, portal: Portal, inner: AsyncElection) -> None:

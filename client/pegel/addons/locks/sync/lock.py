@@ -12,7 +12,7 @@ from pegel.sync.portal import Portal
 class Lock:
     """A lock that at most one program or thread has at a time, without asyncio, from any thread.
 
-    Same names and types as ``pegel.addons.locks.lock.Lock``, whose words hold here too.
+    Names, types and behaviour are those of ``pegel.addons.locks.lock.Lock``.
     """
 
     def __init__(self, portal: Portal, inner: AsyncLock) -> None:

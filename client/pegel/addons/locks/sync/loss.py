@@ -9,7 +9,7 @@ from pegel.sync.portal import Portal
 class Loss:
     """The news that a lock may be lost, without asyncio, from any thread.
 
-    Same names and types as ``pegel.addons.locks.ownership.Loss``, whose words hold here too.
+    Names, types and behaviour are those of ``pegel.addons.locks.ownership.Loss``.
     """
 
     def __init__(self, portal: Portal, inner: AsyncLoss) -> None:

@@ -10,7 +10,7 @@ from pegel.sync.portal import Portal
 class Ownership:
     """What the owner of a lock has, without asyncio, from any thread.
 
-    Same names and types as ``pegel.addons.locks.ownership.Ownership``, whose words hold here too.
+    Names, types and behaviour are those of ``pegel.addons.locks.ownership.Ownership``.
     """
 
     def __init__(self, portal: Portal, inner: AsyncOwnership) -> None:

@@ -22,7 +22,7 @@ from pegel.sync.portal import Portal
 class State:
     """Small values that all programs of a cluster see, without asyncio, from any thread.
 
-    Same names and types as ``pegel.addons.locks.state.State``, whose words hold here too.
+    Names, types and behaviour are those of ``pegel.addons.locks.state.State``.
     """
 
     def __init__(self, portal: Portal, inner: AsyncState) -> None:
