@@ -125,12 +125,14 @@ class BrokerTarget(_NodeTarget):
         await under_test.create(frames.TOPIC, partitions=partitions)
         await under_test.close()
         self.valid = frames.kafka_requests(r, under_test.topic_id(frames.TOPIC))
+        # A separate generator, so that the frames do not depend on how often a life reconnects.
+        self.handshakes = random.Random(r.random())
 
     async def connect(self) -> None:
         self.hang_up()
         assert self.node.addresses.client is not None
         self.transport = self.network.connect_to(self.node.addresses.client[1])
-        if self.r.random() < 0.5:
+        if self.handshakes.random() < 0.5:
             self.feed(b"".join(encode_request(ApiVersionsRequest(), 3, 1, "fuzz")))
 
     def draw(self) -> bytes:
