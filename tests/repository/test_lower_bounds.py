@@ -36,7 +36,7 @@ with LocalCluster(brokers=1, sasl=True) as cluster:
         with urllib.request.urlopen(request, timeout=30) as page:
             assert b"pegel_" in page.read()
 from pegel_tools.cli.output import _print_rich
-_print_rich(["a"], [["b"]], "", set())
+_print_rich(["a"], [["b"]], "", set(), 1)
 import pegel_bench.bench
 """
 
