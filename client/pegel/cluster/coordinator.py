@@ -44,6 +44,9 @@ _LATER = {ErrorCode.COORDINATOR_LOAD_IN_PROGRESS, ErrorCode.UNSTABLE_OFFSET_COMM
 _SOON = 0.001
 # If a coordinator does not respond for this long, ask other brokers whether it has been replaced.
 _DOUBT = 1.0
+# On a distant link, wait for this many round trips instead. A question that times out there would
+# make the client give up a healthy connection, together with the request that is waiting on it.
+_DOUBT_ROUND_TRIPS = 4
 
 
 class Coordinator:
@@ -168,9 +171,10 @@ class Coordinator:
         newest: int | None,
     ) -> M:
         """Wait for the response as long as this broker is still the coordinator."""
+        patience = max(_DOUBT, _DOUBT_ROUND_TRIPS * self._cluster.metadata.round_trip)
 
         async def doubt() -> None:
-            if await self._is_replaced(endpoint):
+            if await self._is_replaced(endpoint, patience):
                 raise RequestTimeoutError(
                     f"{endpoint} does not answer, and is not the coordinator of {self.name!r} now"
                 )
@@ -179,11 +183,11 @@ class Coordinator:
         answer = pool.ask(
             endpoint, request, response_type, purpose=purpose, timeout=timeout, max_version=newest
         )
-        return await unless(answer, doubt, _DOUBT)
+        return await unless(answer, doubt, patience)
 
-    async def _is_replaced(self, endpoint: Endpoint) -> bool:
+    async def _is_replaced(self, endpoint: Endpoint, timeout: float) -> bool:
         try:
-            found = await self.find(timeout=_DOUBT)
+            found = await self.find(timeout=timeout)
         except PegelError:
             return False
         if found == endpoint:

@@ -102,6 +102,11 @@ class Metadata:
         # exchange is ignored.
         self._round_trips: deque[float] = deque(maxlen=2)
 
+    @property
+    def round_trip(self) -> float:
+        """Seconds that an exchange with a broker usually takes; 0 before the first one."""
+        return min(self._round_trips, default=0.0)
+
     def listen(self, listener: Callable[[], None]) -> None:
         """Call ``listener`` after each change of the view, and when authentication fails."""
         self._listeners.append(listener)
@@ -423,7 +428,7 @@ class Metadata:
     async def _ask_one(
         self, endpoint: Endpoint, request: MetadataRequest
     ) -> tuple[MetadataResponse, int]:
-        needed = _ATTEMPT_ROUND_TRIPS * min(self._round_trips, default=0.0)
+        needed = _ATTEMPT_ROUND_TRIPS * self.round_trip
         timeout = min(max(_ATTEMPT_TIMEOUT, needed), _ATTEMPT_TIMEOUT_MAX)
         connection, left = await self._pool.reach(endpoint, timeout=timeout)
         if not self._round_trips and left < timeout:  # connecting takes a round trip too
