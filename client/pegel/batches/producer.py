@@ -226,13 +226,13 @@ class BatchProducer:
             timeout_ms=int(self._timeout * 1000),
             topic_data=list(topics.values()),
         )
-        response = await self._cluster.pool.ask(
+        response = await self._cluster.pool.transfer(
             leader,
             request,
             ProduceResponse,
             purpose=_PURPOSE,
+            timeout=self._timeout,
             max_version=OLD_PRODUCE,
-            is_bulk=True,
         )
         return {
             TopicPartition(topic.name, answer.index): answer

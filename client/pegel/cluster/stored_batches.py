@@ -189,14 +189,14 @@ async def fetch_from(
         topic = topics.setdefault(tp.topic, FetchTopic(topic=tp.topic, topic_id=topic_id))
         topic.partitions.append(partition)
     request.topics = list(topics.values())
-    asking = cluster.pool.ask(
+    cluster.pool.name_user()  # here: another task awaits the answer
+    asking = cluster.pool.transfer(
         leader,
         request,
         FetchResponse,
         purpose=FETCH,
         timeout=timeout,
         max_version=_NAMES_ONLY if NULL_UUID in names else None,
-        is_bulk=True,
     )
     try:
         response = await cluster.while_leading(leader, partitions, asking)

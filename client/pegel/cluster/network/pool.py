@@ -281,11 +281,8 @@ class ConnectionPool:
         timeout: float | None = None,
         min_version: int = 0,
         max_version: int | None = None,
-        is_bulk: bool = False,
     ) -> Coroutine[Any, Any, M]:
         """Send one request to a broker, connecting if necessary, within ``timeout`` seconds.
-
-        With ``is_bulk``, the request may take any time as long as its bytes keep moving.
 
         Raises:
             PegelError: as ``get`` and ``Connection.request``.
@@ -294,11 +291,6 @@ class ConnectionPool:
         async def answer() -> M:
             wait = self._options.request_timeout if timeout is None else timeout
             connection, left = await self.reach(endpoint, purpose, timeout=wait)
-            if is_bulk:
-                version = connection.version_for(request.api_key, max_version, min_version)
-                response = await connection.transfer(request, version=version, timeout=wait)
-                assert isinstance(response, response_type)
-                return response
             return await ask(
                 connection,
                 request,
@@ -310,6 +302,27 @@ class ConnectionPool:
 
         self.name_user()  # here: the answer may be awaited by a task of its own
         return answer()
+
+    async def transfer(
+        self,
+        endpoint: Endpoint,
+        request: Message,
+        response_type: type[M],
+        *,
+        purpose: str,
+        timeout: float,
+        max_version: int | None = None,
+    ) -> M:
+        """Send or fetch records, which may take any time; ``timeout`` seconds of silence fail.
+
+        Raises:
+            PegelError: as ``get`` and ``Connection.transfer``.
+        """
+        connection, _ = await self.reach(endpoint, purpose, timeout=timeout)
+        version = connection.version_for(request.api_key, max_version)
+        response = await connection.transfer(request, version=version, timeout=timeout)
+        assert isinstance(response, response_type)
+        return response
 
     def retire(self, node_id: int, purpose: str) -> None:
         """Send nothing more on a connection, and close it when its requests are answered."""
