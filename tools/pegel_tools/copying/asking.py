@@ -27,6 +27,11 @@ async def each(items: Iterable[T], ask: Callable[[T], Awaitable[R]]) -> list[R]:
     return found
 
 
+async def topic_ids(client: AsyncClient) -> dict[str, str]:
+    """By name, the ids of all topics that the user may see."""
+    return {topic.name: str(topic.topic_id) for topic in await client.admin.list_topics()}
+
+
 async def hidden_topics(client: AsyncClient, unlisted: Iterable[str]) -> frozenset[str]:
     """Those that the cluster does not list because this user may not see them, or whether they are.
 

@@ -149,16 +149,10 @@ class Doubts:
         return known.leader, known.leader_epoch, self._cluster.pool.opened[known.leader, FETCH]
 
 
-async def first_committed(
-    fetcher: BatchFetcher, tp: TopicPartition, start: int, end: int
-) -> Batch | None:
-    """The first batch that readers of committed records get between two offsets."""
-    async with aclosing(fetcher.read(tp, start, end, max_bytes=PROBE_BYTES)) as log:
-        return await anext(log, None)
-
-
 async def has_records(fetcher: BatchFetcher, tp: TopicPartition, start: int, end: int) -> bool:
-    return await first_committed(fetcher, tp, start, end) is not None
+    """Whether readers of committed records get a batch between two offsets."""
+    async with aclosing(fetcher.read(tp, start, end, max_bytes=PROBE_BYTES)) as log:
+        return await anext(log, None) is not None
 
 
 async def headers_at(

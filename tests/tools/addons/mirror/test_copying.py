@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import itertools
 from dataclasses import replace
+from functools import partial
 from typing import Any
 
 import pytest
@@ -82,19 +83,17 @@ async def test_each_record_arrives_once_whichever_request_or_response_is_lost(si
 
     def on_connect(site: str, client: pegel.AsyncClient) -> None:
         pool = client._cluster.pool
-        ask = pool.ask
+        pool.ask, pool.transfer = partial(asking, pool.ask), partial(asking, pool.transfer)
 
-        async def asking(endpoint: Any, request: Any, *rest: Any, **options: Any) -> Any:
-            if lose and request.api_key in steps:
-                lose[0] -= 1
-                if lose[0] < 0:
-                    _, arrives = lose.pop(0), lose.pop(0)
-                    if arrives:
-                        await ask(endpoint, request, *rest, **options)
-                    raise pegel.PegelError("lost")
-            return await ask(endpoint, request, *rest, **options)
-
-        pool.ask = asking
+    async def asking(ask: Any, endpoint: Any, request: Any, *rest: Any, **options: Any) -> Any:
+        if lose and request.api_key in steps:
+            lose[0] -= 1
+            if lose[0] < 0:
+                _, arrives = lose.pop(0), lose.pop(0)
+                if arrives:
+                    await ask(endpoint, request, *rest, **options)
+                raise pegel.PegelError("lost")
+        return await ask(endpoint, request, *rest, **options)
 
     sites.on_connect = on_connect
     async with sites.mirror():
@@ -301,8 +300,10 @@ async def test_lost_positions_do_not_lead_to_a_second_copy(sites: Sites) -> None
         await sites.new_mirror().run()
     await sites.b.delete_topic(ROUTE.positions_topic)
     async with sites.mirror() as mirror:
-        assert "did not write" in mirror.ledger.positions[COPY].problem
-    assert await values(sites.b, "a.t") == [1]
+        assert mirror.ledger.positions[COPY].offset == 1
+        await write(sites.a, "t", [2])
+        await sites.copied()
+    assert await values(sites.b, "a.t") == [1, 2]
 
 
 @with_sites

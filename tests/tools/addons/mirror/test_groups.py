@@ -142,6 +142,9 @@ async def test_a_switch_leaves_out_neither_a_group_nor_records(sites: Sites) -> 
     with pytest.raises(MirrorError, match="g would miss records of t-0"):
         await sites.switch(ROUTE)
     assert not await sites.b.admin.group_offsets("g")
+    await sites.a.admin.delete_records({TP: 2})  # the group would continue at offset 2 there
+    with pytest.raises(MirrorError, match="g would miss records of t-0"):
+        await sites.switch(ROUTE)
     await sites.a.admin.alter_group_offsets("g", {TP: 3})
     assert "moved g: 1 partition" in await sites.switch(ROUTE)
 

@@ -11,7 +11,7 @@ from click.testing import CliRunner
 import pegel
 from pegel.batches import BatchFetcher
 from pegel.runtime.clock import RealClock
-from pegel_tools.addons.mirror import command, ledger, metrics, service, session
+from pegel_tools.addons.mirror import command, ledger, metrics, offset_map, service
 from pegel_tools.addons.mirror.groups import Accuracy, GroupTranslator
 from pegel_tools.addons.mirror.ledger import Owner, create_ledger
 from pegel_tools.addons.mirror.metrics import readings
@@ -199,7 +199,7 @@ async def test_a_search_in_the_offset_map_reads_a_few_blocks_whatever_its_age(si
 
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(ledger, "_BLOCK", 8)
-        patch.setattr(session, "_REPEAT_AFTER", 8)
+        patch.setattr(offset_map, "_REPEAT_AFTER", 8)
         async with sites.mirror() as mirror:
             for number in range(64):
                 await write(sites.a, "busy", [number])
@@ -287,19 +287,19 @@ async def test_the_log_and_the_metrics_say_what_status_says_of_a_copy(sites: Sit
 
 
 @with_sites
-async def test_lost_positions_are_told_from_foreign_records(sites: Sites) -> None:
+async def test_only_a_running_mirror_advises_deleting_a_copy_with_more_records(
+    sites: Sites,
+) -> None:
     await with_records(sites)
-    key, earlier = ledger.position_record(COPY, (await sites.copy()).ledger.positions[COPY])
-    await write(sites.a, "t", [3])
     await sites.copy()
     await write(sites.b, "a.t", [99])
-    assert "that this route did not write" in await alarms(sites)
-    await sites.b.send(ROUTE.positions_topic, earlier, key=key)
-    assert "__mirror.a.positions has lost its latest entries" in await alarms(sites)
+    assert (await alarms(sites)).endswith("a running mirror finds out")
+    async with sites.mirror():
+        assert "To copy the topic again, delete a.t in b" in await alarms(sites)
 
 
 @pytest.mark.parametrize("are_all_lost", [False, True])
-def test_without_positions_no_command_can_tell_and_the_remedy_works(are_all_lost) -> None:
+def test_without_positions_and_map_no_command_can_tell_and_the_remedy_works(are_all_lost) -> None:
     async def test(sites: Sites) -> None:
         async def said_by_all(seen) -> list[str]:
             with pytest.raises(MirrorError) as checking:
@@ -312,6 +312,7 @@ def test_without_positions_no_command_can_tell_and_the_remedy_works(are_all_lost
         key, earlier = ledger.position_record(COPY, (await sites.copy()).ledger.positions[COPY])
         await write(sites.a, "t", [3])
         await sites.copy()
+        await sites.b.admin.delete_records({pegel.TopicPartition(ROUTE.offsets_topic, 0): -1})
         if are_all_lost:
             await sites.b.admin.delete_topic(ROUTE.positions_topic)
         else:

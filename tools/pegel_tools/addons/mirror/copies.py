@@ -2,23 +2,34 @@
 
 from __future__ import annotations
 
+import logging
 from collections.abc import Collection, Mapping
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 
 from pegel.admin.types import TopicDescription
 from pegel.batches import BatchFetcher
 from pegel.client import AsyncClient
 from pegel.errors import BrokerError, PegelError, TopicExistsError, TopicNotFoundError
+from pegel.runtime.plurals import counted
 from pegel.types import TopicPartition
 from pegel_tools.addons.mirror import settings
-from pegel_tools.addons.mirror.ledger import Ledger
-from pegel_tools.addons.mirror.positions import WHEREVER_IT_BEGINS, Position, orphaned, resume
+from pegel_tools.addons.mirror.history import History
+from pegel_tools.addons.mirror.ledger import Ledger, OffsetMap
+from pegel_tools.addons.mirror.positions import (
+    WHEREVER_IT_BEGINS,
+    Position,
+    Problem,
+    orphaned,
+    resume,
+)
 from pegel_tools.addons.mirror.routes import MirrorError, Route
 from pegel_tools.addons.mirror.source import Source, SourceTopic, copy_of
 from pegel_tools.addons.mirror.verdict import CopyEnd, CopyTopic, copy_problem
 from pegel_tools.copying.asking import each, settings_of
-from pegel_tools.copying.proof import Proof, bounds_of, first_committed, prove
+from pegel_tools.copying.proof import Proof, bounds_of, has_records, prove
 from pegel_tools.copying.settings import CLEANUP_POLICY, changed, tombstones_kept_ms
+
+_log = logging.getLogger("pegel.mirror")
 
 _DEFAULT_BATCH_BYTES = 1_000_000
 
@@ -44,14 +55,6 @@ class Prepared:
     positions: dict[TopicPartition, Position] = field(default_factory=dict)
     targets: dict[TopicPartition, Target] = field(default_factory=dict)
     settings: dict[str, Mapping[str, str]] = field(default_factory=dict)
-
-
-async def deleted_copies(
-    destination: AsyncClient, positions: Mapping[TopicPartition, Position]
-) -> set[TopicPartition]:
-    """The partitions whose positions belong to a copy that does not exist any more."""
-    ids = {topic.name: str(topic.topic_id) for topic in await destination.admin.list_topics()}
-    return {tp for tp, p in positions.items() if p.copy_id and p.copy_id != ids.get(tp.topic)}
 
 
 async def describe_copies(
@@ -82,15 +85,12 @@ async def ends_of_copies(
         proof = proofs.get(tp, Proof.UNKNOWN if ours else Proof.SAME)
         after = marks[tp].end if tp in marks and proof is Proof.SAME else ours
         try:
-            more = await first_committed(fetcher, tp, after, stable)
+            has_more = await has_records(fetcher, tp, after, stable)
         except PegelError as error:
             if error.retriable:
                 raise
             return CopyEnd(bounds[tp], error, has_more=False)
-        if more is None:
-            return CopyEnd(bounds[tp], proof, has_more=is_fenced and stable < end)
-        is_ours = tp in marks and more.header.producer_id == marks[tp].producer_id
-        return CopyEnd(bounds[tp], proof, has_more=True, is_ours=is_ours)
+        return CopyEnd(bounds[tp], proof, has_more or (is_fenced and stable < end))
 
     return dict(zip(positions, await each(positions, end_of), strict=True))
 
@@ -102,8 +102,10 @@ class Copies:
         opposite: the ledger of the route in the other direction, if both use the same names.
     """
 
-    def __init__(self, client: AsyncClient, route: Route, ledger: Ledger, opposite: Ledger) -> None:
-        self._client, self._route = client, route
+    def __init__(
+        self, client: AsyncClient, route: Route, ledger: Ledger, opposite: Ledger, history: History
+    ) -> None:
+        self._client, self._route, self._history = client, route, history
         self._ledger, self._opposite = ledger, opposite
         self._fetcher = BatchFetcher(client)
 
@@ -122,14 +124,18 @@ class Copies:
             for tp, position in self._resumed(name, topic, copy.topic_id, copy.partitions, now_ms)
         }
         ends = await ends_of_copies(self._client, positions, is_fenced=True)
+        found, errors = await self._find_again(source, positions, ends, now_ms)
+        positions |= found
+        ends |= await ends_of_copies(self._client, found, is_fenced=True)
         problems = {tp: copy_problem(route, tp, positions[tp], end) for tp, end in ends.items()}
+        problems |= errors
         prepared = Prepared()
 
         async def prepare_topic(name: str) -> None:
             copy_name, topic = route.copy_name(name), source.topics[name]
             copy = copies.get(copy_name)
             checked = [TopicPartition(copy_name, n) for n in range(copy.partitions if copy else 0)]
-            problem = next(filter(None, (problems[tp] for tp in checked)), "")
+            problem = next(filter(None, (problems[tp] for tp in checked)), None)
             if problem and not any(positions[tp].end.copy for tp in checked):
                 self._refuse(prepared, name, topic, problem)  # it is somebody else's
                 return
@@ -148,14 +154,15 @@ class Copies:
                 if error.retriable or isinstance(error, TopicExistsError):
                     raise
                 prepared.settings.pop(copy_name, None)
-                self._refuse(prepared, name, topic, f"the destination refuses: {error}")
+                self._refuse(prepared, name, topic, Problem(f"the destination refuses: {error}"))
                 return
             max_bytes = int(in_effect.get(settings.MAX_BATCH_BYTES, _DEFAULT_BATCH_BYTES))
             kept_ms = tombstones_kept_ms(topic.settings)
-            for tp, position in self._resumed(name, topic, copy_id, topic.partitions, now_ms):
+            for tp, resumed in self._resumed(name, topic, copy_id, topic.partitions, now_ms):
+                position = found.get(tp, resumed)
                 # A copy with a problem has not been given the partitions that it lacks.
                 if stopped := problems.get(tp, problem):
-                    prepared.positions[tp] = replace(position, problem=stopped)
+                    prepared.positions[tp] = position.stopped_by(stopped)
                     continue
                 prepared.positions[tp] = position
                 next_offset = ends[tp].bounds.end if tp in ends else 0
@@ -170,6 +177,53 @@ class Copies:
             if tp.topic not in source.hidden:
                 prepared.positions[copy_of(route, tp)] = orphaned(position, now_ms)
         return prepared
+
+    async def _find_again(
+        self,
+        source: Source,
+        positions: Mapping[TopicPartition, Position],
+        ends: Mapping[TopicPartition, CopyEnd],
+        now_ms: int,
+    ) -> tuple[dict[TopicPartition, Position], dict[TopicPartition, Problem]]:
+        """The true positions of copies that are ahead of theirs, and why some cannot be sought."""
+        route = self._route
+        found: dict[TopicPartition, Position] = {}
+        errors: dict[TopicPartition, Problem] = {}
+        ahead = [
+            tp
+            for tp in source.partitions
+            if (end := ends.get(copy_of(route, tp))) is not None
+            and end.has_more
+            and end.proof is not Proof.DIFFERENT
+        ]
+        if not ahead:
+            return found, errors
+        mapped = await OffsetMap(self._client, route).recent_ends(len(source.partitions))
+
+        async def find(tp: TopicPartition) -> None:
+            copy = copy_of(route, tp)
+            position, stored = positions[copy], self._ledger.positions.get(copy)
+            if copy not in mapped or mapped[copy].end.copy <= position.end.copy:
+                return
+            # A new generation in the same copy means that the source was cut back or replaced.
+            is_same_copy = stored is not None and stored.copy_id == position.copy_id
+            if is_same_copy and mapped[copy].generation != position.generation:
+                return
+            try:
+                if again := await self._history.find_again(tp, position, mapped[copy], now_ms):
+                    found[copy] = again
+            except PegelError as error:
+                errors[copy] = Problem(f"its position is lost, and cannot be sought now: {error}")
+
+        await each(ahead, find)
+        if found:
+            _log.warning(
+                "%s: %s had lost entries; found the place again in %s",
+                route,
+                route.positions_topic,
+                counted(len(found), "partition"),
+            )
+        return found, errors
 
     async def _known_settings(self) -> Mapping[str, str]:
         """The settings of the positions topic, which show what the destination's brokers know."""
@@ -206,12 +260,12 @@ class Copies:
             await self._client.admin.grow_topic(name, topic.partitions)
         return update
 
-    def _refuse(self, prepared: Prepared, name: str, topic: SourceTopic, problem: str) -> None:
+    def _refuse(self, prepared: Prepared, name: str, topic: SourceTopic, problem: Problem) -> None:
         nothing = self._unstarted(name, topic, copy_id="", now_ms=0)
         for number in range(topic.partitions):
             tp = TopicPartition(self._route.copy_name(name), number)
             stored = self._ledger.positions.get(tp, nothing)
-            prepared.positions[tp] = replace(stored, problem=problem)
+            prepared.positions[tp] = stored.stopped_by(problem)
 
     def _resumed(
         self, name: str, topic: SourceTopic, copy_id: str, count: int, now_ms: int

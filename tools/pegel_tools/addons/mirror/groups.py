@@ -6,23 +6,23 @@ with the map of the opposite route, which is in the source.
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Awaitable, Callable, Mapping
 from enum import Enum
 from typing import NamedTuple
 
 from pegel.batches import BatchFetcher
 from pegel.client import AsyncClient
 from pegel.types import CommittedOffset, TopicPartition
-from pegel_tools.addons.mirror.copies import deleted_copies
 from pegel_tools.addons.mirror.ledger import Ledger, OffsetMap
 from pegel_tools.addons.mirror.offset_map import Side
 from pegel_tools.addons.mirror.positions import Position
 from pegel_tools.addons.mirror.routes import Route, matches, origins_among
 from pegel_tools.addons.mirror.source import copy_of
-from pegel_tools.copying.asking import each
+from pegel_tools.copying.asking import each, topic_ids
 from pegel_tools.copying.proof import has_records
 
 Offsets = Mapping[TopicPartition, CommittedOffset]
+_Place = tuple[TopicPartition, int]
 
 
 class Accuracy(Enum):
@@ -94,9 +94,7 @@ class GroupTranslator:
     ) -> dict[str, dict[TopicPartition, Translated]]:
         """By group and partition of the source; leaves out partitions that no route copies."""
         route = self._route
-        listed = {
-            topic.name: str(topic.topic_id) for topic in await self._source.admin.list_topics()
-        }
+        listed = await topic_ids(self._source)
         await self._forth.refresh(self._destination)
         if route.reversed().positions_topic in listed:
             await self._back.refresh(self._source)
@@ -104,25 +102,23 @@ class GroupTranslator:
             Side.SOURCE: OffsetMap(self._destination, route),
             Side.COPY: OffsetMap(self._source, route.reversed()),
         }
-        deleted = await deleted_copies(self._destination, self._forth.positions)
+        theirs = await topic_ids(self._destination)
         known, self._exact, owner = self._exact, {}, self._forth.owner
-        chosen, readings = (
-            set(route.chosen_topics(listed)),
-            self._forth.readings + self._back.readings,
-        )
+        chosen = set(route.chosen_topics(listed))
+        readings = self._forth.readings + self._back.readings
         third_sites = tuple(f"{site}." for site in origins_among(listed) - {route.destination})
-        theirs = {topic.name for topic in await self._destination.admin.list_topics()}
 
-        async def one(wanted: tuple[TopicPartition, int]) -> Translated | None:
+        async def one(wanted: _Place) -> Translated | None:
             tp, offset = wanted
             if not (links := self._links(tp, listed.get(tp.topic))):
                 if tp.topic in chosen and owner is not None and owner.copies(route, tp.topic):
                     return Translated(copy_of(route, tp), -1, Accuracy.NOT_COPIED_YET)
                 is_shared = tp.topic in theirs and tp.topic.startswith(third_sites)
                 return Translated(tp, -1, Accuracy.THIRD_SITE) if is_shared else None
-            if links[0].side is Side.SOURCE and links[0].copy in deleted:
-                return Translated(links[0].there, -1, Accuracy.NOT_COPIED_YET)
-            key = (tp, offset, links[0].position.generation, readings)
+            there, _, position, side = links[0]
+            if side is Side.SOURCE and position.copy_id != theirs.get(there.topic):
+                return Translated(there, -1, Accuracy.NOT_COPIED_YET)
+            key = (tp, offset, position.generation, readings)
             found = known.get(key) or await self._translate(tp, offset, links, maps)
             if found.accuracy is Accuracy.EXACT:
                 self._exact[key] = found
@@ -130,7 +126,7 @@ class GroupTranslator:
 
         wanted = sorted({(tp, at.offset) for some in groups.values() for tp, at in some.items()})
         answers = zip(wanted, await each(wanted, one), strict=True)
-        found = await self._mark_deleted({at: there for at, there in answers if there})
+        found = await self._mark_deleted({at: there for at, there in answers if there}, one)
         return {
             group: {tp: to for tp, at in offsets.items() if (to := found.get((tp, at.offset)))}
             for group, offsets in groups.items()
@@ -173,19 +169,23 @@ class GroupTranslator:
             plan.problems.extend(problems[:1])
         return plan
 
-    async def _would_skip(self, group: str, there: Translated, committed: int) -> bool:
-        """Whether a group that does not run in the destination is further there."""
-        if any(
-            g.members for g in (await self._destination.admin.describe_groups([group])).values()
-        ):
-            return False
+    async def is_further(self, there: Translated, committed: int) -> bool:
+        """Whether the destination has records between a translated offset and a committed one."""
         fetcher = BatchFetcher(self._destination)
         end = min(committed, (await fetcher.ends([there.tp]))[there.tp])
         return await has_records(fetcher, there.tp, there.offset, end)
 
+    async def _would_skip(self, group: str, there: Translated, committed: int) -> bool:
+        """Whether a group that does not run in the destination is further there."""
+        described = await self._destination.admin.describe_groups([group])
+        is_running = any(found.members for found in described.values())
+        return not is_running and await self.is_further(there, committed)
+
     async def _mark_deleted(
-        self, found: Mapping[tuple[TopicPartition, int], Translated]
-    ) -> dict[tuple[TopicPartition, int], Translated]:
+        self,
+        found: Mapping[_Place, Translated],
+        translate: Callable[[_Place], Awaitable[Translated | None]],
+    ) -> dict[_Place, Translated]:
         """An exact offset stays true, but retention may pass it at any time."""
         exact = {at: there for at, there in found.items() if there.accuracy is Accuracy.EXACT}
         destination = BatchFetcher(self._destination)
@@ -195,7 +195,12 @@ class GroupTranslator:
         starts, ends = await self._fetcher.starts(partitions), await self._fetcher.ends(partitions)
         marked = dict(found)
         for tp, offset in passed:
-            if offset >= starts[tp] and await has_records(self._fetcher, tp, offset, ends[tp]):
+            # A group that retention has passed in the source too continues at the start there.
+            first = max(offset, starts[tp])
+            there = found.get((tp, first)) or await translate((tp, first))
+            if there is None or there.offset >= their_starts[there.tp]:
+                continue
+            if await has_records(self._fetcher, tp, first, ends[tp]):
                 marked[tp, offset] = found[tp, offset]._replace(accuracy=Accuracy.DELETED)
         return marked
 

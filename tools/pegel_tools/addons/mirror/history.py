@@ -1,9 +1,14 @@
-"""Finds out whether the source still has what was copied, and else where the two logs part."""
+"""Compares single records with their copies, where the marks of a position are not enough.
+
+That shows whether the source still has what was copied, where the two logs part if it does not, and
+whether a copy's records beyond its position are the mirror's own.
+"""
 
 from __future__ import annotations
 
 from collections.abc import Mapping
 from contextlib import aclosing
+from dataclasses import replace
 from typing import NamedTuple
 
 from pegel.batches import BatchFetcher
@@ -12,13 +17,13 @@ from pegel.errors import PegelError
 from pegel.protocol.record_batch import CorruptBatchError, decode_batch
 from pegel.types import TopicPartition
 from pegel_tools.addons.mirror.comparing import content_of
-from pegel_tools.addons.mirror.ledger import OffsetMap
+from pegel_tools.addons.mirror.ledger import MapEnd, OffsetMap
 from pegel_tools.addons.mirror.offset_map import Side
-from pegel_tools.addons.mirror.positions import Position, cut_back
+from pegel_tools.addons.mirror.positions import Position, cut_back, found_again
 from pegel_tools.addons.mirror.routes import Route
 from pegel_tools.addons.mirror.source import copy_of
 from pegel_tools.copying.asking import each
-from pegel_tools.copying.proof import PROBE_BYTES, Bounds, Mark, Proof, bounds_of, prove
+from pegel_tools.copying.proof import PROBE_BYTES, Bounds, Mark, Proof, bounds_of, headers_at, prove
 
 
 class _Found(NamedTuple):
@@ -79,6 +84,30 @@ class History:
         offsets = OffsetMap(self._destination, self._route)
         common, is_exact, _ = await self._search(tp, position, bounds, offsets)
         return cut_back(position, common, bounds.start, now_ms, is_exact=is_exact)
+
+    async def find_again(
+        self, tp: TopicPartition, position: Position, mapped: MapEnd, now_ms: int
+    ) -> Position | None:
+        """The position after later ones were lost; ``None`` if the logs do not confirm ``mapped``.
+
+        The offset map is committed together with the records, so it says where they came from. But
+        it may describe an earlier copy or source of the same name, so the records are compared.
+        """
+        copy, (generation, end) = copy_of(self._route, tp), mapped
+        if (marker := (await headers_at(self._destination, {copy: end.copy})).get(copy)) is None:
+            return None
+        copy_mark = Mark.of_commit(end.copy, marker.producer_id)
+        if (await prove(self._destination, {copy: copy_mark}))[copy] is not Proof.SAME:
+            return None
+        found = replace(position, generation=generation, offset=end.source, end=end)
+        bounds = (await bounds_of(self._source, [tp]))[tp]
+        offsets = OffsetMap(self._destination, self._route)
+        common, _, is_cut = await self._search(tp, found, bounds, offsets)
+        # If no record is left to compare, only a stored position ties the map to these topics.
+        if is_cut or (common is None and generation != position.generation):
+            return None
+        found = replace(found, source_mark=common, copy_mark=copy_mark)
+        return found_again(position, found, bounds.start, now_ms)
 
     async def _search(
         self, tp: TopicPartition, position: Position, bounds: Bounds, offsets: OffsetMap

@@ -12,7 +12,7 @@ from pegel.runtime import Clock
 from pegel.runtime.plurals import counted
 from pegel.types import TopicPartition
 from pegel_tools.addons.mirror.comparing import Comparison, Log, compare_keys, compare_records
-from pegel_tools.addons.mirror.copies import deleted_copies, describe_copies, ends_of_copies
+from pegel_tools.addons.mirror.copies import describe_copies, ends_of_copies
 from pegel_tools.addons.mirror.groups import GroupTranslator
 from pegel_tools.addons.mirror.history import History
 from pegel_tools.addons.mirror.ledger import Ledger, OffsetMap
@@ -25,13 +25,11 @@ from pegel_tools.addons.mirror.verdict import (
     Kind,
     Seen,
     Verdict,
-    advises_deleting,
     assess,
-    copy_problem,
     waiting_offsets,
 )
-from pegel_tools.copying.asking import each
-from pegel_tools.copying.proof import Proof, bounds_of, headers_at
+from pegel_tools.copying.asking import each, topic_ids
+from pegel_tools.copying.proof import bounds_of, headers_at
 from pegel_tools.copying.settings import RETENTION_MS, retention_limit, tombstones_kept_ms
 
 _POLL = 0.2
@@ -62,8 +60,8 @@ class Inspection:
         await ledger.refresh(self.destination)
         seen = Seen(self.clock.wall_ms(), source, ledger.owner, dict(ledger.positions))
         await self.look_at_copies(seen)
+        await self._look_again(seen, ledger)
         known = seen.known(route)
-        seen.copy_ends = await self._copy_ends(ledger, known)
         seen.bounds = await bounds_of(self.source, source.readable)
         seen.proofs = await History(self.source, self.destination, route).prove(known, seen.bounds)
         waiting = waiting_offsets(route, seen, seen.bounds, earlier_ends)
@@ -82,21 +80,28 @@ class Inspection:
         return seen
 
     async def look_at_copies(self, seen: Seen) -> None:
-        """Add the copies' settings to ``seen``, and whether they have deleted old records."""
+        """Add to ``seen`` the copies' settings, and how their logs begin and end."""
         route, source, there = self.route, seen.source, self.destination
         existing = {topic.name: topic for topic in await there.admin.list_topics()}
         names = {*source.topics, *(tp.topic for tp, _ in source.missing(route, seen.positions))}
         seen.copies = await describe_copies(there, existing, [*map(route.copy_name, sorted(names))])
         known = seen.known(route)
-        starts = await BatchFetcher(there).starts(copy_of(route, tp) for tp in known)
+        seen.copy_ends = await self._copy_ends(known)
+        seen.deleted_heads = await self._deleted_heads(seen, known)
+
+    async def _deleted_heads(
+        self, seen: Seen, known: Mapping[TopicPartition, Position]
+    ) -> dict[TopicPartition, bool]:
+        route, source = self.route, seen.source
+        starts = {tp: end.bounds.start for tp, end in seen.copy_ends.items()}
         # Each cluster deletes at its own time, so expired records may be missing in the copy.
         kept_since_ms: dict[TopicPartition, int] = {}
         for tp in known:
-            if starts[copy_of(route, tp)]:
+            if starts[tp]:
                 limit = retention_limit(source.topics[tp.topic].settings, RETENTION_MS)
                 kept_since_ms[tp] = int(max(0, self.clock.wall_ms() + _SKEW_MS - limit))
         firsts = await self.source.admin.list_offsets(kept_since_ms) if kept_since_ms else {}
-        offsets = OffsetMap(there, route)
+        offsets = OffsetMap(self.destination, route)
 
         async def is_lacking(tp: TopicPartition) -> bool | None:
             copy, position = copy_of(route, tp), known[tp]
@@ -104,38 +109,39 @@ class Inspection:
                 return False
             at = await offsets.translate(copy, position, firsts[tp].offset, Side.SOURCE)
             if at is not None:
-                return at < starts[copy]
+                return at < starts[tp]
             # That record is older than the offset map. The copy's first one may not be.
-            if starts[copy] >= position.end.copy:
+            if starts[tp] >= position.end.copy:
                 return True
-            at = await offsets.translate(copy, position, starts[copy], Side.COPY)
+            at = await offsets.translate(copy, position, starts[tp], Side.COPY)
             return None if at is None else True
 
         found = zip(firsts, await each(firsts, is_lacking), strict=True)
-        seen.deleted_heads = {tp: bool(lacks) for tp, lacks in found if lacks is not False}
+        return {tp: bool(lacks) for tp, lacks in found if lacks is not False}
 
     async def _copy_ends(
-        self, ledger: Ledger, known: Mapping[TopicPartition, Position]
+        self, known: Mapping[TopicPartition, Position]
     ) -> dict[TopicPartition, CopyEnd]:
-        """Looks twice at copies that differ, as a running mirror's commit reaches logs in turn."""
-        route, there = self.route, self.destination
-        positions = {copy_of(route, tp): position for tp, position in known.items()}
-        ends = await ends_of_copies(there, positions, is_fenced=False)
-        suspects = [tp for tp, p in positions.items() if copy_problem(route, tp, p, ends[tp])]
-        if suspects:
-            await asyncio.sleep(_SETTLE)
-            await ledger.refresh(there)
-            again = {}
-            for tp in suspects:
-                now = ledger.positions.get(tp, positions[tp])
-                if now.end == positions[tp].end:
-                    again[tp] = positions[tp]
-                else:  # the mirror has appended since, and so found the end where it belongs
-                    ends[tp] = CopyEnd(
-                        ends[tp].bounds._replace(end=now.end.copy), Proof.SAME, False
-                    )
-            ends |= await ends_of_copies(there, again, is_fenced=False)
-        return {tp: ends[copy_of(route, tp)] for tp in known}
+        positions = {copy_of(self.route, tp): position for tp, position in known.items()}
+        ends = await ends_of_copies(self.destination, positions, is_fenced=False)
+        return {tp: ends[copy_of(self.route, tp)] for tp in known}
+
+    async def _look_again(self, seen: Seen, ledger: Ledger) -> None:
+        """Repeat the look at copies that differ: a running mirror's commit reaches logs in turn."""
+        route, suspects = self.route, seen.contradicted(self.route)
+        again = {tp: p for tp, p in seen.known(route).items() if copy_of(route, tp) in suspects}
+        if not again:
+            return
+        await asyncio.sleep(_SETTLE)
+        await ledger.refresh(self.destination)
+        # If the mirror has appended since, it has found the end where it belongs.
+        unmoved = {
+            tp: position
+            for tp, position in again.items()
+            if ledger.positions.get(copy_of(route, tp), position).end == position.end
+        }
+        others = {tp: end for tp, end in seen.copy_ends.items() if tp not in again}
+        seen.copy_ends = others | await self._copy_ends(unmoved)
 
     async def ends(self) -> tuple[Source, dict[TopicPartition, int]]:
         """The source now, and the end of each chosen partition, with its open transactions."""
@@ -151,25 +157,10 @@ class Inspection:
 
         That only says that its positions have; the result has what the clusters say to that.
         """
-        route, ledger = self.route, Ledger(self.route)
-        least, deadline = None, 0.0
+        ledger, least, deadline = Ledger(self.route), None, 0.0
         while True:
             await ledger.refresh(self.destination)
-            behind: dict[TopicPartition, int] = {}
-            remedied = await self._remedied(ledger.positions)
-            for tp, end in ends.items():
-                position = ledger.positions.get(copy := copy_of(route, tp))
-                if copy in remedied:
-                    position = None
-                if position is not None and position.problem:
-                    raise MirrorError(f"{tp} is stopped: {position.problem}")
-                if position is None or position.source_id != source.topics[tp.topic].topic_id:
-                    behind[tp] = end
-                elif position.offset < end:
-                    behind[tp] = end - position.cursor.offset
-            if not behind:  # only now, because this lists all topics
-                deleted = await deleted_copies(self.destination, ledger.positions)
-                behind = {tp: end for tp, end in ends.items() if copy_of(route, tp) in deleted}
+            behind = await self._behind(source, ends, ledger)
             if not behind:
                 return await self.look()
             if least is None or sum(behind.values()) < least:
@@ -181,12 +172,27 @@ class Inspection:
                 raise MirrorError(await self._why_behind(sorted(behind)))
             await asyncio.sleep(_POLL)
 
-    async def _remedied(self, positions: Mapping[TopicPartition, Position]) -> set[TopicPartition]:
-        """The stopped partitions whose copy has been deleted, as their problem advises."""
-        stopped = [copy for copy, position in positions.items() if advises_deleting(position)]
-        topics = await self.destination.admin.list_topics() if stopped else []
-        names = {topic.name for topic in topics}
-        return {copy for copy in stopped if copy.topic not in names}
+    async def _behind(
+        self, source: Source, ends: Mapping[TopicPartition, int], ledger: Ledger
+    ) -> dict[TopicPartition, int]:
+        """How many offsets each partition still has to copy; raises if one is stopped."""
+        route, behind = self.route, {}
+        stored = {tp: p for tp in ends if (p := ledger.positions.get(copy_of(route, tp)))}
+        for tp, end in ends.items():
+            if tp not in stored or stored[tp].source_id != source.topics[tp.topic].topic_id:
+                behind[tp] = end
+            elif stored[tp].offset < end:
+                behind[tp] = end - stored[tp].cursor.offset
+        if behind and not any(position.problem for position in stored.values()):
+            return behind  # without listing all topics at every poll
+        ids = await topic_ids(self.destination)
+        for tp, position in stored.items():
+            copy_id = ids.get(route.copy_name(tp.topic))
+            if position.problem and not position.is_remedied(copy_id):
+                raise MirrorError(f"{tp} is stopped: {position.problem}")
+            if position.copy_id != copy_id:
+                behind[tp] = ends[tp]
+        return behind
 
     async def _why_behind(self, partitions: Sequence[TopicPartition]) -> str:
         verdict = await self.status()

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import asyncio
 import json
-from collections.abc import Mapping, Sequence
+from collections.abc import AsyncIterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from typing import NamedTuple
@@ -19,7 +19,7 @@ from pegel.client import AsyncClient
 from pegel.errors import TopicExistsError, TopicNotFoundError
 from pegel.protocol.record_batch import Codec, decode_batch, encode_batch
 from pegel.types import TopicPartition
-from pegel_tools.addons.mirror.offset_map import Entry, Side
+from pegel_tools.addons.mirror.offset_map import Entry, Pair, Side, repeat_interval
 from pegel_tools.addons.mirror.positions import Position
 from pegel_tools.addons.mirror.routes import Route
 from pegel_tools.copying.proof import PROBE_BYTES
@@ -29,6 +29,8 @@ _OWNER = b"owner"
 _BATCH_BYTES = 256 << 10
 # The offset map is read in blocks of so many offsets, and so many blocks are kept for one search.
 _BLOCK, _BLOCKS_KEPT = 1024, 256
+# Each partition that is being copied has an entry within this many of the map's repeat intervals.
+_RECENT_INTERVALS = 4
 _POSITIONS_SETTINGS = {
     CLEANUP_POLICY: "compact",
     # What is not compacted yet has to be read at every start, and so have the markers.
@@ -186,6 +188,13 @@ class Ledger:
 _Block = dict[bytes, list[bytes]]
 
 
+class MapEnd(NamedTuple):
+    """Where the offset map says that a partition's copying has got to."""
+
+    generation: int
+    end: Pair
+
+
 class OffsetMap:
     """Searches a route's offset map, for positions that were read before its first search."""
 
@@ -202,9 +211,7 @@ class OffsetMap:
         """The offset on the other side; ``None`` if the map does not have it (any more)."""
         fetcher, tp, key = self._fetcher, self._tp, _entry_key(copy, position)
         async with self._turn:
-            if self._start < 0:
-                self._end = (await fetcher.ends([tp]))[tp]
-                self._start = (await fetcher.starts([tp]))[tp]
+            await self._find_bounds()
             found = await self._search(key, offset, side)
             if found is not None:
                 return found
@@ -214,6 +221,32 @@ class OffsetMap:
                 self._end = end
                 found = await self._search(key, offset, side)
             return found
+
+    async def recent_ends(self, partitions: int) -> dict[TopicPartition, MapEnd]:
+        """By partition of the copy, what its last entry says; ``partitions``: all of the route."""
+        await self._find_bounds()
+        start = max(self._start, self._end - _RECENT_INTERVALS * repeat_interval(partitions))
+        last = {
+            key.rpartition(b"/")[0]: (key, value)
+            async for key, value in self._read(start, self._end)
+        }
+        ends = {}
+        for key, value in last.values():
+            topic, partition, generation = key.decode().split("/")
+            end = MapEnd(int(generation), Entry.decode(value).end)
+            ends[TopicPartition(topic, int(partition))] = end
+        return ends
+
+    async def _find_bounds(self) -> None:
+        if self._start < 0:
+            self._end = (await self._fetcher.ends([self._tp]))[self._tp]
+            self._start = (await self._fetcher.starts([self._tp]))[self._tp]
+
+    async def _read(self, start: int, end: int) -> AsyncIterator[Record]:
+        async for batch in self._fetcher.read(self._tp, start, end, max_bytes=PROBE_BYTES):
+            for record in decode_batch(batch.data, check=False).records():
+                if record.key and record.value and start <= record.offset < end:
+                    yield record.key, record.value
 
     async def _search(self, key: bytes, offset: int, side: Side) -> int | None:
         low, high = self._start // _BLOCK, -(-self._end // _BLOCK)
@@ -236,10 +269,8 @@ class OffsetMap:
         if (block := self._blocks.pop(number, None)) is None:
             block = {}
             start, end = max(self._start, number * _BLOCK), min(self._end, (number + 1) * _BLOCK)
-            async for batch in self._fetcher.read(self._tp, start, end, max_bytes=PROBE_BYTES):
-                for record in decode_batch(batch.data, check=False).records():
-                    if record.key and record.value and start <= record.offset < end:
-                        block.setdefault(record.key, []).append(record.value)
+            async for key, value in self._read(start, end):
+                block.setdefault(key, []).append(value)
         self._blocks[number] = block
         if len(self._blocks) > _BLOCKS_KEPT:
             del self._blocks[next(iter(self._blocks))]

@@ -23,8 +23,10 @@ from pegel.runtime.log_events import LogLimit
 from pegel.types import TopicPartition
 from pegel_tools.addons.mirror.copies import Copies
 from pegel_tools.addons.mirror.groups import GroupTranslator
+from pegel_tools.addons.mirror.history import History
 from pegel_tools.addons.mirror.inspection import Inspection
 from pegel_tools.addons.mirror.ledger import Ledger, Owner, create_ledger
+from pegel_tools.addons.mirror.positions import Position
 from pegel_tools.addons.mirror.routes import MirrorError, Route
 from pegel_tools.addons.mirror.session import Session, Totals
 from pegel_tools.addons.mirror.source import Source, describe_source
@@ -82,6 +84,7 @@ class Mirror:
         self._owned_since_ms: int | None = None
         self._group_problems: list[str] = []
         self._looked: Seen | None = None  # the last look at the copies
+        self._contradicted: dict[TopicPartition, Position] = {}  # by that look
         self._limit = LogLimit(clock.monotonic, 60.0)
 
     @property
@@ -173,11 +176,12 @@ class Mirror:
             existing = {topic.name: topic for topic in await destination.admin.list_topics()}
             await create_ledger(destination, route, list(existing))
             producer = await self._take_over(destination, source_id)
-            copies = Copies(destination, route, self.ledger, self._opposite)
+            history, self._contradicted = History(origin, destination, route), {}
+            copies = Copies(destination, route, self.ledger, self._opposite, history)
             session = Session(
                 route,
                 source=origin,
-                destination=destination,
+                history=history,
                 producer=producer,
                 ledger=self.ledger,
                 prepared=await copies.prepare(source, existing, clock.wall_ms()),
@@ -196,10 +200,9 @@ class Mirror:
         """``source``: as the session knows it. ``start``: seconds that starting it has taken."""
         clock = self._clock
         period = max(_RETRY_INTERVALS * self._interval, _PAUSE_FACTOR * start)
-        check_at, timeout = clock.monotonic() + period, self._transaction_timeout()
+        retry_at, timeout = clock.monotonic() + period, self._transaction_timeout()
 
-        async def is_outdated() -> bool:
-            nonlocal check_at
+        def is_outdated() -> bool:
             now = self.source
             assert now is not None
             if self._is_stopping or not self._sees_source:
@@ -208,10 +211,10 @@ class Mirror:
                 return True
             if self._transaction_timeout() > 1.5 * timeout:
                 return True
-            if clock.monotonic() < check_at:
-                return False
-            check_at = clock.monotonic() + period
-            return session.has_problems or await session.have_copies_changed()
+            # A position that has moved since the look was confirmed by the write that moved it.
+            if any(self.ledger.positions.get(tp) == p for tp, p in self._contradicted.items()):
+                return True
+            return clock.monotonic() >= retry_at and session.has_problems
 
         await session.run(is_outdated)
 
@@ -305,7 +308,7 @@ class Mirror:
     # -- the copies
 
     async def _watch_copies(self) -> None:
-        """Look at them as `status` does."""
+        """Look at them as `status` does. A session notices a change only when it writes."""
         route, clock = self.route, self._clock
         async with self._connect(route.source) as origin, self._connect(route.destination) as there:
             inspection, pause = Inspection(route, origin, there, clock), self._interval
@@ -317,9 +320,11 @@ class Mirror:
                 seen = Seen(clock.wall_ms(), self.source, self.ledger.owner, positions)
                 try:
                     await inspection.look_at_copies(seen)
-                    self._looked = seen
                 except PegelError as error:
                     self._on_error("look at the copies", error)
+                    pause = _RETRY_INTERVALS * self._interval
+                    continue
+                self._looked, self._contradicted = seen, seen.contradicted(route)
                 took = clock.monotonic() - began
                 pause = max(_RETRY_INTERVALS * self._interval, _PAUSE_FACTOR * took)
 

@@ -16,6 +16,9 @@ from typing import NamedTuple
 
 # So that an entry stays far below the size limit of a record.
 _RUNS_PER_ENTRY = 1000
+# Quiet partitions repeat their end after this many entries, or this many for each partition if that
+# is more.
+_REPEAT_AFTER, _REPEAT_AFTER_EACH = 1024, 4
 
 
 class Side(IntEnum):
@@ -72,6 +75,11 @@ class Entry(NamedTuple):
     def decode(cls, value: bytes) -> Entry:
         start, runs = json.loads(value)
         return cls(Pair(*start), [Run(*run) for run in runs])
+
+
+def repeat_interval(partitions: int) -> int:
+    """After how many offsets of the map the quiet ones of a route's partitions repeat their end."""
+    return max(_REPEAT_AFTER, _REPEAT_AFTER_EACH * partitions)
 
 
 def standstill(end: Pair) -> Entry:

@@ -9,6 +9,8 @@ from __future__ import annotations
 
 import json
 from dataclasses import dataclass, replace
+from enum import StrEnum
+from typing import NamedTuple
 
 from pegel.batches import Cursor, Fetched
 from pegel_tools.addons.mirror.offset_map import Pair
@@ -18,8 +20,29 @@ from pegel_tools.copying.proof import Mark
 WHEREVER_IT_BEGINS = -1
 # For so long, an incident is reported as a failure.
 INCIDENT_MS = 86_400_000
-# The only incident in which no record is lost.
-COPIED_AGAIN = "the copy was deleted, and is made again"
+_COPIED_AGAIN = "the copy was deleted, and is made again"
+
+
+class Cause(StrEnum):
+    """The kind of a problem or an incident, where a decision depends on it. Values are stored."""
+
+    OTHER = "other"
+    # The two problems that only deleting the copy solves.
+    COPY_CUT_BACK = "copy cut back"
+    FOREIGN_RECORDS = "foreign records"
+    # The only incident in which no record is lost.
+    COPY_DELETED = "copy deleted"
+
+    @classmethod
+    def _missing_(cls, value: object) -> Cause:
+        return cls.OTHER  # a later release has written it
+
+
+class Problem(NamedTuple):
+    """Why a partition is stopped."""
+
+    text: str
+    cause: Cause = Cause.OTHER
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -35,7 +58,7 @@ class Position:
         newest_ms: the timestamp of that record.
         source_mark, copy_mark: the last batch that was read, and the marker that committed the
             last one written. Positions of 0.2.0 and those from the opposite route lack them.
-        records: how many were copied; ``None`` if 0.2.0 has copied some.
+        records: how many were copied; ``None`` if 0.2.0 has copied some, or positions were lost.
         is_orphan: the source topic is known to be deleted.
     """
 
@@ -51,7 +74,9 @@ class Position:
     records: int | None = None
     is_orphan: bool = False
     problem: str = ""
+    problem_cause: Cause = Cause.OTHER
     incident: str = ""
+    incident_cause: Cause = Cause.OTHER
     incident_ms: int = 0
 
     @property
@@ -60,6 +85,20 @@ class Position:
 
     def has_recent_incident(self, now_ms: int) -> bool:
         return bool(self.incident) and now_ms - self.incident_ms < INCIDENT_MS
+
+    def stopped_by(self, problem: Problem) -> Position:
+        return replace(self, problem=problem.text, problem_cause=problem.cause)
+
+    def without_problem(self) -> Position:
+        return replace(self, problem="", problem_cause=Cause.OTHER)
+
+    def is_remedied(self, copy_id: str | None) -> bool:
+        """Whether its problem advises deleting a copy that is gone; ``copy_id`` is today's.
+
+        That advice must not be shown any longer, or the next copy would be deleted too.
+        """
+        is_gone = copy_id is None or self.copy_id not in {"", copy_id}
+        return is_gone and self.problem_cause in {Cause.COPY_CUT_BACK, Cause.FOREIGN_RECORDS}
 
     def is_continued_by(self, opposite: Position | None) -> bool:
         """Whether the opposite route has since copied from this copy back to its original."""
@@ -77,7 +116,22 @@ class Position:
         """Ignores fields that later releases add."""
         fields = {name: v for name, v in json.loads(value).items() if name in cls.__slots__}
         marks = {key: Mark(*fields[key]) for key in ("source_mark", "copy_mark") if fields.get(key)}
-        return cls(**{**fields, **marks, "end": Pair(*fields["end"])})
+        causes = {
+            f"{key}_cause": Cause(fields.get(f"{key}_cause") or _cause_of(fields.get(key, "")))
+            for key in ("problem", "incident")
+        }
+        return cls(**{**fields, **marks, **causes, "end": Pair(*fields["end"])})
+
+
+def _cause_of(text: str) -> Cause:
+    """For positions of earlier releases, which store only the text. Their wording is fixed."""
+    if text == "the copy was deleted, and is made again":
+        return Cause.COPY_DELETED
+    if text.startswith("the copy has lost"):
+        return Cause.COPY_CUT_BACK
+    if "this route did not write" in text or "has lost its latest entries" in text:
+        return Cause.FOREIGN_RECORDS
+    return Cause.OTHER
 
 
 def resume(stored: Position | None, new: Position, opposite: Position | None) -> Position:
@@ -93,7 +147,8 @@ def resume(stored: Position | None, new: Position, opposite: Position | None) ->
     elif not stored.copy_id:  # the destination had refused the topic
         position = replace(new, offset=stored.offset)
     elif stored.copy_id != new.copy_id:
-        position = _incident(replace(new, offset=WHEREVER_IT_BEGINS), COPIED_AGAIN, now_ms)
+        position = replace(new, offset=WHEREVER_IT_BEGINS)
+        position = _incident(position, _COPIED_AGAIN, now_ms, Cause.COPY_DELETED)
     elif stored.source_id != new.source_id:
         position = _incident(
             replace(_rewound(stored, 0, now_ms), source_id=new.source_id),
@@ -117,7 +172,7 @@ def orphaned(position: Position, now_ms: int) -> Position:
     if position.is_orphan:
         return position
     text = f"the source topic was deleted; records from offset {position.cursor.offset} on, if it "
-    position = replace(position, is_orphan=True, problem="")
+    position = replace(position.without_problem(), is_orphan=True)
     return _incident(position, text + "had any, were not copied", now_ms)
 
 
@@ -142,6 +197,20 @@ def cut_back(
     return _incident(position, text, now_ms)
 
 
+def found_again(position: Position, found: Position, start: int, now_ms: int) -> Position:
+    """``found`` replaces a ``position`` whose successors were lost; the source begins at ``start``.
+
+    The lost entries may have reported a loss, which cannot be checked where the source is deleted.
+    """
+    found = replace(found.without_problem(), epoch=-1, records=None)
+    is_owed = position.offset != WHEREVER_IT_BEGINS or position.incident_cause is Cause.COPY_DELETED
+    first, end = position.cursor.offset, min(start, found.offset)
+    if is_owed and first < end:
+        text = f"positions were lost, so it is unknown whether {deleted_text(first, end)}"
+        return _incident(found, text, now_ms)
+    return found
+
+
 def deleted_text(start: int, end: int) -> str:
     return f"offsets {start} to {end - 1} were deleted in the source before they were copied"
 
@@ -154,8 +223,8 @@ def advance(
     assert not fetched.is_truncated
     if fetched.is_deleted and position.offset != WHEREVER_IT_BEGINS:
         position = _incident(position, deleted_text(at, to), now_ms)
-    elif fetched.is_deleted and position.incident == COPIED_AGAIN:
-        text = f"{COPIED_AGAIN} without the offsets before {to}, which the source has deleted"
+    elif fetched.is_deleted and position.incident_cause is Cause.COPY_DELETED:
+        text = f"{_COPIED_AGAIN} without the offsets before {to}, which the source has deleted"
         position = _incident(position, text, now_ms)
     elif fetched.is_compacted and _may_miss_tombstones(position, now_ms, tombstones_kept_ms):
         position = _incident(
@@ -167,7 +236,9 @@ def advance(
     newest_ms = fetched.batches[-1].header.newest_ms if fetched.batches else position.newest_ms
     if fetched.last is not None:
         position = replace(position, source_mark=Mark.of(fetched.last))
-    return replace(position, offset=to, epoch=fetched.next.epoch, newest_ms=newest_ms, problem="")
+    return replace(
+        position.without_problem(), offset=to, epoch=fetched.next.epoch, newest_ms=newest_ms
+    )
 
 
 def _may_miss_tombstones(position: Position, now_ms: int, kept_ms: int | None) -> bool:
@@ -193,5 +264,5 @@ def _rewound(position: Position, offset: int, now_ms: int) -> Position:
     )
 
 
-def _incident(position: Position, text: str, now_ms: int) -> Position:
-    return replace(position, incident=text, incident_ms=now_ms)
+def _incident(position: Position, text: str, now_ms: int, cause: Cause = Cause.OTHER) -> Position:
+    return replace(position, incident=text, incident_cause=cause, incident_ms=now_ms)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Awaitable, Callable, Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
 
 from pegel.batches import Appended, BatchFetcher, BatchProducer, Fetched
@@ -14,7 +14,7 @@ from pegel.protocol.record_batch import CorruptBatchError
 from pegel.protocol.record_batch.compression import Buffer
 from pegel.runtime import Clock
 from pegel.types import TopicPartition
-from pegel_tools.addons.mirror.copies import Prepared, deleted_copies
+from pegel_tools.addons.mirror.copies import Prepared
 from pegel_tools.addons.mirror.history import History
 from pegel_tools.addons.mirror.ledger import (
     Ledger,
@@ -26,9 +26,9 @@ from pegel_tools.addons.mirror.ledger import (
     position_record,
     settings_record,
 )
-from pegel_tools.addons.mirror.offset_map import Run, entries, standstill
+from pegel_tools.addons.mirror.offset_map import Run, entries, repeat_interval, standstill
 from pegel_tools.addons.mirror.packing import Packed, give_up, pack, readable
-from pegel_tools.addons.mirror.positions import advance
+from pegel_tools.addons.mirror.positions import Problem, advance
 from pegel_tools.addons.mirror.routes import Route
 from pegel_tools.copying.pace import Pace
 from pegel_tools.copying.proof import Doubts, Mark, Proof
@@ -41,9 +41,6 @@ OWNER_INTERVAL_MS = 5_000
 # Larger batches are split, so that one topic does not hold up the others for long.
 _SMALLEST_BYTES, _LARGEST_BYTES = 64 << 10, 8 << 20
 _TRANSACTION_SECONDS, _ROUND_TRIPS, _LONGEST_AIM = 1.0, 12, 15.0
-# Quiet partitions repeat their end in the offset map after so many entries, or so many for each
-# partition if that is more.
-_REPEAT_AFTER, _REPEAT_AFTER_EACH = 1024, 4
 # The slowest transaction counts half after this many seconds.
 _HALF_LIFE = 3600.0
 
@@ -72,7 +69,7 @@ class Session:
         route: Route,
         *,
         source: AsyncClient,
-        destination: AsyncClient,
+        history: History,
         producer: BatchProducer,
         ledger: Ledger,
         prepared: Prepared,
@@ -80,9 +77,8 @@ class Session:
         totals: Totals,
         clock: Clock,
     ) -> None:
-        self._route, self._destination, self._producer = route, destination, producer
+        self._route, self._history, self._producer = route, history, producer
         self._fetcher, self._doubts = BatchFetcher(source), Doubts(source)
-        self._history = History(source, destination, route)
         self._ledger, self._owner, self._totals, self._clock = ledger, owner, totals, clock
         self._settings = prepared.settings
         # Both by partition of the copy. Positions run ahead of the ledger until they are committed.
@@ -91,7 +87,6 @@ class Session:
         self._largest = int(min(_LARGEST_BYTES, route.rate or _LARGEST_BYTES))
         self._max_bytes = min(_SMALLEST_BYTES, self._largest)
         self._round_trip = 0.0
-        self._checked_ends = {tp: target.next_offset for tp, target in self._targets.items()}
         # For the offset map: the partitions with recent entries, and whether the others are due.
         self._mapped: set[TopicPartition] = set()
         self._are_ends_due = False
@@ -99,21 +94,6 @@ class Session:
     @property
     def has_problems(self) -> bool:
         return any(position.problem for position in self._positions.values())
-
-    async def have_copies_changed(self) -> bool:
-        """Whether a copy was deleted, cut back or written to. Only writes notice that otherwise."""
-        if await deleted_copies(
-            self._destination, {tp: self._positions[tp] for tp in self._targets}
-        ):
-            return True
-        ends = await BatchFetcher(self._destination).ends(self._targets, committed=False)
-        before = self._checked_ends
-        self._checked_ends = {tp: target.next_offset for tp, target in self._targets.items()}
-        return any(
-            # The marker of a recent transaction may still be on its way.
-            ends[tp] != expected and (ends[tp] != expected - 1 or before[tp] == expected)
-            for tp, expected in self._checked_ends.items()
-        )
 
     async def begin(self) -> None:
         """Commit the owner, and what the preparation found."""
@@ -125,11 +105,11 @@ class Session:
             ]
         )
 
-    async def run(self, should_end: Callable[[], Awaitable[bool]]) -> None:
+    async def run(self, should_end: Callable[[], bool]) -> None:
         """Copy until ``should_end``, which is asked between transactions."""
         fetching = asyncio.create_task(self._fetch(has_backlog=True))
         try:
-            while not await should_end():
+            while not should_end():
                 began = self._clock.monotonic()
                 while not (await asyncio.wait([fetching], timeout=OWNER_INTERVAL_MS / 1000))[0]:
                     await self._commit([])  # on a slow link; this says that the mirror is alive
@@ -227,7 +207,7 @@ class Session:
         return packed
 
     def _stop(self, tp: TopicPartition, problem: str) -> None:
-        self._positions[tp] = replace(self._positions[tp], problem=problem)
+        self._positions[tp] = self._positions[tp].stopped_by(Problem(problem))
         del self._targets[tp]
 
     async def _timed_write(self, packed: Mapping[TopicPartition, Sequence[Packed]]) -> int:
@@ -247,10 +227,11 @@ class Session:
             mapped += self._place(tp, packed[tp], appended)
             written += packed[tp][: len(appended.offsets)]
         if mapped and self._are_ends_due:
+            # The position of a stopped partition may be older than its last entry in the map.
             mapped += [
                 entry_record(tp, position, standstill(position.end))
-                for tp, position in self._ledger.positions.items()
-                if tp not in self._mapped and position.end.copy and not position.is_orphan
+                for tp, position in self._positions.items()
+                if tp in self._targets and tp not in self._mapped and position.end.copy
             ]
             self._mapped, self._are_ends_due = set(), False
         await self._commit([], mapped)
@@ -314,7 +295,7 @@ class Session:
             if appended.refusal is not None:
                 raise appended.refusal
         if mapped:
-            every = max(_REPEAT_AFTER, _REPEAT_AFTER_EACH * len(ledger.positions))
+            every = repeat_interval(len(self._positions))
             # One more offset is taken by the marker.
             self._are_ends_due |= results[offset_map].offsets[0] % every + len(mapped) + 1 >= every
         began = self._clock.monotonic()

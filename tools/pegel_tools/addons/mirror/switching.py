@@ -10,7 +10,6 @@ import asyncio
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import replace
 
-from pegel.batches import BatchFetcher
 from pegel.runtime.plurals import counted, joined
 from pegel.types import TopicPartition
 from pegel_tools.addons.mirror.groups import (
@@ -28,7 +27,6 @@ from pegel_tools.addons.mirror.routes import MirrorError
 from pegel_tools.addons.mirror.source import copy_of
 from pegel_tools.addons.mirror.verdict import Kind, Seen, Verdict, assess
 from pegel_tools.cli.times import show_seconds
-from pegel_tools.copying.proof import has_records
 from pegel_tools.copying.settings import TIMESTAMP_TYPE
 
 _POLL = 0.2
@@ -198,15 +196,15 @@ class Switch:
     async def _require_exact(
         self, group: str, translated: Mapping[TopicPartition, Translated]
     ) -> None:
-        destination = self._seen.destination
-        now, fetcher = await destination.admin.group_offsets(group), BatchFetcher(destination)
-        for tp, (there, offset, accuracy) in translated.items():
-            if accuracy is Accuracy.DELETED:
+        now = await self._seen.destination.admin.group_offsets(group)
+        for tp, there in translated.items():
+            committed = now[there.tp].offset if there.tp in now else -1
+            if there.accuracy is Accuracy.DELETED:
                 loss = would_miss(self._route, group, tp)
                 raise MirrorError(f"nothing was switched: {loss}; --force accepts that")
-            if accuracy is not Accuracy.EXACT:
-                reason = accuracy.value
-            elif there in now and await has_records(fetcher, there, offset, now[there].offset):
+            if there.accuracy is not Accuracy.EXACT:
+                reason = there.accuracy.value
+            elif committed > there.offset and await self._translator.is_further(there, committed):
                 reason = f"it is further in {self._route.destination} already"
             else:
                 continue

@@ -21,10 +21,10 @@ from pegel.types import TopicPartition
 from pegel_tools.addons.mirror.lag import Lag, lag_of, total
 from pegel_tools.addons.mirror.ledger import Owner
 from pegel_tools.addons.mirror.positions import (
-    COPIED_AGAIN,
-    INCIDENT_MS,
     WHEREVER_IT_BEGINS,
+    Cause,
     Position,
+    Problem,
     deleted_text,
 )
 from pegel_tools.addons.mirror.routes import Route
@@ -40,7 +40,6 @@ from pegel_tools.copying.settings import (
 
 # A mirror writes every few seconds; the rest allows for clocks that differ.
 _SILENT_MS = 30_000
-_LOST = "the copy has lost"
 _PRICE = "what others wrote, and the offsets of groups"
 
 
@@ -76,13 +75,11 @@ class CopyEnd(NamedTuple):
 
     Attributes:
         has_more: it has records after those of the position.
-        is_ours: the mirror's producer wrote the first of them.
     """
 
     bounds: Bounds
     proof: Proof | PegelError
     has_more: bool
-    is_ours: bool = False
 
 
 @dataclass(slots=True)
@@ -128,6 +125,17 @@ class Seen:
         topic = self.copies.get(copy.topic)
         is_ours = topic is not None and topic.topic_id == position.copy_id
         return position if topic is not None and is_ours and tp[1] < topic.partitions else None
+
+    def contradicted(self, route: Route) -> dict[TopicPartition, Position]:
+        """The positions of running partitions whose copy was deleted, cut back or written to."""
+        found = {}
+        for tp in self.source.readable:
+            position, end = self.positions.get(copy := copy_of(route, tp)), self.copy_ends.get(tp)
+            if position is None or position.problem:
+                continue
+            if end is None or copy_problem(route, copy, position, end):
+                found[copy] = position
+        return found
 
 
 class TopicStatus(NamedTuple):
@@ -188,44 +196,43 @@ def assess(route: Route, seen: Seen) -> Verdict:
     return Verdict(seen.owner, topics, findings)
 
 
-def copy_problem(route: Route, copy: TopicPartition, position: Position, end: CopyEnd) -> str:
-    """Why the mirror must not append to this partition; "" if it may."""
+def copy_problem(
+    route: Route, copy: TopicPartition, position: Position, end: CopyEnd
+) -> Problem | None:
+    """Why the mirror must not append to this partition; ``None`` if it may."""
     ours, (topic, _), there = position.end.copy, copy, route.destination
     if isinstance(end.proof, PegelError):
-        return f"the copy cannot be read: {end.proof}"
+        return Problem(f"the copy cannot be read: {end.proof}")
     # Retention or compaction can remove the evidence of a loss, but does not undo the loss.
-    was_lost = position.problem.startswith(_LOST) and position.copy_mark is not None
-    if end.proof is Proof.UNKNOWN and was_lost:
-        return position.problem
+    was_cut = position.problem_cause is Cause.COPY_CUT_BACK and position.copy_mark is not None
+    if end.proof is Proof.UNKNOWN and was_cut:
+        return Problem(position.problem, Cause.COPY_CUT_BACK)
     remedy = (
         f"To copy the topic again, delete {topic} in {there}. In all its partitions, that loses "
         f"what {route.source} no longer has, {_PRICE}"
     )
     if end.bounds.end < ours or (end.proof is Proof.DIFFERENT and not end.has_more):
-        return f"{_LOST} records before its offset {ours}. {remedy}"
+        text = f"the copy has lost records before its offset {ours}. {remedy}"
+        return Problem(text, Cause.COPY_CUT_BACK)
     if not end.has_more:
-        return ""
-    if end.is_ours:
-        return (
-            f"{route.positions_topic} has lost its latest entries, so the mirror cannot tell "
-            f"whether the copy is complete from its offset {ours} on, and copies no more. {remedy}"
-        )
-    if not ours:
-        return (
+        return None
+    if ours:
+        text = f"{_unaccounted(ours)}; the mirror cannot tell which. {remedy}"
+    else:
+        text = (
             f"{topic} in {there} has records that this route did not write, or whose positions are "
             "lost; the mirror cannot tell which, and leaves it as it is. If it is somebody else's, "
             "leave the topic out, or choose other names. Deleting it there would lose those "
             f"records, including {_PRICE}; what {route.source} still has is then copied again"
         )
+    return Problem(text, Cause.FOREIGN_RECORDS)
+
+
+def _unaccounted(offset: int) -> str:
     return (
-        f"the copy has records after offset {ours} that this route did not write, or whose "
-        f"positions are lost; the mirror cannot tell which. {remedy}"
+        f"the copy has records after offset {offset} that this route did not write, or whose "
+        "positions are lost"
     )
-
-
-def advises_deleting(position: Position) -> bool:
-    """Such a problem must not be shown after the copy is deleted, or the next one would be too."""
-    return _PRICE in position.problem
 
 
 def _of_route(route: Route, seen: Seen) -> Iterator[Finding]:
@@ -279,10 +286,14 @@ def _problem(route: Route, seen: Seen, tp: TopicPartition) -> str:
     position, proof = seen.position(route, tp), seen.proofs.get(tp)
     end = seen.copy_ends.get(tp)
     if position is not None and end and (problem := copy_problem(route, copy, position, end)):
-        return problem
+        if problem.cause is Cause.FOREIGN_RECORDS and position.problem_cause is Cause.OTHER:
+            # Nobody should delete a copy in which the mirror may still find its place.
+            text = _unaccounted(position.end.copy)
+            return f"{text}; this cannot tell which, but a running mirror finds out"
+        return problem.text
     there = (seen.copies or {}).get(copy.topic)
     if stored is not None and stored.problem:
-        if advises_deleting(stored) and there is None and not seen.is_inside:
+        if not seen.is_inside and stored.is_remedied(there.topic_id if there else None):
             return "the copy was deleted, and the mirror has not made it again yet"
         return stored.problem
     if isinstance(proof, PegelError):
@@ -334,11 +345,15 @@ def _lag(route: Route, seen: Seen, tp: TopicPartition) -> Lag:
 def _of_topic(route: Route, seen: Seen, topic: TopicStatus) -> Iterator[tuple[Kind, str]]:
     name, exists = topic.topic, not topic.is_deleted
     yield from ((Kind.BROKEN, problem) for problem in topic.problems)
-    for time_ms, text in topic.incidents:
-        if seen.now_ms - time_ms >= INCIDENT_MS or text.endswith(COPIED_AGAIN):
-            yield Kind.NOTE, f"earlier, {time_text(time_ms)}: {text}"
-        else:
-            yield Kind.LOSS if exists else Kind.WARNING, f"{time_text(time_ms)}: {text}"
+    partitions = [TopicPartition(name, number) for number in range(topic.partitions)]
+    for tp in partitions:
+        if (stored := seen.positions.get(copy_of(route, tp))) is not None and stored.incident:
+            text = f"{time_text(stored.incident_ms)}: {tp}: {stored.incident}"
+            is_harmless = stored.incident_cause is Cause.COPY_DELETED
+            if is_harmless or not stored.has_recent_incident(seen.now_ms):
+                yield Kind.NOTE, f"earlier, {text}"
+            else:
+                yield Kind.LOSS if exists else Kind.WARNING, text
     if not exists:
         first = seen.positions.get(TopicPartition(topic.copy, 0))
         if not topic.problems and first is not None and not first.is_orphan:
@@ -351,7 +366,6 @@ def _of_topic(route: Route, seen: Seen, topic: TopicStatus) -> Iterator[tuple[Ki
     copy = (seen.copies or {}).get(topic.copy)
     if copy is not None and not topic.problems:
         yield from _of_shape(route, seen, topic, copy)
-    partitions = [TopicPartition(name, number) for number in range(topic.partitions)]
     bounds = {tp: seen.bounds[tp] for tp in partitions if tp in seen.bounds}
     for tp, (start, _, _) in bounds.items():
         position = seen.position(route, tp)

@@ -1,0 +1,142 @@
+"""A mirror whose positions are lost finds its place again, in simulated time."""
+
+from __future__ import annotations
+
+import asyncio
+import json
+from random import Random
+
+import pytest
+
+import pegel
+from dev.campaigns.mirror.events import Topic, read_topic
+from dev.campaigns.mirror.groups import PATTERN, Groups
+from dev.campaigns.mirror.simulated import World
+from pegel_tools.addons.mirror.inspection import Inspection
+from pegel_tools.addons.mirror.ledger import Ledger, position_record
+from pegel_tools.addons.mirror.positions import Cause, Position
+from pegel_tools.addons.mirror.routes import Route
+
+ROUTE = Route("a", "b", groups=(PATTERN,))
+
+
+async def no_backup() -> None: ...
+
+
+async def values(site, topic):
+    return {n: [r.value for r in some] for n, some in (await read_topic(site, topic)).items()}
+
+
+async def alarms(world):
+    async with world.a.client() as a, world.b.client() as b:
+        return "\n".join((await Inspection(Route("a", "b"), a, b, world.clock).status()).alarms)
+
+
+async def copy_and_forget(world, *, is_compacted=False):
+    """Copy twice, and put the positions back to where they were after the first time."""
+    await asyncio.gather(world.a.until_led(), world.b.until_led())
+    topic = Topic(world, "t", Random(1), no_backup, is_compacted=is_compacted)
+    await topic.create()
+    await topic.let_copy()
+    async with world.b.client() as client:
+        await (earlier := Ledger(ROUTE)).refresh(client)
+        for _ in range(2):
+            await topic.write()
+        await topic.let_copy()
+        for tp, position in earlier.positions.items():
+            key, value = position_record(tp, position)
+            await client.send(ROUTE.positions_topic, value, key=key)
+    return topic
+
+
+@pytest.mark.parametrize(("is_compacted", "are_all_lost"), [(True, False), (False, True)])
+def test_no_record_is_repeated_or_skipped_and_groups_stay_exact(is_compacted, are_all_lost):
+    world = World(1, ROUTE)
+
+    async def story():
+        topic = await copy_and_forget(world, is_compacted=is_compacted)
+        if are_all_lost:
+            async with world.b.client() as client:
+                await client.delete_topic(ROUTE.positions_topic)
+        said = await alarms(world)
+        assert "a running mirror finds out" in said
+        assert "delete" not in said
+        await topic.write()
+        world.start_mirror()
+        groups = Groups(world, topic, Random(1))
+        for rewind in (False, False, True, True):
+            await groups.move(rewind=rewind)
+            await asyncio.sleep(3)
+            assert await groups.failover() == (set(), set())
+        assert await values(world.b, "a.t") == await values(world.a, "t")
+        assert not await alarms(world)
+
+    world.run(story())
+
+
+def test_foreign_records_after_the_mirrors_own_still_stop_it():
+    world = World(1, ROUTE)
+
+    async def story():
+        topic = await copy_and_forget(world)
+        await topic.copy_is_written_to()
+        had = (await values(world.b, "a.t"))[0]
+        await topic.write()
+        await topic.let_copy()
+        assert "that this route did not write" in await alarms(world)
+        assert (await values(world.b, "a.t"))[0] == had
+
+    world.run(story())
+
+
+def test_the_map_of_another_source_topic_is_not_believed():
+    world = World(1, ROUTE)
+
+    async def story():
+        topic = await copy_and_forget(world)
+        had = await values(world.b, "a.t")
+        async with world.b.client() as client:
+            await client.delete_topic(ROUTE.positions_topic)
+        await topic.source_is_recreated()
+        await topic.let_copy()
+        assert "leaves it as it is" in await alarms(world)
+        assert await values(world.b, "a.t") == had
+
+    world.run(story())
+
+
+def test_what_the_source_has_deleted_meanwhile_is_said_to_be_unknown():
+    world = World(1, ROUTE)
+
+    async def story():
+        topic = await copy_and_forget(world)
+        async with world.a.client() as client:
+            await client.admin.delete_records({pegel.TopicPartition("t", 0): -1})
+        had = (await values(world.b, "a.t"))[0]
+        await topic.write()
+        await topic.let_copy()
+        assert "positions were lost, so it is unknown whether offsets" in await alarms(world)
+        assert (await values(world.b, "a.t"))[0] == had + (await values(world.a, "t"))[0]
+
+    world.run(story())
+
+
+@pytest.mark.parametrize(
+    ("field", "text", "cause"),
+    [
+        ("problem", "the copy has lost its records from offset 3 on; to", Cause.COPY_CUT_BACK),
+        ("problem", "the copy has lost records before its offset 3. To", Cause.COPY_CUT_BACK),
+        ("problem", "the copy has records that this route did not write", Cause.FOREIGN_RECORDS),
+        ("problem", "__mirror.a.positions has lost its latest entries", Cause.FOREIGN_RECORDS),
+        ("problem", "the destination refuses: no", Cause.OTHER),
+        ("incident", "the copy was deleted, and is made again", Cause.COPY_DELETED),
+        ("incident", "the copy was deleted, and is made again without the", Cause.OTHER),
+    ],
+)
+def test_positions_of_earlier_releases_get_their_causes(field, text, cause):
+    stored = {"source_id": "s", "copy_id": "c", "generation": 1, "end": [0, 0], field: text}
+    position = Position.decode(json.dumps(stored).encode())
+    assert getattr(position, f"{field}_cause") is cause
+    assert Position.decode(position.encode()) == position
+    later = json.dumps(stored | {f"{field}_cause": "of a later release"}).encode()
+    assert getattr(Position.decode(later), f"{field}_cause") is Cause.OTHER
