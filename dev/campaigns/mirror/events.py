@@ -53,7 +53,6 @@ class Topic:
         expired: by site and partition, the values that retention has deleted in the present topic.
         is_replaced: the source's log was cut back or created again since this was last reset.
         was_deleted: the topic or its copy was deleted since this was last reset.
-        has_lost_positions: the mirror's topic of positions was cut back, but the copy was not.
         undo: gives back the rights that were withdrawn.
     """
 
@@ -73,7 +72,7 @@ class Topic:
         self.expired: dict[str, dict[int, list[bytes | None]]] = {
             site: defaultdict(list) for site in "ab"
         }
-        self.is_replaced = self.was_deleted = self.has_lost_positions = False
+        self.is_replaced = self.was_deleted = False
         self.undo = AsyncExitStack()
 
     async def create(self) -> None:
@@ -169,7 +168,6 @@ class Topic:
 
     async def positions_elect_uncleanly(self) -> None:
         await self._world.b.elect_uncleanly(self._world.route.positions_topic, self._write_and_copy)
-        self.has_lost_positions = True
 
     async def source_expires(self) -> None:
         if self._rng.random() < 0.5:

@@ -4,6 +4,9 @@ In simulated time, random ordinary things happen to both clusters, while the mir
 After each, an ordinary consumer reads both sides. If they differ, `status`, `check` and `switch`
 must say so; if they are equal, none may raise an alarm. A new backup must restore to exactly what
 the source has, and say what it missed.
+
+Meanwhile, groups read on and rewind in the source. If `status` calls them healthy or `switch` moves
+them, none may skip a record in the destination; if none would, neither command may raise an alarm.
 """
 
 from __future__ import annotations
@@ -16,10 +19,12 @@ import tempfile
 from collections import Counter
 from collections.abc import Iterable, Mapping
 from contextlib import closing
+from dataclasses import replace
 from random import Random
 
 import pegel
 from dev.campaigns.mirror.events import EVENTS, Topic, read_topic
+from dev.campaigns.mirror.groups import PATTERN, Groups
 from dev.campaigns.mirror.simulated import INTERVAL, TOOLS_HOST, Site, World
 from pegel_tools.addons.backups.create import create
 from pegel_tools.addons.backups.restore import restore
@@ -46,15 +51,26 @@ def _all(values: Mapping[int, Iterable[bytes | None]]) -> set[bytes | None]:
     return {value for some in values.values() for value in some}
 
 
+async def _switch(seen: Inspection) -> str:
+    """Why `switch` refuses; "" if it succeeds."""
+    try:
+        await Switch(seen, wait=0.5, quiet=0.1, force=False, say=lambda _: None).run()
+    except pegel.PegelError as error:
+        return str(error)
+    return ""
+
+
 class Campaign:
     """One seed. ``story`` says what has happened, and ``counts`` how often each outcome came."""
 
     def __init__(self, seed: int, store: Store) -> None:
         self._rng, self._store = Random(seed), store
-        self.world = World(seed, Route("a", "b", same_names=self._rng.random() < 0.5))
+        route = Route("a", "b", groups=(PATTERN,), same_names=self._rng.random() < 0.5)
+        self.world = World(seed, route)
         self.story: list[str] = []
         self.counts: Counter[str] = Counter()
-        self._topic = Topic(self.world, "t0", self._rng, self._back_up)
+        self._topic = Topic(self.world, "t0", self._rng, self._on_copied)
+        self._groups = Groups(self.world, self._topic, self._rng)
         self._backed_up: set[bytes | None] = set()
 
     async def run(self, rounds: int) -> None:
@@ -66,8 +82,9 @@ class Campaign:
             self.counts["compacted topics" if is_compacted else "other topics"] += 1
             # A loss is reported for a day, so each round has a topic of its own.
             topic = self._topic = Topic(
-                world, f"t{number}", rng, self._back_up, is_compacted=is_compacted
+                world, f"t{number}", rng, self._on_copied, is_compacted=is_compacted
             )
+            self._groups = Groups(world, topic, rng)
             self._backed_up = set()
             await topic.create()
             await topic.let_copy()
@@ -79,6 +96,7 @@ class Campaign:
                 await event(topic)
                 for _ in range(rng.choice([0, 0, 1, 3])):
                     await topic.write()
+                await self._groups.move(rewind=rng.random() < 0.5)
                 if is_dead:
                     await self._judge_mirror(is_settled=False)
                 world.start_mirror()
@@ -92,6 +110,12 @@ class Campaign:
             await topic.copy_is_deleted()
             async with world.a.client() as client:
                 await client.delete_topic(topic.name)
+
+    async def _on_copied(self) -> None:
+        """Groups read on, so that a cut takes some of their commits along; and a backup is made."""
+        await self._groups.move()
+        await asyncio.sleep(2 * INTERVAL)
+        await self._back_up()
 
     async def _judge_when_settled(self) -> bool:
         await asyncio.sleep(_SETTLE)
@@ -109,19 +133,17 @@ class Campaign:
             gone_here[n] + ours.get(n, []) == gone_there[n] + theirs.get(n, [])
             for n in {*ours, *theirs, *gone_here}
         )
+        await self._judge_groups(is_equal=is_equal, is_settled=is_settled)
         alarms, is_behind = await self._ask_commands()
         self.story.append(f"  source {ours}\n  copy {theirs}\n  {alarms}")
+        if not alarms["switch"]:
+            await self._require_moved("switch")
         self.counts["verdicts on equal sides" if is_equal else "verdicts on different sides"] += 1
         if not is_settled:  # what is not copied yet is lag, and the mirror itself may be missed
             if not is_equal:
                 assert alarms["status"] or is_behind, "status says nothing"
                 assert alarms["check"], "check says nothing"
                 assert alarms["switch"], "switch says nothing"
-            return is_equal
-        if is_equal and topic.has_lost_positions and all(alarms.values()):
-            # The mirror has really stopped: the lost entries may have told of lost records.
-            assert "position" in alarms["status"]
-            self.counts["verdicts on equal sides, but the positions are lost"] += 1
             return is_equal
         for command, said in alarms.items():
             assert bool(said) != is_equal, f"{command} is wrong: the sides are equal: {is_equal}"
@@ -135,11 +157,52 @@ class Campaign:
             assert _all(ours) <= _all(theirs) | _all(gone_there), "the mirror has skipped records"
         return is_equal
 
+    async def _judge_groups(self, *, is_equal: bool, is_settled: bool) -> None:
+        """Judge `status --group` and `switch --group`, and set back groups that would skip."""
+        world, rng = self.world, self._rng
+        skipped, repeated = await self._groups.failover()
+        async with world.a.client(TOOLS_HOST) as a, world.b.client(TOOLS_HOST) as b:
+            seen = Inspection(world.route, a, b, world.clock)
+            try:
+                alarms = (await seen.status()).alarms
+            except pegel.PegelError as error:
+                alarms = [str(error)]
+            self.story.append(f"  groups would skip {skipped} and repeat {repeated}: {alarms}")
+            assert alarms or not skipped, "status is healthy, but a group would skip records"
+            if is_settled:
+                logged = world.mirror and world.mirror.verdict()
+                assert logged is not None
+                assert bool(logged.alarms) == bool(alarms), f"the log is wrong: {logged.alarms}"
+                assert alarms or not repeated, "status is healthy, but a group would repeat records"
+                assert skipped or not (is_equal and alarms), "a false alarm about groups"
+            self.counts["groups that would skip" if skipped else "groups that would not skip"] += 1
+            if rng.random() < 0.5:  # or else only the mirror has moved them before a whole switch
+                if refusal := await _switch(seen):
+                    assert skipped or not (is_equal and is_settled), f"a false refusal: {refusal}"
+                else:
+                    await self._require_moved("switch --group")
+        if skipped and is_settled:
+            if not await self._switch_all():
+                await self._require_moved("switch")
+            await self._groups.forget_in_destination()
+            await asyncio.sleep(4 * INTERVAL)
+
+    async def _require_moved(self, command: str) -> None:
+        skipped, repeated = await self._groups.failover()
+        assert not skipped, f"after {command}, groups skip {skipped}"
+        assert not repeated, f"after {command}, groups repeat {repeated}"
+        self.counts[f"groups that continued exactly after {command}"] += 1
+
+    async def _switch_all(self) -> str:
+        world = self.world
+        async with world.a.client(TOOLS_HOST) as a, world.b.client(TOOLS_HOST) as b:
+            return await _switch(Inspection(replace(world.route, groups=()), a, b, world.clock))
+
     async def _ask_commands(self) -> tuple[dict[str, str], bool]:
         """By command, why it fails; and whether `status` shows a lag."""
         world, is_behind = self.world, False
         async with world.a.client(TOOLS_HOST) as a, world.b.client(TOOLS_HOST) as b:
-            seen = Inspection(world.route, a, b, world.clock)
+            seen = Inspection(replace(world.route, groups=()), a, b, world.clock)
 
             async def status() -> list[str]:
                 nonlocal is_behind
@@ -151,17 +214,13 @@ class Campaign:
                 verdict, found = await seen.check(0.5, lambda _: None)
                 return verdict.differences + [c.difference for c in found.values() if c.difference]
 
-            async def switch() -> list[str]:
-                await Switch(seen, wait=0.5, quiet=0.1, force=False, say=lambda _: None).run()
-                return []
-
             alarms = {}
-            for command in (status, check, switch):
+            for command in (status, check):
                 try:
                     alarms[command.__name__] = "; ".join(await command())
                 except pegel.PegelError as error:
                     alarms[command.__name__] = str(error)
-        return alarms, is_behind
+        return alarms | {"switch": await self._switch_all()}, is_behind
 
     async def _back_up(self) -> None:
         """Make a backup, restore it in the other cluster, and compare that with the source."""
@@ -199,7 +258,7 @@ def run_seed(seed: int, rounds: int) -> Counter[str]:
         try:
             campaign.world.run(campaign.run(rounds))
         except Exception as error:
-            error.add_note("\n".join(campaign.story[-5:]))
+            error.add_note("\n".join(campaign.story[-8:]))
             raise
     return campaign.counts
 
