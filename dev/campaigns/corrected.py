@@ -14,7 +14,7 @@ import sys
 import tempfile
 from pathlib import Path
 
-from tests.client.testing.suite.matrix_suite import NAMES, ROOT, write_suite
+from dev.support.matrix_suite import NAMES, ROOT, write_suite
 
 SUITE = ROOT / "tests/client/testing/suite/correct/suite.py"
 

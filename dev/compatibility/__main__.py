@@ -17,12 +17,11 @@ from pathlib import Path
 
 from dev.compatibility import kept
 from dev.compatibility.peer import running_peer
-from dev.compatibility.releases import RELEASES, running
+from dev.compatibility.releases import BOOTSTRAP_VARIABLE, LOGIN_VARIABLE, RELEASES, running
 from dev.compatibility.table import Outcome, failures, read
 from pegel.testing import ClusterError
-from tests.client.suite import conftest, test_login
 
-_SUITE = Path(conftest.__file__).parent
+_SUITE = Path(__file__).parents[2] / "tests/client/suite"
 _PEGEL, _PEER = "Pegel", "hangs up"
 SYSTEMS = {
     **{release.title.split()[-1]: release.title for release in RELEASES},
@@ -69,11 +68,11 @@ def _serving(title: str) -> Iterator[Mapping[str, str]]:
         yield {}
     elif title == _PEER:
         with running_peer() as bootstrap:
-            yield {conftest.VARIABLE: bootstrap}
+            yield {BOOTSTRAP_VARIABLE: bootstrap}
     else:
         (release,) = [release for release in RELEASES if release.title == title]
         with running(release) as served:
-            yield {conftest.VARIABLE: served.bootstrap, test_login.VARIABLE: served.login}
+            yield {BOOTSTRAP_VARIABLE: served.bootstrap, LOGIN_VARIABLE: served.login}
 
 
 def _try(title: str, only: str) -> dict[str, Outcome]:

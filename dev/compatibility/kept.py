@@ -6,7 +6,7 @@ import json
 from collections.abc import Mapping
 from pathlib import Path
 
-from dev.compatibility.clients import found as clients
+from dev.compatibility import client_results
 from dev.compatibility.table import Found, Outcome, fill
 
 _FOLDER = Path(__file__).parent
@@ -31,5 +31,5 @@ def save(found: Found) -> None:
 
 def page() -> str:
     """The text of docs/contributing/compatibility.md, up to date."""
-    text = (_FOLDER / "page.md").read_text().replace("<clients>", clients.table(clients.load()))
+    text = (_FOLDER / "page.md").read_text().replace("<clients>", client_results.table(client_results.load()))
     return fill(text, load())

@@ -17,6 +17,8 @@ from pegel.runtime.tether import Tether
 from pegel.testing import ClusterError
 from pegel_bench.kafka import VERSION, classpath
 
+# Environment variables that give tests/client/suite a running cluster, and its listener with SASL.
+BOOTSTRAP_VARIABLE, LOGIN_VARIABLE = "PEGEL_TEST_BOOTSTRAP", "PEGEL_TEST_LOGIN"
 _HEAP = "256m"
 _READY_TIMEOUT = 120.0
 _STOP_TIMEOUT = 15.0

@@ -8,6 +8,8 @@ from typing import TYPE_CHECKING, Any
 from dev.support import fake_group as group
 from dev.support import fake_modern_group as modern_group
 from dev.support import fake_transactions as transactions
+from dev.support.fake_partition import FakePartition
+from dev.support.fake_state import ClusterState
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages import alter_user_scram_credentials as users
@@ -24,15 +26,12 @@ from pegel.protocol.messages import offset_for_leader_epoch as epochs
 from pegel.protocol.record_batch import decode_batch
 from pegel.protocol.schema import Message
 
-if TYPE_CHECKING:
-    from dev.support.fake_broker import FakeCluster
-    from dev.support.fake_partition import FakePartition
 
 _HIGHEST_TOPIC_NAME_VERSION = 12
 
 
 def _partition(
-    cluster: FakeCluster, node_id: int, topic: Any, index: int
+    cluster: ClusterState, node_id: int, topic: Any, index: int
 ) -> tuple[ErrorCode, FakePartition | None]:
     if topic is None:
         return ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, None
@@ -45,7 +44,7 @@ def _partition(
 
 
 def on_metadata(
-    cluster: FakeCluster, node_id: int, message: Message, version: int, error: int = 0
+    cluster: ClusterState, node_id: int, message: Message, version: int, error: int = 0
 ) -> Message:
     assert isinstance(message, metadata.MetadataRequest)
     names = (
@@ -88,7 +87,7 @@ def on_metadata(
 
 
 def on_produce(
-    cluster: FakeCluster, node_id: int, message: Message, version: int, error: int = 0
+    cluster: ClusterState, node_id: int, message: Message, version: int, error: int = 0
 ) -> Message | None:
     assert isinstance(message, produce.ProduceRequest)
     response = produce.ProduceResponse()
@@ -126,7 +125,7 @@ def on_produce(
 
 
 def on_fetch(
-    cluster: FakeCluster, node_id: int, message: Message, version: int, error: int = 0
+    cluster: ClusterState, node_id: int, message: Message, version: int, error: int = 0
 ) -> Message:
     """Without fetch sessions: every response has session id 0, which is legal."""
     assert isinstance(message, fetch.FetchRequest)
@@ -157,7 +156,7 @@ def on_fetch(
 
 
 def on_list_offsets(
-    cluster: FakeCluster, node_id: int, message: Message, version: int, error: int = 0
+    cluster: ClusterState, node_id: int, message: Message, version: int, error: int = 0
 ) -> Message:
     assert isinstance(message, list_offsets.ListOffsetsRequest)
     response = list_offsets.ListOffsetsResponse()
@@ -192,7 +191,7 @@ def _offset_at(partition: FakePartition, time: int) -> tuple[int, int]:
 
 
 def on_offset_for_leader_epoch(
-    cluster: FakeCluster, node_id: int, message: Message, version: int, error: int = 0
+    cluster: ClusterState, node_id: int, message: Message, version: int, error: int = 0
 ) -> Message:
     assert isinstance(message, epochs.OffsetForLeaderEpochRequest)
     response = epochs.OffsetForLeaderEpochResponse()
@@ -211,7 +210,7 @@ def on_offset_for_leader_epoch(
 
 
 def on_create_topics(
-    cluster: FakeCluster, node_id: int, message: Message, version: int, error: int = 0
+    cluster: ClusterState, node_id: int, message: Message, version: int, error: int = 0
 ) -> Message:
     assert isinstance(message, create.CreateTopicsRequest)
     response = create.CreateTopicsResponse()
@@ -229,7 +228,7 @@ def on_create_topics(
 
 
 def on_delete_topics(
-    cluster: FakeCluster, node_id: int, message: Message, version: int, error: int = 0
+    cluster: ClusterState, node_id: int, message: Message, version: int, error: int = 0
 ) -> Message:
     assert isinstance(message, delete.DeleteTopicsRequest)
     response = delete.DeleteTopicsResponse()
@@ -241,7 +240,7 @@ def on_delete_topics(
 
 
 def on_create_partitions(
-    cluster: FakeCluster, node_id: int, message: Message, version: int, error: int = 0
+    cluster: ClusterState, node_id: int, message: Message, version: int, error: int = 0
 ) -> Message:
     assert isinstance(message, grow.CreatePartitionsRequest)
     response = grow.CreatePartitionsResponse()
@@ -257,7 +256,7 @@ def on_create_partitions(
 
 
 def on_describe_cluster(
-    cluster: FakeCluster, node_id: int, message: Message, version: int, error: int = 0
+    cluster: ClusterState, node_id: int, message: Message, version: int, error: int = 0
 ) -> Message:
     brokers = [
         cluster_api.DescribeClusterBroker(
@@ -271,7 +270,7 @@ def on_describe_cluster(
 
 
 def on_describe_configs(
-    cluster: FakeCluster, node_id: int, message: Message, version: int, error: int = 0
+    cluster: ClusterState, node_id: int, message: Message, version: int, error: int = 0
 ) -> Message:
     assert isinstance(message, configs.DescribeConfigsRequest)
     results = [
@@ -291,7 +290,7 @@ def on_describe_configs(
 
 
 def on_alter_configs(
-    cluster: FakeCluster, node_id: int, message: Message, version: int, error: int = 0
+    cluster: ClusterState, node_id: int, message: Message, version: int, error: int = 0
 ) -> Message:
     assert isinstance(message, alter.IncrementalAlterConfigsRequest)
     response = alter.IncrementalAlterConfigsResponse()
@@ -313,7 +312,7 @@ def on_alter_configs(
 
 
 def on_elect_leaders(
-    cluster: FakeCluster, node_id: int, message: Message, version: int, error: int = 0
+    cluster: ClusterState, node_id: int, message: Message, version: int, error: int = 0
 ) -> Message:
     results = [
         elect.ReplicaElectionResult(
@@ -331,7 +330,7 @@ def on_elect_leaders(
 
 
 def on_list_reassignments(
-    cluster: FakeCluster, node_id: int, message: Message, version: int, error: int = 0
+    cluster: ClusterState, node_id: int, message: Message, version: int, error: int = 0
 ) -> Message:
     replicas = sorted(cluster.brokers)
     topics = [
@@ -351,7 +350,7 @@ def on_list_reassignments(
 
 
 def on_alter_users(
-    cluster: FakeCluster, node_id: int, message: Message, version: int, error: int = 0
+    cluster: ClusterState, node_id: int, message: Message, version: int, error: int = 0
 ) -> Message:
     assert isinstance(message, users.AlterUserScramCredentialsRequest)
     if not error:

@@ -16,9 +16,7 @@ from types import TracebackType
 from typing import Any
 
 from dev.support.fake_apis import CONTROLLER_ONLY, HANDLERS
-from dev.support.fake_group import FakeGroup
-from dev.support.fake_partition import FakePartition
-from dev.support.fake_transactions import FakeTransaction
+from dev.support.fake_state import ClusterState
 from pegel.protocol.api_keys import APIS, ApiKey
 from pegel.protocol.codec import decode_request, encode_response, read_request_header
 from pegel.protocol.errors import ErrorCode
@@ -49,13 +47,7 @@ class Fault(Enum):
 Script = Fault | ErrorCode | Message | Callable[["FakeBroker", Message, int], Message | None]
 
 
-@dataclass
-class FakeTopic:
-    topic_id: uuid.UUID
-    partitions: list[FakePartition]
-
-
-class FakeCluster:
+class FakeCluster(ClusterState):
     """Brokers 1 … n and their topics; use it with ``async with``.
 
     Attributes:
@@ -66,21 +58,13 @@ class FakeCluster:
     """
 
     def __init__(self, brokers: int = 1, network: Network | None = None) -> None:
+        super().__init__()
         self.network = network or RealNetwork()
         self.ports = Ports()  # of stopped brokers
-        self.brokers = {n: FakeBroker(self, n) for n in range(1, brokers + 1)}
-        self.topics: dict[str, FakeTopic] = {}
-        self.configs: dict[str, dict[str, str | None]] = defaultdict(dict)
+        self.brokers: dict[int, FakeBroker] = {n: FakeBroker(self, n) for n in range(1, brokers + 1)}
         self.log: list[tuple[int, Message]] = []
         self.versions: dict[int, int] = {}
-        self.controller_id = 1
         self.forwards = True
-        self.users: list[tuple[str, int]] = []  # with mechanism, in order
-        self.coordinator_id = 1
-        self.groups: dict[str, FakeGroup] = {}
-        self.next_member = 0
-        self.next_producer_id = 1000
-        self.transactions: dict[str, FakeTransaction] = {}
         self.transaction_version = 2
         self.group_version = 0  # 1: brokers offer the consumer protocol
         self._scripts: dict[ApiKey, deque[Script]] = defaultdict(deque)
@@ -106,25 +90,6 @@ class FakeCluster:
     def bootstrap(self) -> str:
         return ",".join(f"127.0.0.1:{b.port}" for b in self.brokers.values())
 
-    def add_topic(self, name: str, partitions: int = 1) -> FakeTopic:
-        nodes = sorted(self.brokers)
-        logs = [FakePartition(leader=nodes[i % len(nodes)]) for i in range(partitions)]
-        topic = self.topics[name] = FakeTopic(uuid.uuid4(), logs)
-        return topic
-
-    def group(self, name: str) -> FakeGroup:
-        """The group, created on first use."""
-        return self.groups.setdefault(name, FakeGroup(name))
-
-    def topic_by(self, name: str, topic_id: uuid.UUID) -> tuple[str, FakeTopic | None]:
-        """Look up a topic by name, or by id if the request has no name."""
-        if name:
-            return name, self.topics.get(name)
-        for known, topic in self.topics.items():
-            if topic.topic_id == topic_id:
-                return known, topic
-        return "", None
-
     def script(self, api: ApiKey, *faults: Script) -> None:
         """Apply these to the next requests of ``api``, in order."""
         self._scripts[api].extend(faults)
@@ -135,12 +100,6 @@ class FakeCluster:
 
     def next_script(self, api: ApiKey) -> Script | None:
         return self._scripts[api].popleft() if self._scripts[api] else None
-
-    def move(self, name: str, partition: int, leader: int) -> None:
-        """Make another broker the leader."""
-        state = self.topics[name].partitions[partition]
-        state.leader = leader
-        state.leader_epoch += 1
 
     def requests(self, kind: type[Message]) -> list[Message]:
         return [message for _, message in self.log if isinstance(message, kind)]

@@ -6,7 +6,7 @@ import asyncio
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
-from dev.support.fake_modern_group import ModernGroup
+from dev.support.fake_state import ClusterState, FakeGroup, FakeMember, resolve
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages import (
     delete_groups,
@@ -23,126 +23,11 @@ from pegel.protocol.messages import sync_group as sync
 from pegel.protocol.schema import Message
 from pegel.types import TopicPartition
 
-if TYPE_CHECKING:
-    from dev.support.fake_broker import FakeCluster
-
-_JOIN_WINDOW = 0.02
-
-
-@dataclass
-class FakeMember:
-    member_id: str
-    instance_id: str | None
-    protocols: dict[str, bytes] = field(default_factory=dict)
-    joining: asyncio.Future[Message] | None = None
-    syncing: asyncio.Future[Message] | None = None
-    assignment: bytes = b""
-
-
-@dataclass
-class FakeGroup:
-    """``rebalance_timeout``: seconds after which members that have not rejoined are removed.
-
-    ``modern``: its members with the consumer protocol, instead of classic ones.
-    """
-
-    name: str
-    generation: int = 0
-    state: str = "Empty"
-    leader: str = ""
-    protocol: str = ""
-    rebalance_timeout: float = 5.0
-    members: dict[str, FakeMember] = field(default_factory=dict)
-    promised: set[str] = field(default_factory=set)
-    offsets: dict[TopicPartition, tuple[int, int, str]] = field(default_factory=dict)
-    timer: asyncio.TimerHandle | None = None
-    deadline: asyncio.TimerHandle | None = None
-    modern: ModernGroup = field(default_factory=ModernGroup)
-
-    def begin_rebalance(self) -> None:
-        if self.state == "PreparingRebalance":
-            return
-        for member in self.members.values():
-            _resolve(
-                member.syncing, sync.SyncGroupResponse(error_code=ErrorCode.REBALANCE_IN_PROGRESS)
-            )
-        self.state = "PreparingRebalance"
-        loop = asyncio.get_running_loop()
-        self.deadline = loop.call_later(self.rebalance_timeout, self._drop_absent)
-
-    def _drop_absent(self) -> None:
-        for member_id in [m for m, f in self.members.items() if f.joining is None]:
-            del self.members[member_id]
-        self.complete_if_all_joined()
-
-    def expel(self, member_id: str) -> None:
-        """Remove a member as if its session had expired."""
-        del self.members[member_id]
-        self.begin_rebalance()
-        self.complete_if_all_joined()
-
-    def complete_if_all_joined(self) -> None:
-        if self.state != "PreparingRebalance" or any(
-            m.joining is None for m in self.members.values()
-        ):
-            return
-        if self.timer is not None:
-            self.timer.cancel()
-        self.timer = asyncio.get_running_loop().call_later(_JOIN_WINDOW, self._complete)
-
-    def _complete(self) -> None:
-        if any(m.joining is None for m in self.members.values()):
-            return
-        if self.deadline is not None:
-            self.deadline.cancel()
-        if not self.members:
-            self.state = "Empty"
-            return
-        self.generation += 1
-        self.state = "CompletingRebalance"
-        self.leader = self.leader if self.leader in self.members else next(iter(self.members))
-        names = [set(m.protocols) for m in self.members.values()]
-        self.protocol = sorted(set.intersection(*names))[0]
-        for member in self.members.values():
-            leads = member.member_id == self.leader
-            _resolve(
-                member.joining,
-                join.JoinGroupResponse(
-                    generation_id=self.generation,
-                    protocol_type="consumer",
-                    protocol_name=self.protocol,
-                    leader=self.leader,
-                    member_id=member.member_id,
-                    members=[
-                        join.JoinGroupResponseMember(
-                            member_id=m.member_id,
-                            group_instance_id=m.instance_id,
-                            metadata=m.protocols[self.protocol],
-                        )
-                        for m in self.members.values()
-                    ]
-                    if leads
-                    else [],
-                ),
-            )
-            member.joining = None
-
-    def stop(self) -> None:
-        for handle in (self.timer, self.deadline):
-            if handle is not None:
-                handle.cancel()
-
-
 Answer = Message | asyncio.Future[Message]
 
 
-def _resolve(future: asyncio.Future[Message] | None, message: Message) -> None:
-    if future is not None and not future.done():
-        future.set_result(message)
-
-
 def on_find_coordinator(
-    cluster: FakeCluster, node_id: int, message: Message, version: int, error: int = 0
+    cluster: ClusterState, node_id: int, message: Message, version: int, error: int = 0
 ) -> Message:
     assert isinstance(message, find_coordinator.FindCoordinatorRequest)
     broker = cluster.brokers[cluster.coordinator_id]
@@ -168,7 +53,7 @@ def on_find_coordinator(
 
 
 def on_join_group(
-    cluster: FakeCluster, node_id: int, message: Message, version: int, error: int = 0
+    cluster: ClusterState, node_id: int, message: Message, version: int, error: int = 0
 ) -> Answer:
     assert isinstance(message, join.JoinGroupRequest)
     code = error or _wrong_node(cluster, node_id)
@@ -201,7 +86,7 @@ def on_join_group(
 
 
 def on_sync_group(
-    cluster: FakeCluster, node_id: int, message: Message, version: int, error: int = 0
+    cluster: ClusterState, node_id: int, message: Message, version: int, error: int = 0
 ) -> Answer:
     assert isinstance(message, sync.SyncGroupRequest)
     group = cluster.group(message.group_id)
@@ -216,7 +101,7 @@ def on_sync_group(
             group.members[share.member_id].assignment = bytes(share.assignment)
         group.state = "Stable"
         for other in group.members.values():
-            _resolve(other.syncing, sync.SyncGroupResponse(assignment=other.assignment))
+            resolve(other.syncing, sync.SyncGroupResponse(assignment=other.assignment))
             other.syncing = None
     if group.state == "Stable":
         return sync.SyncGroupResponse(assignment=member.assignment)
@@ -224,12 +109,12 @@ def on_sync_group(
     return member.syncing
 
 
-def _wrong_node(cluster: FakeCluster, node_id: int) -> int:
+def _wrong_node(cluster: ClusterState, node_id: int) -> int:
     return 0 if node_id == cluster.coordinator_id else ErrorCode.NOT_COORDINATOR
 
 
 def _check(
-    cluster: FakeCluster,
+    cluster: ClusterState,
     node_id: int,
     group: FakeGroup,
     member_id: str,
@@ -253,7 +138,7 @@ def _check(
 
 
 def on_heartbeat(
-    cluster: FakeCluster, node_id: int, message: Message, version: int, error: int = 0
+    cluster: ClusterState, node_id: int, message: Message, version: int, error: int = 0
 ) -> Message:
     assert isinstance(message, heartbeat.HeartbeatRequest)
     group = cluster.group(message.group_id)
@@ -266,7 +151,7 @@ def on_heartbeat(
 
 
 def on_leave_group(
-    cluster: FakeCluster, node_id: int, message: Message, version: int, error: int = 0
+    cluster: ClusterState, node_id: int, message: Message, version: int, error: int = 0
 ) -> Message:
     assert isinstance(message, leave.LeaveGroupRequest)
     group = cluster.group(message.group_id)
@@ -277,7 +162,7 @@ def on_leave_group(
 
 
 def on_offset_commit(
-    cluster: FakeCluster, node_id: int, message: Message, version: int, error: int = 0
+    cluster: ClusterState, node_id: int, message: Message, version: int, error: int = 0
 ) -> Message:
     assert isinstance(message, offset_commit.OffsetCommitRequest)
     group = cluster.group(message.group_id)
@@ -315,7 +200,7 @@ def on_offset_commit(
 
 
 def on_offset_fetch(
-    cluster: FakeCluster, node_id: int, message: Message, version: int, error: int = 0
+    cluster: ClusterState, node_id: int, message: Message, version: int, error: int = 0
 ) -> Message:
     assert isinstance(message, offset_fetch.OffsetFetchRequest)
     code = error or _wrong_node(cluster, node_id)
@@ -351,7 +236,7 @@ def on_offset_fetch(
 
 
 def on_list_groups(
-    cluster: FakeCluster, node_id: int, message: Message, version: int, error: int = 0
+    cluster: ClusterState, node_id: int, message: Message, version: int, error: int = 0
 ) -> Message:
     mine = node_id == cluster.coordinator_id
     groups = [
@@ -367,7 +252,7 @@ def on_list_groups(
 
 
 def on_describe_groups(
-    cluster: FakeCluster, node_id: int, message: Message, version: int, error: int = 0
+    cluster: ClusterState, node_id: int, message: Message, version: int, error: int = 0
 ) -> Message:
     assert isinstance(message, describe_groups.DescribeGroupsRequest)
     groups: list[describe_groups.DescribedGroup] = []
@@ -399,7 +284,7 @@ def on_describe_groups(
 
 
 def on_delete_groups(
-    cluster: FakeCluster, node_id: int, message: Message, version: int, error: int = 0
+    cluster: ClusterState, node_id: int, message: Message, version: int, error: int = 0
 ) -> Message:
     assert isinstance(message, delete_groups.DeleteGroupsRequest)
     results: list[delete_groups.DeletableGroupResult] = []

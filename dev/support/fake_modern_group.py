@@ -7,85 +7,14 @@ import uuid
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
+from dev.support.fake_state import ClusterState, ModernGroup, ModernMember, Parts
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages import consumer_group_describe as describe
 from pegel.protocol.messages import consumer_group_heartbeat as beat
 from pegel.protocol.schema import Message
 
-if TYPE_CHECKING:
-    from dev.support.fake_broker import FakeCluster
-
-Parts = set[tuple[uuid.UUID, int]]
-
-
-@dataclass
-class ModernMember:
-    """``assigned``: what it may read; ``revoking``: what it has not given back yet."""
-
-    member_id: str
-    instance_id: str | None
-    names: list[str]
-    pattern: str | None
-    epoch: int = 0
-    assigned: Parts = field(default_factory=set)
-    revoking: Parts = field(default_factory=set)
-    told: Parts | None = None
-
-
-@dataclass
-class ModernGroup:
-    epoch: int = 0
-    members: dict[str, ModernMember] = field(default_factory=dict)
-    target: dict[str, Parts] = field(default_factory=dict)
-
-    def rebalance(self, cluster: FakeCluster) -> None:
-        """Share out the partitions of all subscribed topics; everybody keeps what they can."""
-        self.epoch += 1
-        every = sorted(
-            (topic.topic_id, index)
-            for name, topic in cluster.topics.items()
-            if any(_wants(member, name) for member in self.members.values())
-            for index in range(len(topic.partitions))
-        )
-        most = -(-len(every) // max(1, len(self.members)))
-        self.target = {
-            m.member_id: set(sorted(m.assigned & {*every})[:most]) for m in self.members.values()
-        }
-        free = [part for part in every if not any(part in t for t in self.target.values())]
-        for part in free:
-            min(self.target.values(), key=len).add(part)
-
-    def expel(self, member_id: str, cluster: FakeCluster) -> None:
-        """Remove a member as if its session had expired."""
-        del self.members[member_id]
-        self.rebalance(cluster)
-
-    def reconcile(self, member: ModernMember, owned: Parts | None) -> None:
-        target = self.target[member.member_id]
-        gone = member.assigned - target
-        member.assigned -= gone
-        member.revoking |= gone
-        if owned is not None:
-            member.revoking &= owned
-        if member.revoking:
-            return
-        taken = {
-            part
-            for other in self.members.values()
-            if other is not member
-            for part in other.assigned | other.revoking
-        }
-        member.assigned |= target - taken
-        member.epoch = self.epoch
-
-
-def _wants(member: ModernMember, name: str) -> bool:
-    pattern = member.pattern
-    return name in member.names or (pattern is not None and re.fullmatch(pattern, name) is not None)
-
-
 def on_heartbeat(
-    cluster: FakeCluster, node_id: int, message: Message, version: int, error: int = 0
+    cluster: ClusterState, node_id: int, message: Message, version: int, error: int = 0
 ) -> Message:
     assert isinstance(message, beat.ConsumerGroupHeartbeatRequest)
     code = error or (0 if node_id == cluster.coordinator_id else ErrorCode.NOT_COORDINATOR)
@@ -128,7 +57,7 @@ def on_heartbeat(
 
 
 def on_describe(
-    cluster: FakeCluster, node_id: int, message: Message, version: int, error: int = 0
+    cluster: ClusterState, node_id: int, message: Message, version: int, error: int = 0
 ) -> Message:
     assert isinstance(message, describe.ConsumerGroupDescribeRequest)
     groups: list[describe.DescribedGroup] = []

@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
+from dev.support.fake_state import ClusterState, FakeTransaction
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages import add_offsets_to_txn as join_group
 from pegel.protocol.messages import add_partitions_to_txn as join
@@ -13,49 +14,16 @@ from pegel.protocol.messages import end_txn as end
 from pegel.protocol.messages import init_producer_id as init
 from pegel.protocol.messages import txn_offset_commit as offsets
 from pegel.protocol.record_batch import read_header
-from pegel.protocol.schema import Message
+from pegel.protocol.schema import Buffer, Message
 from pegel.types import TopicPartition
 
-if TYPE_CHECKING:
-    from dev.support.fake_broker import FakeCluster
-    from pegel.protocol.schema import Buffer
 
 # From this version on, Produce adds a partition to the transaction.
 JOINS = 12
 _FENCED = ErrorCode.PRODUCER_FENCED
 
 
-@dataclass
-class FakeTransaction:
-    """The state of one transactional id; ``ended`` lists the outcomes of its transactions."""
-
-    producer_id: int
-    epoch: int = 0
-    partitions: set[tuple[str, int]] = field(default_factory=set)
-    groups: set[str] = field(default_factory=set)
-    offsets: dict[tuple[str, TopicPartition], int] = field(default_factory=dict)
-    ended: list[bool] = field(default_factory=list)
-
-    @property
-    def is_open(self) -> bool:
-        return bool(self.partitions or self.groups)
-
-    def finish(self, cluster: FakeCluster, *, committed: bool) -> None:
-        for topic, index in self.partitions:
-            cluster.topics[topic].partitions[index].end_transaction(
-                self.producer_id, committed=committed
-            )
-        for (group, tp), offset in self.offsets.items():
-            if committed:
-                cluster.group(group).offsets[tp] = (offset, -1, "")
-        if self.is_open:
-            self.ended.append(committed)
-        self.partitions.clear()
-        self.groups.clear()
-        self.offsets.clear()
-
-
-def refusal(cluster: FakeCluster, name: str, producer_id: int, epoch: int) -> ErrorCode:
+def refusal(cluster: ClusterState, name: str, producer_id: int, epoch: int) -> ErrorCode:
     """Why this producer is rejected; ``NONE`` if it is not."""
     known = cluster.transactions.get(name)
     if known is None or known.producer_id != producer_id:
@@ -64,7 +32,7 @@ def refusal(cluster: FakeCluster, name: str, producer_id: int, epoch: int) -> Er
 
 
 def on_written(
-    cluster: FakeCluster, name: str, partition: tuple[str, int], records: Buffer, version: int
+    cluster: ClusterState, name: str, partition: tuple[str, int], records: Buffer, version: int
 ) -> ErrorCode:
     """Whether a partition accepts these records of the transaction."""
     header = read_header(records)
@@ -79,7 +47,7 @@ def on_written(
 
 
 def on_init_producer_id(
-    cluster: FakeCluster, node_id: int, message: Message, version: int, error: int = 0
+    cluster: ClusterState, node_id: int, message: Message, version: int, error: int = 0
 ) -> Message:
     assert isinstance(message, init.InitProducerIdRequest)
     if error:
@@ -99,7 +67,7 @@ def on_init_producer_id(
 
 
 def on_join(
-    cluster: FakeCluster, node_id: int, message: Message, version: int, error: int = 0
+    cluster: ClusterState, node_id: int, message: Message, version: int, error: int = 0
 ) -> Message:
     assert isinstance(message, join.AddPartitionsToTxnRequest)
     assert version <= 3, "later ones are for brokers"
@@ -128,7 +96,7 @@ def on_join(
 
 
 def on_join_group(
-    cluster: FakeCluster, node_id: int, message: Message, version: int, error: int = 0
+    cluster: ClusterState, node_id: int, message: Message, version: int, error: int = 0
 ) -> Message:
     assert isinstance(message, join_group.AddOffsetsToTxnRequest)
     name = message.transactional_id
@@ -139,7 +107,7 @@ def on_join_group(
 
 
 def on_offsets(
-    cluster: FakeCluster, node_id: int, message: Message, version: int, error: int = 0
+    cluster: ClusterState, node_id: int, message: Message, version: int, error: int = 0
 ) -> Message:
     assert isinstance(message, offsets.TxnOffsetCommitRequest)
     name, group = message.transactional_id, cluster.group(message.group_id)
@@ -177,7 +145,7 @@ def on_offsets(
 
 
 def on_end(
-    cluster: FakeCluster, node_id: int, message: Message, version: int, error: int = 0
+    cluster: ClusterState, node_id: int, message: Message, version: int, error: int = 0
 ) -> Message:
     assert isinstance(message, end.EndTxnRequest)
     name = message.transactional_id
@@ -209,7 +177,7 @@ def on_end(
 
 
 def on_describe(
-    cluster: FakeCluster, node_id: int, message: Message, version: int, error: int = 0
+    cluster: ClusterState, node_id: int, message: Message, version: int, error: int = 0
 ) -> Message:
     assert isinstance(message, describe.DescribeTransactionsRequest)
     states = []

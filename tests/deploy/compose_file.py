@@ -12,7 +12,7 @@ import yaml
 
 FOLDER = Path(__file__).parent / "compose"
 # By file and service, what is in /opt/kafka/config/server.properties when Apache Kafka starts.
-# `python -m dev.generate.kafka_image_settings` writes it.
+# `python -m tests.deploy.kafka_image_settings` writes it.
 SETTINGS = FOLDER / "settings.json"
 # A file for each of the other images.
 CONVENTIONS = FOLDER / "conventions"

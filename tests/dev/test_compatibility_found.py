@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 
-from dev.compatibility.clients.found import differences, load, outcomes, table
+from dev.compatibility.client_results import differences, load, outcomes, table
 
 PRINTED = "commit\tok\nabort\tok\noffsets\tok\ntoo late\tProducerFenced\nreplaced\tok"
 

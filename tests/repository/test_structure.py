@@ -301,8 +301,7 @@ def _relative(path: Path) -> str:
 
 
 def _imports(path: Path) -> Iterator[tuple[int, str]]:
-    """The line and dotted name of each module imported at run time (excluding
-    ``TYPE_CHECKING``)."""
+    """The line and dotted name of each imported module, also of late imports and for types."""
     for node in nodes(path):
         if isinstance(node, ast.Import):
             for alias in node.names:
@@ -433,6 +432,23 @@ def test_folders_do_not_import_each_other_in_a_circle(depth: int) -> None:
     """So that a package can be read from the top down, one folder after another."""
     found = _circle(_folders(_without_plugging_in(_all()), depth))
     assert found is None, f"what each needs belongs below both: {found}"
+
+
+@pytest.mark.parametrize("depth", [1, 2, 3, 4])
+def test_the_tools_do_not_import_each_other_in_a_circle(depth: int) -> None:
+    graph = _graph(_modules("dev", ROOT / "dev"))
+    found = _circle(graph) or _circle(_folders(graph, depth))
+    assert found is None, f"what each needs belongs below both: {found}"
+
+
+def test_the_tools_do_not_import_tests() -> None:
+    wrong = [
+        f"{_relative(path)}:{line} imports {name}"
+        for path in files(ROOT / "dev")
+        for line, name in _imports(path)
+        if name.partition(".")[0] == "tests"
+    ]
+    assert not wrong, "move what both need to dev/support"
 
 
 @pytest.mark.parametrize("package", sorted(LOOSE))

@@ -15,8 +15,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pegel
-from dev.compatibility import kept
-from dev.compatibility.clients import found as kept_found
+from dev.compatibility import client_results, kept
 from dev.compatibility.clients.programs import PROGRAMS, Program, lines
 from pegel.testing import LocalCluster
 from pegel_bench.kafka import KafkaCluster
@@ -29,12 +28,12 @@ def main() -> int:
     parser = argparse.ArgumentParser(prog="make clients", description=__doc__)
     parser.add_argument("only", nargs="*", help="clients whose title contains one of these")
     only = parser.parse_args().only
-    found = dict(kept_found.load()) if only else {}
+    found = dict(client_results.load()) if only else {}
     kafka = KafkaCluster(brokers=1, settings=_KAFKA, heap="512m")
     with LocalCluster(brokers=1) as ours, tempfile.TemporaryDirectory() as folder:
         kafka.start()
         try:
-            sides = dict(zip(kept_found.SIDES, (kafka.bootstrap, ours.bootstrap), strict=True))
+            sides = dict(zip(client_results.SIDES, (kafka.bootstrap, ours.bootstrap), strict=True))
             for number, program in enumerate(PROGRAMS):
                 if not only or any(word in program.title for word in only):
                     print(f"{program.title} …", file=sys.stderr, flush=True)
@@ -44,10 +43,10 @@ def main() -> int:
             kafka.stop()
     titles = [program.title for program in PROGRAMS]
     found = {title: found[title] for title in titles if title in found}
-    kept_found.save(found)
+    client_results.save(found)
     kept.PAGE.write_text(kept.page())
-    print(kept_found.table(found))
-    different = kept_found.differences(found)
+    print(client_results.table(found))
+    different = client_results.differences(found)
     print("\n".join(different), file=sys.stderr)
     return int(bool(different))
 
@@ -81,7 +80,7 @@ def _on(program: Program, folder: Path, bootstrap: str, topic: str) -> dict[str,
                 if batch is not None:
                     seen.update((value or b"").decode() for value in batch.values)
         offsets = client.admin.group_offsets(topic)
-        return kept_found.outcomes(
+        return client_results.outcomes(
             printed, seen, max((o.offset for o in offsets.values()), default=0)
         )
 

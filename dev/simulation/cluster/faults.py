@@ -15,7 +15,7 @@ from typing import Any
 
 from dev.simulation.cluster.cluster import Cluster
 from dev.simulation.cluster.machine import NodeMachine
-from dev.simulation.cluster.network import ANY_PORT
+from dev.simulation.cluster.transport import ANY_PORT
 
 Arguments = dict[str, Any]
 

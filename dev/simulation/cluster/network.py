@@ -16,7 +16,7 @@ from random import Random
 from typing import Any
 
 from dev.simulation.cluster.kernel import Scheduler, SimLoop
-from dev.simulation.cluster.transport import Pipe, SimTransport
+from dev.simulation.cluster.transport import ANY_PORT, Paths, Pipe, SimTransport
 from pegel.runtime.network import (
     KEEPALIVE_IDLE,
     KEEPALIVE_INTERVAL,
@@ -26,47 +26,17 @@ from pegel.runtime.network import (
 
 SYN_RETRIES = (0.0, 1.0, 3.0, 7.0)
 CONNECT_GIVES_UP = 15.0
-ANY_PORT = -1
 
 
-class Network:
-    """All hosts, links and listeners.
-
-    Attributes:
-        cuts: (from, to, port) of hosts whose packets are lost, with the number of causes; the port
-            is that of the listener, in both directions, or ``ANY_PORT``.
-        slow: maximum extra delay in seconds for a (from, to) pair.
-    """
+class Network(Paths):
+    """All hosts, links and listeners, and the faults that they can have."""
 
     def __init__(self, scheduler: Scheduler, random: Random) -> None:
-        self.scheduler = scheduler
-        self.random = random
-        self.latency = (0.0001, 0.0006)
-        self.cuts: dict[tuple[str, str, int], int] = {}
-        self.slow: dict[tuple[str, str], float] = {}
-        self.off: set[str] = set()  # hosts without power; only for lookups, never iterated
+        super().__init__(scheduler, random)
         self.listeners: dict[tuple[str, int], SimListener] = {}
-        self.connections: dict[int, tuple[SimTransport, SimTransport]] = {}
         self.made = 0
-        self.messages = 0  # writes to all connections
 
     # -- paths
-
-    def delay(self, source: str, target: str) -> float:
-        if source == target:
-            return 0.00002
-        low, high = self.latency
-        delay = low + (high - low) * self.random.random()
-        extra = self.slow.get((source, target))
-        if extra is not None:
-            delay += extra * self.random.random()
-        return delay
-
-    def is_cut(self, source: str, target: str, port: int) -> bool:
-        off, cuts = self.off, self.cuts
-        if off and (source in off or target in off):
-            return True
-        return bool(cuts) and ((source, target, ANY_PORT) in cuts or (source, target, port) in cuts)
 
     def cut(self, source: str, target: str, port: int = ANY_PORT) -> None:
         path = (source, target, port)

@@ -6,17 +6,52 @@ import asyncio
 import errno
 import zlib
 from collections import deque
-from typing import TYPE_CHECKING, Any
+from random import Random
+from typing import Any
 
-from dev.simulation.cluster.kernel import SimLoop
-
-if TYPE_CHECKING:
-    from dev.simulation.cluster.network import Network
+from dev.simulation.cluster.kernel import Scheduler, SimLoop
 
 SEND_WINDOW_BYTES = 256 * 1024  # buffered by both kernels before the sender's own buffer fills
 HIGH_WATER_BYTES = 64 * 1024
 FIN, RESET = "fin", "reset"
 RETRANSMIT_FIRST = 0.2  # seconds after which a kernel retransmits unacknowledged data
+ANY_PORT = -1
+
+
+class Paths:
+    """The state of the paths between hosts, which decides when data arrives.
+
+    Attributes:
+        cuts: (from, to, port) of hosts whose packets are lost, with the number of causes; the port
+            is that of the listener, in both directions, or ``ANY_PORT``.
+        slow: maximum extra delay in seconds for a (from, to) pair.
+    """
+
+    def __init__(self, scheduler: Scheduler, random: Random) -> None:
+        self.scheduler = scheduler
+        self.random = random
+        self.latency = (0.0001, 0.0006)
+        self.cuts: dict[tuple[str, str, int], int] = {}
+        self.slow: dict[tuple[str, str], float] = {}
+        self.off: set[str] = set()  # hosts without power; only for lookups, never iterated
+        self.connections: dict[int, tuple[SimTransport, SimTransport]] = {}
+        self.messages = 0  # writes to all connections
+
+    def delay(self, source: str, target: str) -> float:
+        if source == target:
+            return 0.00002
+        low, high = self.latency
+        delay = low + (high - low) * self.random.random()
+        extra = self.slow.get((source, target))
+        if extra is not None:
+            delay += extra * self.random.random()
+        return delay
+
+    def is_cut(self, source: str, target: str, port: int) -> bool:
+        off, cuts = self.off, self.cuts
+        if off and (source in off or target in off):
+            return True
+        return bool(cuts) and ((source, target, ANY_PORT) in cuts or (source, target, port) in cuts)
 
 
 class Pipe:
@@ -27,7 +62,7 @@ class Pipe:
         "unread",
     )  # fmt: skip
 
-    def __init__(self, network: Network, source: str, receiver: SimTransport, port: int) -> None:
+    def __init__(self, network: Paths, source: str, receiver: SimTransport, port: int) -> None:
         self._network = network
         self._receiver = receiver
         self._port = port  # of the listener to which the connection was made
@@ -122,7 +157,7 @@ class Pipe:
 class SimTransport(asyncio.Transport):
     """One end of a connection."""
 
-    def __init__(self, network: Network, loop: SimLoop, host: str, number: int) -> None:
+    def __init__(self, network: Paths, loop: SimLoop, host: str, number: int) -> None:
         super().__init__()
         self.loop = loop
         self.host = host

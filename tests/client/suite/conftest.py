@@ -15,12 +15,11 @@ from typing import Any
 
 import pytest
 
-from dev.compatibility.releases import RELEASES, Served, running
+from dev.compatibility.releases import BOOTSTRAP_VARIABLE, RELEASES, Served, running
 from dev.support.processes import PATIENT, WAIT
 from pegel.testing import LocalCluster
 from tests.client.suite.flavours import FLAVOURS, connect
 
-VARIABLE = "PEGEL_TEST_BOOTSTRAP"
 SYSTEMS = ["pegel", pytest.param("kafka", marks=pytest.mark.java)]
 
 
@@ -53,7 +52,7 @@ def apache_kafka() -> Iterator[Served]:
 @pytest.fixture(scope="session", params=SYSTEMS)
 def system(request: pytest.FixtureRequest) -> Iterator[System]:
     if request.param == "kafka":
-        named = os.environ.get(VARIABLE)
+        named = os.environ.get(BOOTSTRAP_VARIABLE)
         yield System("kafka", named or request.getfixturevalue("apache_kafka").bootstrap)
         return
     settings = {"group.initial.rebalance.delay.ms": "0", "offsets.topic.num.partitions": "4"}

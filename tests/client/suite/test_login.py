@@ -14,6 +14,7 @@ from dataclasses import dataclass, replace
 import pytest
 
 import pegel
+from dev.compatibility.releases import LOGIN_VARIABLE
 from dev.support.processes import PATIENT, WAIT
 from pegel.security.credentials import Credentials
 from pegel.testing import LocalCluster
@@ -21,7 +22,6 @@ from tests.client.suite.conftest import SYSTEMS, until
 from tests.client.suite.flavours import FLAVOURS, OPTIONS, connect
 
 pytestmark = pytest.mark.process
-VARIABLE = "PEGEL_TEST_LOGIN"
 SCRAM = [pegel.Scram256, pegel.Scram512]
 
 
@@ -36,7 +36,7 @@ class Guarded:
 @pytest.fixture(scope="module", params=SYSTEMS)
 def guarded(request: pytest.FixtureRequest) -> Iterator[Guarded]:
     if request.param == "kafka":
-        given = os.environ.get(VARIABLE) or request.getfixturevalue("apache_kafka").login
+        given = os.environ.get(LOGIN_VARIABLE) or request.getfixturevalue("apache_kafka").login
         login, _, bootstrap = given.rpartition("@")
         yield Guarded(bootstrap, pegel.Plain(*login.split(":", 1)))
         return

@@ -6,7 +6,7 @@ import asyncio
 
 import pytest
 
-from dev.simulation.cluster.network import ANY_PORT
+from dev.simulation.cluster.transport import ANY_PORT
 from dev.simulation.cluster.story import Story, story
 from pegel.protocol.errors import ErrorCode
 from pegel_controller.rpc.framing import RpcRefusedError

@@ -13,7 +13,7 @@ from typing import Any
 import pytest
 
 from dev.support.fake_broker import FakeBroker, FakeCluster
-from dev.support.fake_transactions import FakeTransaction
+from dev.support.fake_state import FakeTransaction
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.list_offsets import (

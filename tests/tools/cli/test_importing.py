@@ -13,7 +13,8 @@ from typing import Any
 
 import pytest
 
-from dev.support.fake_broker import FakeBroker, FakeCluster, FakeTopic, Fault
+from dev.support.fake_broker import FakeBroker, FakeCluster, Fault
+from dev.support.fake_state import FakeTopic
 from pegel.errors import PegelError
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode

@@ -15,7 +15,7 @@ from pathlib import Path
 import pytest
 
 from tests.client.testing.suite import mistakes
-from tests.client.testing.suite.matrix_suite import NAMES, ROOT, write_suite
+from dev.support.matrix_suite import NAMES, ROOT, write_suite
 
 pytestmark = [pytest.mark.process, pytest.mark.long, pytest.mark.timeout(900)]
 

@@ -6,10 +6,9 @@ import pkgutil
 from collections.abc import Sequence
 from pathlib import Path
 
-from tests.client.testing.suite import mistakes
-
-ROOT = Path(__file__).resolve().parents[4]
-NAMES = sorted(m.name for m in pkgutil.iter_modules(mistakes.__path__) if m.name != "shop")
+ROOT = Path(__file__).resolve().parents[2]
+_MISTAKES = ROOT / "tests/client/testing/suite/mistakes"
+NAMES = sorted(m.name for m in pkgutil.iter_modules([str(_MISTAKES)]) if m.name != "shop")
 _SUITE = """
 import inspect
 import time

@@ -2,7 +2,7 @@
 
 Runs the image's own start scripts and `KafkaDockerWrapper`, up to where it would format storage:
 
-    python -m dev.generate.kafka_image_settings KAFKA
+    python -m tests.deploy.kafka_image_settings KAFKA
 
 KAFKA is a checkout of https://github.com/apache/kafka. Needs Java, and root on Linux.
 """

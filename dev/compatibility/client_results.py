@@ -8,9 +8,16 @@ from collections import Counter
 from collections.abc import Mapping
 from pathlib import Path
 
-from dev.compatibility.clients import SCENARIOS
-
-FILE = Path(__file__).with_name("found.json")
+# The number of its records that read_committed consumers must get; None: if it says ok.
+SCENARIOS = {
+    "commit": 4,
+    "abort": 0,
+    "offsets": 2,
+    "too late": 0,
+    "replaced": 0,
+    "timeout above the maximum": 0,
+}
+FILE = Path(__file__).with_name("client_results.json")
 SIDES = ("Apache Kafka", "Pegel")
 
 # By client, scenario and side.
