@@ -1,4 +1,4 @@
-"""Nobody accuses a correct program, however often it runs: ``make corrected TIMES=10``.
+"""Check that the pytest fixture never fails a correct program, however often it runs.
 
 Those of ``correct`` run with four clients under each fault that they can meet, the corrected halves
 of ``mistakes`` under the fault that finds the mistake. Most of that is waiting, so there are more

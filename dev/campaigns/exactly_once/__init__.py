@@ -1,7 +1,6 @@
 """Applications that count exactly once, while brokers and the applications are killed in turn.
 
 The applications in ``applications.py`` are Kafka Streams (``Counting.java``), and a loop with
-librdkafka and with our own client (``loops.py``). ``run.py`` writes the input and kills processes,
-``judging.py`` compares the actual output with the expected one. ``make exactly-once`` runs them for
-as long as you like.
+librdkafka and with our own client (``loops.py``). ``run.py`` writes the input, kills processes, and
+compares the output with ``expected.py``.
 """

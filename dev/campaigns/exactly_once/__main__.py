@@ -4,10 +4,11 @@ from __future__ import annotations
 
 import argparse
 import sys
-import time
+from pathlib import Path
 
 from dev.campaigns.exactly_once.applications import APPLICATIONS
-from dev.campaigns.exactly_once.run import prepared
+from dev.campaigns.exactly_once.run import play
+from dev.campaigns.runner import conduct
 
 
 def main() -> int:
@@ -22,20 +23,18 @@ def main() -> int:
         help=f"choose from {', '.join(APPLICATIONS)} (default: all)",
     )
     arguments = parser.parse_args()
-    wrong = False
-    for name in arguments.applications or APPLICATIONS:
-        if name not in APPLICATIONS:
-            parser.error(f"there is no {name}; choose from {', '.join(APPLICATIONS)}")
-        began = time.monotonic()
+    names = arguments.applications or list(APPLICATIONS)
+    if unknown := [name for name in names if name not in APPLICATIONS]:
+        parser.error(f"there is no {unknown[0]}; choose from {', '.join(APPLICATIONS)}")
 
-        def say(text: str, began: float = began, name: str = name) -> None:
-            print(f"{time.monotonic() - began:6.1f} s {name}: {text}", file=sys.stderr, flush=True)
+    def campaign(folder: Path) -> list[str]:
+        return [
+            f"{name}: {finding}"
+            for name in names
+            for finding in play(APPLICATIONS[name], arguments.seconds, folder)
+        ]
 
-        with prepared(APPLICATIONS[name], say) as run:
-            result = run.play(arguments.seconds)
-        print("\n".join(result.words()), flush=True)
-        wrong |= bool(result.findings)
-    return int(wrong)
+    return conduct(campaign)
 
 
 if __name__ == "__main__":

@@ -9,10 +9,10 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
-from dev.campaigns.exactly_once.judging import Lines, Values, copied, counted, joined
+from dev.campaigns.exactly_once.expected import Lines, copied, counted, joined
+from dev.campaigns.losses import Values
 from pegel_bench.kafka import VERSION, classpath
 
-ROOT = Path(__file__).parents[3]
 _JARS = {"org.apache.kafka:kafka-streams": VERSION, "org.slf4j:slf4j-simple": "1.7.36"}
 _SOURCE = Path(__file__).with_name("Counting.java")
 
@@ -21,15 +21,14 @@ _SOURCE = Path(__file__).with_name("Counting.java")
 class Application:
     """``start(bootstrap, folder)`` is the command; ``group`` its consumer group.
 
-    ``expected(lines, pairs)`` is the expected content of each topic after this many lines and pairs
-    were written. ``purged`` is an internal topic from which it deletes the records that it has
-    read.
+    ``expected(lines)`` is the content of each topic once these lines and their numbers are
+    processed. ``purged`` is an internal topic from which it deletes the records that it has read.
     """
 
     name: str
     group: str
     start: Callable[[str, Path], Sequence[str]]
-    expected: Callable[[Lines, int], Mapping[str, Values]]
+    expected: Callable[[Lines], Mapping[str, Values[bytes]]]
     purged: str = ""
 
 
@@ -73,11 +72,11 @@ APPLICATIONS = {
             "streams",
             "counting",
             _streams,
-            lambda lines, pairs: {"counts": counted(lines), "joined": joined(pairs)},
+            lambda lines: {"counts": counted(lines), "joined": joined(len(lines))},
             purged="counting-words-repartition",
         ),
         *(
-            Application(name, "copying", _loop(name), lambda lines, _: {"words": copied(lines)})
+            Application(name, "copying", _loop(name), lambda lines: {"words": copied(lines)})
             for name in ("librdkafka", "pegel")
         ),
     )

@@ -13,7 +13,10 @@ from pathlib import Path
 import pegel
 from dev.campaigns.jobs.handlers import ALL_CLEAR, LOCK_SECONDS, job_name
 from dev.campaigns.jobs.judge import memory_problems, overlaps, problems
-from dev.campaigns.jobs.workers import STALLED, Workers
+from dev.campaigns.jobs.workers import Workers
+from dev.campaigns.losses import grouped, read_committed
+from dev.campaigns.runner import TIMEOUT, say
+from pegel.protocol.dead_letters import MESSAGE
 from pegel.testing import LocalCluster
 
 # The partitions of a worker that was killed soon go to the others.
@@ -60,15 +63,15 @@ class Result:
     jobs: list[str]
     begun: Counter[str] = field(default_factory=Counter)
     done: Counter[str] = field(default_factory=Counter)
-    dead: Counter[str] = field(default_factory=Counter)
+    dead: dict[str, list[str]] = field(default_factory=dict)
     beside: Counter[tuple[str, str]] = field(default_factory=Counter)
-    on_threads: set[str] = field(default_factory=set)
+    hung_on_threads: set[str] = field(default_factory=set)
     peaks: Counter[str] = field(default_factory=Counter)
     faults: Counter[str] = field(default_factory=Counter)
 
     @property
     def problems(self) -> list[str]:
-        of_jobs = problems(self.jobs, self.begun, self.done, self.dead, self.on_threads)
+        of_jobs = problems(self.jobs, self.begun, self.done, self.dead, self.hung_on_threads)
         return [*of_jobs, *overlaps(self.beside), *memory_problems(self.peaks)]
 
 
@@ -83,9 +86,7 @@ class Campaign:
         self._journal.touch()
         (folder / "running").mkdir()
 
-    def run(
-        self, count: int, rounds: int, long: float, seed: int, say: Callable[[str], None]
-    ) -> Result:
+    def run(self, count: int, rounds: int, long: float, seed: int) -> Result:
         """The long jobs run through all faults, and for at least ``long`` seconds."""
         rng = random.Random(seed)
         short = make_jobs(count, rng)
@@ -124,8 +125,8 @@ class Campaign:
         result.faults["crashed workers"] = workers.crashes
         result.begun, result.done = self._read("begun"), self._read("done")
         result.beside, result.peaks = Counter(self._entries("beside")), workers.peaks
-        calls = self._entries("begun")
-        result.on_threads = {job for worker, job in calls if worker.startswith("threads")}
+        hung = self._entries("hung")
+        result.hung_on_threads = {job for worker, job in hung if worker.startswith("threads")}
         result.dead = self._dead_letters()
         return result
 
@@ -179,7 +180,7 @@ class Campaign:
         while (now := missing()) > 0:
             if now < least:
                 least, since = now, time.monotonic()
-            assert time.monotonic() - since < STALLED, f"no progress, with {now} jobs to go"
+            assert time.monotonic() - since < TIMEOUT, f"no progress, with {now} jobs to go"
             workers.supervise()
             time.sleep(0.1)
 
@@ -205,18 +206,18 @@ class Campaign:
     def _read(self, what: str) -> Counter[str]:
         return Counter(job for _, job in self._entries(what))
 
-    def _dead_letters(self) -> Counter[str]:
-        with self._client.consumer("failed", offset_reset="earliest") as reader:
-            count = sum(reader.end_offsets().values())
-            return Counter(job_name(next(reader).value) for _ in range(count))
+    def _dead_letters(self) -> dict[str, list[str]]:
+        """The error in each letter, by job."""
+        return grouped(
+            (job_name(letter.value), (dict(letter.headers)[MESSAGE] or b"").decode())
+            for letter in read_committed(self._client, "failed")
+        )
 
 
-def play(
-    folder: Path, count: int, rounds: int, long: float, seed: int, say: Callable[[str], None]
-) -> Result:
+def play(folder: Path, count: int, rounds: int, long: float, seed: int) -> Result:
     """``folder`` gets the journal, and the logs of the workers."""
     with (
         LocalCluster(brokers=3, settings=SETTINGS) as cluster,
         pegel.Client(cluster.bootstrap) as client,
     ):
-        return Campaign(cluster, client, folder).run(count, rounds, long, seed, say)
+        return Campaign(cluster, client, folder).run(count, rounds, long, seed)

@@ -14,8 +14,9 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 
 import pegel
+from dev.campaigns.runner import Program, until
 from dev.support.manual import PAGES
-from dev.support.processes import PATIENT, WAIT, until
+from dev.support.processes import PATIENT
 from pegel.testing import LocalCluster
 
 _PAGE = (PAGES / "guides/celery.md").read_text()
@@ -72,7 +73,8 @@ def survive_outage(folder: Path, orders: int, seconds: float) -> int:
     """The outage lasts so long after each order has failed. Returns the failed attempts.
 
     Raises:
-        AssertionError: an invoice is missing or a dead letter, or the worker does not stop.
+        ClusterError: an invoice is missing.
+        AssertionError: an invoice is a dead letter, or the worker stops with an error.
     """
     _save_files(folder)
     with LocalCluster(brokers=1, settings=PATIENT) as cluster, MailService() as mail:
@@ -87,18 +89,16 @@ def survive_outage(folder: Path, orders: int, seconds: float) -> int:
         for command in [*_commands("pegel topics create"), customers]:
             subprocess.run(command, cwd=folder, env=env, check=True, stdout=subprocess.DEVNULL)
         (command,) = _commands("pegel work")
-        with (folder / "worker.log").open("wb") as log:
-            worker = subprocess.Popen(command, cwd=folder, env=env, stderr=log)
+        worker = Program(command, folder / "worker.log", cwd=folder, env=env)
         try:
             until(lambda: len(set(mail.refused)) == orders, "each order has failed")
             time.sleep(seconds)
             mail.is_up = True
-            until(lambda: len(set(mail.sent)) == orders, "each invoice is sent", pause=0.1)
-            worker.terminate()
-            assert worker.wait(WAIT) == 0
+            until(lambda: len(set(mail.sent)) == orders, "each invoice is sent")
+            worker.process.terminate()
+            assert worker.wait() == 0
         finally:
             worker.kill()
-            worker.wait()
             mail.shutdown()
         with pegel.Client(cluster.bootstrap) as client, client.consumer("failed-invoices") as dead:
             assert sum(dead.end_offsets().values()) == 0

@@ -73,6 +73,7 @@ def _misbehave(kind: str, job: pegel.Job) -> float:
         case "escapes":
             raise TookTooLong
         case "hangs":
+            _note("hung", job)
             return _HANG
         case "holds-gil":
             ctypes.PyDLL(None).sleep(LOCK_SECONDS + 1)

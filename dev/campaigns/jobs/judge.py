@@ -11,6 +11,8 @@ from dev.campaigns.jobs.handlers import ATTEMPTS
 HOPELESS = {"fails": ATTEMPTS, "escapes": ATTEMPTS, "hangs": ATTEMPTS, "crashes": 1, "exits": 1}
 # Each of these has a queue with a single worker, which knows that it runs or has done the job.
 ONCE = ("long", "holds-gil")
+# Part of the error of an attempt that was not made, because the last call still runs.
+STILL_RUNNING = "has exceeded its timeout and has not returned"
 # A worker starts with 45 MB, and holds up to 64 MiB of failed jobs.
 MEMORY_MAX = 200_000_000
 
@@ -19,22 +21,28 @@ def problems(
     jobs: Collection[str],
     begun: Counter[str],
     done: Counter[str],
-    dead: Counter[str],
-    on_threads: Collection[str] = (),
+    dead: Mapping[str, Collection[str]],
+    hung_on_threads: Collection[str] = (),
 ) -> Iterator[str]:
-    """``on_threads``: jobs that have run on a thread. If one hangs there, it gets no other call."""
+    """``dead`` has the error in each dead letter of a job.
+
+    While a call hangs on a thread, the job's other attempts fail without a call. Only then may a
+    job be given up early, and its letter has to say why.
+    """
     for job in jobs:
         kind = job.split()[0]
-        if not done[job] and not dead[job]:
+        if not done[job] and not dead.get(job):
             yield f"{job!r} is lost: begun {begun[job]} times, and neither done nor a dead letter"
-        elif kind.startswith("hangs") and job in on_threads:
-            continue
-        elif dead[job] and kind not in HOPELESS:
-            yield f"{job!r} is a dead letter, although it can be done"
-        elif dead[job] and begun[job] < HOPELESS[kind]:
-            yield f"{job!r} is a dead letter after {begun[job]} attempts of its own"
-        elif kind in ONCE and begun[job] > 1:
+        if kind in ONCE and begun[job] > 1:
             yield f"{job!r} was begun {begun[job]} times by its only worker"
+        for error in dead.get(job, ()):
+            if STILL_RUNNING in error:
+                if job not in hung_on_threads:
+                    yield f"{job!r} did not hang on a thread, but its dead letter says: {error}"
+            elif kind not in HOPELESS:
+                yield f"{job!r} is a dead letter, although it can be done: {error}"
+            elif begun[job] < HOPELESS[kind]:
+                yield f"{job!r} is a dead letter after {begun[job]} attempts of its own: {error}"
 
 
 def overlaps(beside: Counter[tuple[str, str]]) -> Iterator[str]:

@@ -4,8 +4,6 @@ from __future__ import annotations
 
 import itertools
 import os
-import subprocess
-import sys
 from collections import Counter
 from contextlib import suppress
 from pathlib import Path
@@ -14,10 +12,7 @@ from typing import NamedTuple
 import psutil
 
 from dev.campaigns.jobs.handlers import ATTEMPTS, FOLDER, TIMEOUT, WORKER
-
-ROOT = Path(__file__).resolve().parents[3]
-# Seconds without progress after which the campaign has failed.
-STALLED = 180.0
+from dev.campaigns.runner import PEGEL, Program
 
 
 class Kind(NamedTuple):
@@ -53,52 +48,50 @@ class Workers:
         self._bootstrap, self._folder = bootstrap, folder
         self._runs = itertools.count()
         self._running = {name: self._start(name) for name in WORKERS}
-        self._stopping: list[subprocess.Popen[bytes]] = []
+        self._stopping: list[Program] = []
 
-    def _start(self, name: str) -> subprocess.Popen[bytes]:
+    def _start(self, name: str) -> Program:
         topic, function, options = WORKERS[name]
-        command = [sys.executable, "-m", "pegel", "work", f"dev.campaigns.jobs.handlers:{function}"]
+        command = [*PEGEL, "work", f"dev.campaigns.jobs.handlers:{function}"]
         command += f"--topic {topic} --group {topic} --dead-letters failed {options}".split()
         variables = {
             FOLDER: str(self._folder),
             WORKER: f"{name}.{next(self._runs)}",
             "PEGEL_BOOTSTRAP": self._bootstrap,
         }
-        with (self._folder / f"{name}.log").open("ab") as log:
-            return subprocess.Popen(command, cwd=ROOT, env=os.environ | variables, stderr=log)
+        return Program(command, self._folder / f"{name}.log", env=os.environ | variables)
 
     def supervise(self) -> None:
         """Raises AssertionError: a worker has ended that no job can end, or with an error."""
-        for name, process in self._running.items():
-            if process.poll() is None:
+        for name, worker in self._running.items():
+            if not worker.has_exited():
                 with suppress(psutil.Error):
-                    size = psutil.Process(process.pid).memory_info().rss
+                    size = psutil.Process(worker.process.pid).memory_info().rss
                     self.peaks[name] = max(self.peaks[name], size)
                 continue
             may_die = WORKERS[name].topic == "jobs" and name != "processes"
-            code = process.returncode
+            code = worker.wait()
             assert code in ((0, -9) if may_die else ()), f"the worker {name} has exited with {code}"
             self.crashes += 1
             self._running[name] = self._start(name)
 
     def deploy(self) -> None:
         """Replace the workers of the short jobs; the old ones finish theirs beside the new ones."""
-        for name, process in self._running.items():
+        for name, worker in self._running.items():
             if WORKERS[name].topic == "jobs":
-                process.terminate()
-                self._stopping.append(process)
+                worker.process.terminate()
+                self._stopping.append(worker)
                 self._running[name] = self._start(name)
 
     def close(self) -> None:
         """Raises AssertionError: a worker did not stop as it should."""
         everybody = [*self._running.values(), *self._stopping]
         try:
-            for process in self._running.values():
-                process.terminate()
+            for worker in self._running.values():
+                worker.process.terminate()
             # A signal ends a process that is still starting, and a job may kill one that stops.
-            codes = {process.wait(STALLED) for process in everybody}
+            codes = {worker.wait() for worker in everybody}
             assert codes <= {0, -9, -15}, f"workers have exited with {codes}"
         finally:
-            for process in everybody:
-                process.kill()
-                process.wait()
+            for worker in everybody:
+                worker.kill()

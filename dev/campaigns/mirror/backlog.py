@@ -1,8 +1,7 @@
 """Memory and speed while a backlog is copied: ``python -m dev.campaigns.mirror.backlog``.
 
 Each backlog is copied between two new clusters of one broker. The mirror's peak memory must not
-grow with it. With ``--mirrormaker``, MirrorMaker 2 copies each backlog too, exactly once and with
-the settings of the manual. Speeds leave out the start, up to the first record. Needs Linux.
+grow with it. Speeds leave out the start, up to the first record. Needs Linux.
 """
 
 from __future__ import annotations
@@ -11,29 +10,26 @@ import argparse
 import random
 import re
 import sys
-import tempfile
 import time
+from functools import partial
 from pathlib import Path
 from typing import NamedTuple
 
 import psutil
 
 import pegel
-from dev.campaigns.mirror import programs
-from dev.campaigns.mirror.programs import PEGEL, Program, say
-from dev.support import kafka_jars
-from dev.support.node import free_port
+from dev.campaigns.mirror import topics
+from dev.campaigns.runner import PEGEL, Program, conduct, say
 from dev.support.processes import PATIENT
-from pegel.testing import LocalCluster
+from pegel.testing import ClusterError, LocalCluster
 
 TOPIC, PARTITIONS = "backlog", 6
-SETTINGS = programs.SETTINGS | PATIENT
+SETTINGS = topics.SETTINGS | PATIENT
 GROWTH_MAX = 1.25
-MANUAL = Path(__file__).resolve().parents[3] / "docs/operations/mirrormaker.md"
 
 
 class Figures(NamedTuple):
-    """Of one program."""
+    """Of the mirror, for one backlog."""
 
     megabytes_per_second: float
     processor_seconds: float
@@ -51,33 +47,6 @@ def fill(bootstrap: str, records: int, size: int) -> None:
             client.send_many(TOPIC, values[: records - done], partition=number % PARTITIONS)
 
 
-def our_command(old: str, new: str, _folder: Path) -> list[str]:
-    return [*PEGEL, "mirror", "run", f"old={old}", f"new={new}", "--same-names"]
-
-
-def mirrormaker_command(old: str, new: str, folder: Path) -> list[str]:
-    settings = re.findall(
-        r"^```properties\n(.*?)^```", MANUAL.read_text(), re.DOTALL | re.MULTILINE
-    )
-    internal = ("checkpoints.topic", "heartbeats.topic", "offset-syncs.topic")
-    internal += ("offset.storage", "status.storage", "config.storage")
-    lines = [
-        settings[0],
-        f"old.bootstrap.servers = {old}",
-        f"new.bootstrap.servers = {new}",
-        "new.security.protocol = PLAINTEXT",
-        f"listeners = http://127.0.0.1:{free_port()}",
-        "plugin.discovery = service_load",
-        *(f"{name}.replication.factor = 1" for name in internal),
-    ]
-    (folder / "mirror.properties").write_text("\n".join(lines))
-    kafka_jars.fetch()
-    jars = kafka_jars.mirror_maker()
-    heap = ["-Xms256M", "-Xmx2G"]  # as in connect-mirror-maker.sh
-    main_class = "org.apache.kafka.connect.mirror.MirrorMaker"
-    return ["java", *heap, "-cp", jars, main_class, str(folder / "mirror.properties")]
-
-
 def arrived(client: pegel.Client) -> int:
     """Offsets in the copy; the markers among them are a small error."""
     if TOPIC not in [topic.name for topic in client.admin.list_topics()]:
@@ -91,13 +60,12 @@ def measure(program: Program, destination: str, records: int, size: int) -> Figu
     first = None
     with pegel.Client(destination) as client:
         while (count := arrived(client)) < records:
-            if program.process.poll() is not None:
-                sys.exit(program.log.read_text())
+            program.check_running()
             if count and first is None:
                 first = count, time.monotonic(), sum(process.cpu_times()[:2])
             time.sleep(0.1)
     if first is None:
-        sys.exit("the backlog is too small to be measured")
+        raise ClusterError("the backlog is too small to be measured")
     status = Path(f"/proc/{process.pid}/status").read_text()
     return Figures(
         (count - first[0]) * size / 1e6 / (time.monotonic() - first[1]),
@@ -106,34 +74,22 @@ def measure(program: Program, destination: str, records: int, size: int) -> Figu
     )
 
 
-def main() -> int:
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--megabytes", type=int, nargs="+", default=[500, 5000])
-    parser.add_argument("--record-bytes", type=int, default=100_000)
-    parser.add_argument("--mirrormaker", action="store_true")
-    options = parser.parse_args()
+def campaign(options: argparse.Namespace, folder: Path) -> list[str]:
     size, peaks = options.record_bytes, []
-    commands = {"pegel mirror": our_command}
-    if options.mirrormaker:
-        commands["MirrorMaker 2"] = mirrormaker_command
     for megabytes in options.megabytes:
         records = megabytes * 1_000_000 // size
-        with LocalCluster(1, settings=SETTINGS) as old:
+        with LocalCluster(1, settings=SETTINGS) as old, LocalCluster(1, settings=SETTINGS) as new:
             fill(old.bootstrap, records, size)
-            for name, command in commands.items():
-                with LocalCluster(1, settings=SETTINGS) as new, tempfile.TemporaryDirectory() as at:
-                    words = command(old.bootstrap, new.bootstrap, Path(at))
-                    program = Program(words, Path(at) / "log")
-                    try:
-                        figures = measure(program, new.bootstrap, records, size)
-                    finally:
-                        program.kill()
-                say(f"{megabytes:,} MB, {name}: {figures}")
-                if command is our_command:
-                    peaks.append(figures.peak_megabytes)
-    grows = max(peaks) > GROWTH_MAX * peaks[0]
-    return programs.conclude(["memory grows with the backlog"] if grows else [])
+            route = [f"old={old.bootstrap}", f"new={new.bootstrap}", "--same-names"]
+            with Program([*PEGEL, "mirror", "run", *route], folder / "mirror.log") as mirror:
+                figures = measure(mirror, new.bootstrap, records, size)
+        say(f"{megabytes:,} MB: {figures}")
+        peaks.append(figures.peak_megabytes)
+    return ["memory grows with the backlog"] if max(peaks) > GROWTH_MAX * peaks[0] else []
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--megabytes", type=int, nargs="+", default=[500, 5000])
+    parser.add_argument("--record-bytes", type=int, default=100_000)
+    sys.exit(conduct(partial(campaign, parser.parse_args())))

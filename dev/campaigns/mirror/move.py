@@ -8,14 +8,24 @@ Needs Java, and Maven unless ``PEGEL_KAFKA_CLASSPATH`` names Kafka's jars.
 from __future__ import annotations
 
 import argparse
-import asyncio
 import sys
-import tempfile
+import threading
+import time
+from contextlib import ExitStack
+from functools import partial
 from pathlib import Path
 
 import pegel
-from dev.campaigns.mirror import programs
-from dev.campaigns.mirror.programs import EVENTS, PARTITIONS, PEGEL, Program, Writer, say
+from dev.campaigns.losses import by_partition
+from dev.campaigns.mirror.topics import (
+    EVENTS,
+    SETTINGS,
+    check_command,
+    check_copies,
+    create_topics,
+    new_writer,
+)
+from dev.campaigns.runner import PEGEL, Program, conduct, in_background, say, until
 from dev.support import kafka_jars
 from dev.support.processes import PATIENT
 from pegel.testing import LocalCluster
@@ -24,87 +34,85 @@ from pegel_bench.kafka import KafkaCluster
 GROUP = "billing"
 
 
-async def read(
-    client: pegel.AsyncClient, seen: list[list[int]], stop: asyncio.Event | None
-) -> None:
-    """Slowly until ``stop``, or without one to the end; commits all that it has read."""
-    async with client.consumer(
-        EVENTS,
-        group=GROUP,
-        offset_reset="earliest",
-        isolation="read_committed",
-        commit="manual",
-        max_records=7,
-    ) as consumer:
-        await consumer.wait_for_assignment()
-        ends = await consumer.end_offsets()
-        while not (stop.is_set() if stop else consumer.reached(ends)):
-            for record in await consumer.next_batch(timeout=0.2) or ():
-                seen[record.partition].append(int(record.value or b""))
-            if stop:
-                await consumer.commit()
-                await asyncio.sleep(0.2)
+class Move:
+    """A writer and a group, which move between the ``clusters``, given by name and address."""
+
+    def __init__(self, clusters: dict[str, str], seconds: float, folder: Path) -> None:
+        self._clusters, self._seconds, self._folder = clusters, seconds, folder
+        self._writer = new_writer(seed=1)
+        self._seen: list[pegel.ConsumerRecord] = []
+        self._findings: list[str] = []
+
+    def there_and_back(self) -> list[str]:
+        with pegel.Client(self._clusters["pegel"]) as ours:
+            create_topics(ours)
+            with pegel.Client(self._clusters["kafka"]) as kafka:
+                self._move("pegel", "kafka", ours, kafka)
+                self._move("kafka", "pegel", kafka, ours)
+            self._read(ours, None)
+        say(f"the group has read {len(self._seen):,} of {self._writer.count(EVENTS):,} records")
+        return self._findings + self._writer.losses(EVENTS, by_partition(self._seen))
+
+    def _move(self, old: str, new: str, source: pegel.Client, destination: pegel.Client) -> None:
+        route = [f"{old}={self._clusters[old]}", f"{new}={self._clusters[new]}", "--same-names"]
+
+        def is_connected() -> bool:
+            mirror.check_running()
+            return f"{old} -> {new}: connected" in mirror.output()
+
+        def check(command: str) -> None:
+            self._findings += check_command([*PEGEL, "mirror", command, *route])
+
+        with ExitStack() as applications:
+            applications.enter_context(self._writer.writing(source))
+            applications.enter_context(in_background(partial(self._read, source)))
+            time.sleep(self._seconds / 3)
+            with Program([*PEGEL, "mirror", "run", *route], self._folder / f"{old}.log") as mirror:
+                until(is_connected, "the mirror is connected")
+                time.sleep(self._seconds / 3)
+                mirror.restart()
+                time.sleep(self._seconds / 3)
+                check("check")
+                with in_background(lambda _: check("switch")):
+                    time.sleep(10)
+                    applications.close()
+                    lag = self._writer.count(EVENTS) - len(self._seen)
+                    say(f"moving to {new}; the group is {lag:,} records behind")
+                self._findings += check_copies(self._writer, source, destination, "")
+        print(mirror.output(), end="")
+
+    def _read(self, client: pegel.Client, stopped: threading.Event | None) -> None:
+        """Read and commit slowly until ``stopped``; without that event, read to the end."""
+        with client.consumer(
+            EVENTS,
+            group=GROUP,
+            offset_reset="earliest",
+            isolation="read_committed",
+            commit="manual",
+            max_records=7,
+        ) as consumer:
+            consumer.wait_for_assignment()
+            ends = consumer.end_offsets()
+            while not (stopped.is_set() if stopped else consumer.reached(ends)):
+                self._seen += consumer.next_batch(timeout=0.2) or ()
+                if stopped:
+                    consumer.commit()
+                    stopped.wait(0.2)
 
 
-async def campaign(ours: str, kafka: str, seconds: float, folder: Path) -> list[str]:
-    writer, faults = Writer(seed=1), []
-    seen: list[list[int]] = [[] for _ in range(PARTITIONS)]
-    sites = [("pegel", ours), ("kafka", kafka)]
-    for (old, old_address), (new, new_address) in (sites, reversed(sites)):
-        route = [f"{old}={old_address}", f"{new}={new_address}", "--same-names"]
-        async with pegel.AsyncClient(old_address) as client:
-            if old == "pegel":
-                await programs.create_topics(client)
-            stop = asyncio.Event()
-            applications = asyncio.gather(writer.write(client, stop), read(client, seen, stop))
-            await asyncio.sleep(seconds / 3)
-            mirror = Program([*PEGEL, "mirror", "run", *route], folder / "mirror.log")
-            try:
-                while f"{old} -> {new}: connected" not in mirror.log.read_text():
-                    assert mirror.process.poll() is None, mirror.log.read_text()
-                    await asyncio.sleep(0.2)
-                await asyncio.sleep(seconds / 3)
-                mirror.kill()
-                mirror.start()
-                await asyncio.sleep(seconds / 3)
-                if not await programs.run(*PEGEL, "mirror", "check", *route):
-                    faults.append(f"the check before the move to {new} failed")
-                switch = asyncio.create_task(programs.run(*PEGEL, "mirror", "switch", *route))
-                await asyncio.sleep(10)
-                stop.set()
-                await applications
-                lag = len(writer.committed) - sum(map(len, seen))
-                say(f"moving to {new}; the group is {lag:,} records behind")
-                if not await switch:
-                    faults.append(f"the switch to {new} failed")
-                async with pegel.AsyncClient(new_address) as there:
-                    faults += await programs.compare(writer, client, there, "")
-            finally:
-                mirror.kill()
-    async with pegel.AsyncClient(ours) as client:
-        await read(client, seen, None)
-    say(f"the group has read {sum(map(len, seen)):,} of {len(writer.committed):,} records")
-    print((folder / "mirror.log").read_text(), end="")
-    return faults + writer.faults(seen)
-
-
-def main() -> int:
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--seconds", type=float, default=30, help="in each cluster")
-    options = parser.parse_args()
+def campaign(seconds: float, folder: Path) -> list[str]:
     kafka_jars.fetch()
-    kafka = KafkaCluster(1, programs.SETTINGS, "384m", jars=kafka_jars.CLASSPATH)
-    with (
-        LocalCluster(settings=programs.SETTINGS | PATIENT) as ours,
-        tempfile.TemporaryDirectory() as folder,
-    ):
-        kafka.start()
-        try:
-            work = campaign(ours.bootstrap, kafka.bootstrap, options.seconds, Path(folder))
-            return programs.conclude(asyncio.run(work))
-        finally:
-            kafka.stop()
+    kafka = KafkaCluster(1, SETTINGS, "384m", jars=kafka_jars.CLASSPATH)
+    try:
+        with LocalCluster(settings=SETTINGS | PATIENT) as ours:
+            kafka.start()
+            clusters = {"pegel": ours.bootstrap, "kafka": kafka.bootstrap}
+            return Move(clusters, seconds, folder).there_and_back()
+    finally:
+        kafka.stop()
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--seconds", type=float, default=30, help="in each cluster")
+    sys.exit(conduct(partial(campaign, parser.parse_args().seconds)))

@@ -1,74 +1,33 @@
-"""Copies of the program as processes that can be killed and paused, and what they have written."""
+"""Copies of the program as processes, and what they have written."""
 
 from __future__ import annotations
 
 import asyncio
-import os
 import re
-import signal
-import subprocess
 import sys
-import tempfile
-from contextlib import ExitStack
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager
+from dataclasses import dataclass
 from pathlib import Path
-from types import TracebackType
 
 import pegel
+from dev.campaigns.losses import read_committed
 from dev.campaigns.one_of_many.journal import LOCK, TOPIC, Entry
+from dev.campaigns.runner import Program
 from pegel.testing import LocalCluster
 from pegel_tools.addons.locks.waiting import lock_queues
 
-ROOT = Path(__file__).resolve().parents[3]
 
-
+@dataclass
 class Copies:
-    """A number of copies at one cluster; a copy that is killed is started again."""
+    bootstrap: str
+    programs: list[Program]
 
-    def __init__(self, cluster: LocalCluster, count: int) -> None:
-        self.cluster = cluster
-        self._resources = ExitStack()
-        self._client = self._resources.enter_context(pegel.Client(cluster.bootstrap))
-        self._output = self._resources.enter_context(tempfile.TemporaryFile())  # noqa: SIM115
-        self._started = 0
-        replicas = min(3, len(cluster.nodes))
-        self._client.create_topic(
-            TOPIC, partitions=1, replication=replicas, config={"fencing.lock": LOCK}
-        )
-        self.running: dict[int, subprocess.Popen[bytes]] = {}
-        for _ in range(count):
-            self.start()
-
-    def __enter__(self) -> Copies:
-        return self
-
-    def __exit__(
-        self,
-        kind: type[BaseException] | None,
-        error: BaseException | None,
-        traceback: TracebackType | None,
-    ) -> None:
-        for process in self.running.values():
-            process.kill()
-            process.wait()
-        self._resources.close()
-
-    def start(self) -> None:
-        self._started += 1
-        command = [
-            sys.executable,
-            "-m",
-            "dev.campaigns.one_of_many.worker",
-            self.cluster.bootstrap,
-            f"copy-{self._started}",
-        ]
-        process = subprocess.Popen(command, cwd=ROOT, stdout=self._output)
-        self.running[process.pid] = process
-
-    def owner(self) -> int | None:
-        """The process that has the lock."""
+    def owner(self) -> Program | None:
+        """The copy that has the lock."""
 
         async def ask() -> int | None:
-            async with pegel.AsyncClient(self.cluster.bootstrap) as client:
+            async with pegel.AsyncClient(self.bootstrap) as client:
                 queues = await lock_queues(client, 60)
             for queue in queues:
                 found = re.search(r"process (\d+)$", queue.places[0].name)
@@ -76,37 +35,30 @@ class Copies:
             return None
 
         pid = asyncio.run(ask())
-        return pid if pid in self.running else None
-
-    def kill(self, pid: int) -> None:
-        """Kill a copy, and start another one."""
-        process = self.running.pop(pid)
-        process.kill()
-        process.wait()
-        self.start()
-
-    def pause(self, pid: int) -> None:
-        os.kill(pid, signal.SIGSTOP)
-
-    def resume(self, pid: int) -> None:
-        os.kill(pid, signal.SIGCONT)
+        return next((program for program in self.programs if program.process.pid == pid), None)
 
     def check_running(self) -> None:
-        """Raises AssertionError: one has ended by itself."""
-        ended = [pid for pid, process in self.running.items() if process.poll() is not None]
-        assert not ended, f"copies ended by themselves: {ended}"
+        """Raises ClusterError: a copy has exited by itself."""
+        for program in self.programs:
+            program.check_running()
 
-    def count(self, line: bytes) -> int:
+    def count(self, line: str) -> int:
         """How often the copies have printed this line."""
-        return os.pread(self._output.fileno(), 1 << 30, 0).split(b"\n").count(line)
+        return sum(program.output().splitlines().count(line) for program in self.programs)
 
     def written(self) -> list[Entry]:
         """All records so far."""
-        with self._client.consumer(partitions=[(TOPIC, 0)], offset_reset="earliest") as consumer:
-            end = self._client.admin.describe_topic(TOPIC, offsets=True).partitions[0].end_offset
-            found: list[Entry] = []
-            while len(found) < (end or 0):
-                batch = consumer.next_batch(timeout=180)
-                assert batch is not None
-                found += map(Entry.from_bytes, batch.values)
-        return found
+        with pegel.Client(self.bootstrap) as client:
+            return [Entry.from_bytes(record.value) for record in read_committed(client, TOPIC)]
+
+
+@contextmanager
+def running_copies(cluster: LocalCluster, count: int, folder: Path) -> Iterator[Copies]:
+    with pegel.Client(cluster.bootstrap) as client:
+        replicas, config = min(3, len(cluster.nodes)), {"fencing.lock": LOCK}
+        client.create_topic(TOPIC, partitions=1, replication=replicas, config=config)
+    command = [sys.executable, "-m", "dev.campaigns.one_of_many.worker", cluster.bootstrap]
+    with ExitStack() as stack:
+        logs = [folder / f"copy-{number}.log" for number in range(1, count + 1)]
+        programs = [stack.enter_context(Program(command, log)) for log in logs]
+        yield Copies(cluster.bootstrap, programs)

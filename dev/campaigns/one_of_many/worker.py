@@ -6,6 +6,7 @@ writes has to be refused by the topic. Prints a line for each record that was.
 
 from __future__ import annotations
 
+import os
 import random
 import sys
 import time
@@ -46,9 +47,9 @@ class Copy:
         return self._client.send(TOPIC, value, headers=[("fencing-token", b"%d" % token)]).offset
 
 
-def main(bootstrap: str, name: str) -> None:
+def main(bootstrap: str) -> None:
     with pegel.Client(bootstrap) as client:
-        copy = Copy(client, name)
+        copy = Copy(client, f"process {os.getpid()}")
         while True:
             try:
                 with client.lock(LOCK, ttl=TTL) as lock:

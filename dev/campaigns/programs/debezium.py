@@ -11,7 +11,7 @@ import json
 import subprocess
 import sys
 from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from contextlib import ExitStack, closing, contextmanager
 from functools import partial
 from pathlib import Path
@@ -19,8 +19,9 @@ from typing import Any
 
 from confluent_kafka import OFFSET_BEGINNING, Consumer, TopicPartition
 
+from dev.campaigns.losses import Values, grouped, losses
 from dev.campaigns.programs import postgres
-from dev.campaigns.programs.running import ask, bring_back, conduct, running, say, until
+from dev.campaigns.runner import Program, bring_back, conduct, http_request, say, until
 from dev.support import kafka_jars
 from dev.support.manual import PAGES
 from pegel.runtime.free_ports import HOST, Ports
@@ -51,7 +52,8 @@ class Worker:
         self._url = f"http://{HOST}:{port}"
 
     def ask(self, path: str, document: object = None) -> Any:
-        return ask(self._url + path, document)
+        body = None if document is None else json.dumps(document).encode()
+        return json.loads(http_request(self._url + path, body))
 
     def check_task(self) -> None:
         """Raises ClusterError if the connector's task has given up."""
@@ -79,9 +81,9 @@ def _worker(folder: Path, port: int, own: dict[str, str]) -> Iterator[Worker]:
     java = ["java", "-Xmx512m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"]
     java += ["-Dlog4j2.configurationFile=log4j2.xml", "-cp", kafka_jars.CLASSPATH]
     command = [*java, "org.apache.kafka.connect.cli.ConnectDistributed", "worker.properties"]
-    with running(command, folder / "connect.log"):
+    with Program(command, folder / "connect.log", cwd=folder):
         worker = Worker(port)
-        until("the worker is ready", lambda: worker.ask("/health"))
+        until(lambda: worker.ask("/health"), "the worker is ready")
         yield worker
 
 
@@ -99,7 +101,7 @@ class Arrivals:
 
     def wait_for(self, changes: set[Change]) -> None:
         """Raises ClusterError if they do not arrive."""
-        until(f"{len(changes):,} changes have arrived", lambda: changes <= self._read().keys())
+        until(lambda: changes <= self._read().keys(), f"{len(changes):,} changes have arrived")
 
     def _read(self) -> Counter[Change]:
         self._worker.check_task()
@@ -126,8 +128,11 @@ def _writes(ids: range) -> tuple[str, set[Change]]:
     return statement, {(letter, n) for letter, step in every.items() for n in ids if n % step == 0}
 
 
-def campaign(folder: Path, *, exactly_once: bool) -> str:
-    """Returns the result in words. Raises ClusterError."""
+def _by_row(changes: Iterable[Change]) -> Values[int]:
+    return grouped((row, letter.encode()) for letter, row in changes)
+
+
+def campaign(folder: Path, *, exactly_once: bool) -> list[str]:
     with ExitStack() as stack:
         database_port, worker_port = stack.enter_context(Ports()).find(2)
         database = stack.enter_context(postgres.server(folder, database_port))
@@ -161,14 +166,13 @@ def campaign(folder: Path, *, exactly_once: bool) -> str:
             bring_back(cluster, node_id)
         versions = f"Connect {worker.ask('/')['version']}, PostgreSQL {database.version()}"
     repeated = arrivals.counts.total() - len(arrivals.counts)
-    if strange := arrivals.counts.keys() - expected:
-        raise ClusterError(f"{len(strange):,} changes were never made, such as {min(strange)}")
-    if repeated and exactly_once:
-        raise ClusterError(f"{repeated:,} changes arrived more than once")
-    return (
-        f"Debezium {VERSION}, {versions}: all {len(expected):,} changes arrived, {repeated:,} of "
-        f"them again, while 3 brokers were killed in turn"
+    say(
+        f"Debezium {VERSION}, {versions}: {len(arrivals.counts):,} changes arrived, {repeated:,} "
+        "of them again, while 3 brokers were killed in turn"
     )
+    in_order = sorted(expected, key=lambda change: "rcud".index(change[0]))
+    arrived = arrivals.counts.elements() if exactly_once else arrivals.counts.keys()
+    return losses(TOPIC, _by_row(in_order), _by_row(arrived))
 
 
 if __name__ == "__main__":

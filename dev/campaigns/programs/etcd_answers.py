@@ -1,4 +1,4 @@
-"""Sends the same requests to etcd and to Pegel, and compares the answers: ``make etcd-answers``.
+"""Sends the same requests to etcd and to Pegel, and compares the answers.
 
 Revisions are compared by their order, since Pegel's have gaps. Of an error, the status and the code
 count, and the text if it is one of etcd's own, because programs compare those.
@@ -10,14 +10,20 @@ import argparse
 import base64
 import http.client
 import json
+import os
+import shutil
+import subprocess
 import sys
 from collections.abc import Iterator, Mapping
-from contextlib import closing
+from contextlib import closing, contextmanager
+from functools import partial
+from pathlib import Path
 from typing import Any, NamedTuple
 
-from dev.campaigns.programs.etcd_cluster import EtcdCluster, find_program, version
-from dev.campaigns.programs.running import until
-from pegel.testing import ClusterError, LocalCluster
+from dev.campaigns.runner import Program, conduct, say, until
+from pegel.runtime.free_ports import HOST, Ports
+from pegel.runtime.parsing.addresses import write_address
+from pegel.testing import LocalCluster
 
 _BYTES = {"key", "range_end", "value", "name"}
 _REVISIONS = {"revision", "create_revision", "mod_revision", "rev", "start_revision"}
@@ -189,33 +195,51 @@ class Server:
         return value
 
 
-def compare(program: str) -> int:
-    """Print the differences; returns how many have no reason."""
-    unexplained = explained = 0
-    with EtcdCluster(program, 1) as real, LocalCluster(brokers=1) as cluster:
-        until("etcd answers", lambda: Server(real.addresses[1]).ask(Step("lease/leases", {})))
-        etcd, pegel = Server(real.addresses[1]), Server(cluster.nodes[1].http)
+@contextmanager
+def running_etcd(program: str, folder: Path) -> Iterator[Server]:
+    """One node with etcd's default settings."""
+    with Ports() as ports:
+        address, peer = (write_address(HOST, port) for port in ports.find(2))
+        command = [
+            program,
+            f"--data-dir={folder / 'etcd'}",
+            f"--initial-cluster=default=http://{peer}",
+        ]
+        command += [f"--{flag}-client-urls=http://{address}" for flag in ("listen", "advertise")]
+        command += [f"--{flag}-peer-urls=http://{peer}" for flag in ("listen", "initial-advertise")]
+        # etcd would take settings from our environment.
+        with Program(command, folder / "etcd.log", env={"PATH": os.defpath}):
+            until(lambda: Server(address).ask(Step("lease/leases", {})), "etcd answers")
+            yield Server(address)
+
+
+def compare(program: str, folder: Path) -> list[str]:
+    """Print the differences that have a reason, and return the others."""
+    explained, unexplained = 0, []
+    with running_etcd(program, folder) as etcd, LocalCluster(brokers=1) as cluster:
+        pegel = Server(cluster.nodes[1].http)
         for step in STEPS:
             expected, found = etcd.ask(step), pegel.ask(step)
             if found == expected:
                 continue
-            print(f"{step.path} {json.dumps(step.body):.200}: {step.differs or 'NO REASON'}")
+            request = f"{step.path} {json.dumps(step.body):.200}"
             if step.differs:
                 explained += 1
+                say(f"{request}: {step.differs}")
             else:
-                unexplained += 1
-                print(f"    etcd:  {expected}\n    Pegel: {found}")
-    print(
-        f"etcd {version(program)}, {len(STEPS)} requests: {explained} answers differ for a reason, "
-        f"{unexplained} without one"
-    )
+                unexplained.append(f"{request}\n    etcd:  {expected}\n    Pegel: {found}")
+    version = subprocess.check_output([program, "--version"], text=True).splitlines()[0]
+    say(f"{version}; {len(STEPS)} requests, {explained} answers differ for a reason")
     return unexplained
 
 
 if __name__ == "__main__":
-    parser = argparse.ArgumentParser(prog="make etcd-answers", description=__doc__)
-    parser.add_argument("--etcd", help="the program, if it is not on the PATH")
-    try:
-        sys.exit(int(compare(find_program(parser.parse_args().etcd)) > 0))
-    except ClusterError as error:
-        sys.exit(str(error))
+    parser = argparse.ArgumentParser(prog="python -m dev etcd-answers", description=__doc__)
+    parser.add_argument("--etcd", default="etcd", help="the program, if it is not on the PATH")
+    found = shutil.which(parser.parse_args().etcd)
+    if found is None:
+        sys.exit(
+            "etcd is not installed: `apt install etcd-server` on Debian and Ubuntu, or unpack a "
+            "release from https://github.com/etcd-io/etcd/releases and name its program with --etcd"
+        )
+    sys.exit(conduct(partial(compare, os.path.abspath(found))))

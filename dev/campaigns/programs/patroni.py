@@ -11,7 +11,6 @@ import json
 import os
 import shutil
 import signal
-import subprocess
 import sys
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
@@ -21,30 +20,30 @@ from pathlib import Path
 from typing import Any
 
 from dev.campaigns.programs import postgres
-from dev.campaigns.programs.running import ask, bring_back, conduct, running, say, until
+from dev.campaigns.runner import Program, bring_back, conduct, http_request, say, until
 from pegel.runtime.free_ports import HOST, Ports
 from pegel.runtime.parsing.addresses import write_address
-from pegel.testing import ClusterError, LocalCluster
+from pegel.testing import LocalCluster
 
 
 @dataclass(frozen=True, slots=True)
 class Member:
     """One Patroni, and the server that it manages."""
 
-    process: subprocess.Popen[bytes]
+    program: Program
     url: str
     data: Path
     database: postgres.Database
 
     def status(self, role: str) -> Any:
         """Raises OSError unless it has this role: primary or replica."""
-        return ask(f"{self.url}/{role}")
+        return json.loads(http_request(f"{self.url}/{role}"))
 
     def wait_for_renewal(self) -> None:
         """Wait until the primary has reached Pegel twice, and so has renewed its lease between."""
         for _ in range(2):
             seen = self._last_seen()
-            until("the primary has reached Pegel", lambda seen=seen: self._last_seen() > seen)  # type: ignore[misc]
+            until(lambda seen=seen: self._last_seen() > seen, "the primary has reached Pegel")  # type: ignore[misc]
 
     def _last_seen(self) -> int:
         return int(self.status("patroni")["dcs_last_seen"])
@@ -52,7 +51,7 @@ class Member:
     def kill(self) -> None:
         """As if its host had failed: the lease is not given up."""
         server = int((self.data / "postmaster.pid").read_text().split()[0])
-        self.process.kill()
+        self.program.kill()
         os.kill(server, signal.SIGQUIT)
 
 
@@ -83,38 +82,47 @@ def _member(program: str, folder: Path, name: str, etcd: str) -> Iterator[Member
         file = folder / f"{name}.yml"
         file.write_text(json.dumps(settings))
         log, environment = folder / f"{name}.log", {"PATH": os.defpath, "HOME": str(folder)}
-        with running([program, str(file)], log, user=postgres.ACCOUNT, env=environment) as process:
-            yield Member(process, f"http://{api}", folder / name, postgres.Database(port))
+        with Program(
+            [program, str(file)],
+            log,
+            stop_with=signal.SIGINT,
+            cwd=folder,
+            user=postgres.ACCOUNT,
+            env=environment,
+        ) as patroni:
+            yield Member(patroni, f"http://{api}", folder / name, postgres.Database(port))
 
 
-def campaign(folder: Path, *, program: str) -> str:
-    """Returns the result in words. Raises ClusterError."""
+def campaign(folder: Path, *, program: str) -> list[str]:
     postgres.hand_over(folder)
     with ExitStack() as stack:
         cluster = stack.enter_context(LocalCluster(brokers=3))
         etcd = cluster.nodes[1].http
         first = stack.enter_context(_member(program, folder, "first", etcd))
-        until("there is a primary", partial(first.status, "primary"))
+        until(partial(first.status, "primary"), "there is a primary")
         second = stack.enter_context(_member(program, folder, "second", etcd))
         first.database.ask("create table kept as select 'row' as content")
-        until("the replica has the row", partial(second.database.ask, "select * from kept"))
+        until(partial(second.database.ask, "select * from kept"), "the replica has the row")
         say("the primary and its replica run")
         for node_id in cluster.nodes:
             cluster.kill(node_id)
             say(f"killed broker {node_id}")
             first.wait_for_renewal()
             bring_back(cluster, node_id)
-        if until("the primary answers", partial(first.status, "primary"))["timeline"] != 1:
-            raise ClusterError("the primary stepped down while a broker was away")
+        until(partial(first.status, "primary"), "the primary answers")
+        if first.status("primary")["timeline"] != 1:
+            return ["the primary stepped down while a broker was away"]
         first.kill()
         say("killed the primary")
-        status = until("the replica has taken over", partial(second.status, "primary"))
+        until(partial(second.status, "primary"), "the replica has taken over")
         write = "insert into kept select * from kept returning content"
-        until("it accepts writes", partial(second.database.ask, write))
-        return (
-            f"Patroni {status['patroni']['version']}, PostgreSQL {second.database.version()}: the "
+        until(partial(second.database.ask, write), "it accepts writes")
+        version = second.status("primary")["patroni"]["version"]
+        say(
+            f"Patroni {version}, PostgreSQL {second.database.version()}: the "
             "primary stayed while 3 brokers were killed in turn, and its replica took over from it"
         )
+    return []
 
 
 if __name__ == "__main__":

@@ -4,12 +4,13 @@ from __future__ import annotations
 
 import os
 import shutil
+import signal
 import subprocess
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-from dev.campaigns.programs.running import running, until
+from dev.campaigns.runner import Program, until
 from pegel.runtime.free_ports import HOST
 from pegel.testing import ClusterError
 
@@ -64,7 +65,9 @@ def server(folder: Path, port: int) -> Iterator[Database]:
     subprocess.run(create, user=ACCOUNT, cwd=folder, stdout=subprocess.DEVNULL, check=True)
     options = ["-h", HOST, "-p", str(port), "-k", str(folder), "--wal_level=logical"]
     command = [str(programs() / "postgres"), *data, *options]
-    with running(command, folder / "postgres.log", user=ACCOUNT):
+    with Program(
+        command, folder / "postgres.log", stop_with=signal.SIGINT, cwd=folder, user=ACCOUNT
+    ):
         database = Database(port)
-        until("PostgreSQL answers", database.version)
+        until(database.version, "PostgreSQL answers")
         yield database

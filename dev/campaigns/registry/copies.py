@@ -1,64 +1,49 @@
-"""Processes of ``pegel registry``, which can be killed and paused like the nodes of a cluster."""
+"""Processes of ``pegel registry``."""
 
 from __future__ import annotations
 
-import json
-import signal
+import re
 import subprocess
-import sys
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import ExitStack, contextmanager
+from pathlib import Path
 
+from dev.campaigns.runner import PEGEL, Program, until
 from pegel.runtime.free_ports import HOST, Ports
 
 
-class Copies:
-    """Copies are numbered from 1, and keep their addresses. Use it as a context manager."""
+class Copy(Program):
+    """A registry, which keeps its address when it is started again."""
 
-    def __init__(
-        self,
-        bootstrap: str,
-        count: int,
-        options: Sequence[str] = (),
-        environment: Mapping[str, str] | None = None,
-    ) -> None:
-        self.urls: dict[int, str] = {}
-        self.processes: dict[int, subprocess.Popen[bytes]] = {}
-        self._command = [sys.executable, "-m", "pegel", "registry", "--bootstrap", bootstrap]
-        self._command += ["--wait", "180", "--json", "--until-eof", *options]
-        self._environment = environment
-        self._ports = Ports()
-        self._port_of = dict(enumerate(self._ports.find(count), 1))
+    def start(self) -> None:
+        self._earlier_output = len(self.output()) if self.log.exists() else 0
+        super().start()
 
-    def __enter__(self) -> Copies:
-        self.restart(*self._port_of)
-        return self
+    def url(self) -> str:
+        """Wait until the registry serves, and return its address."""
 
-    def __exit__(self, *_: object) -> None:
-        for number in list(self.processes):
-            self.kill(number)
-        self._ports.close()
+        def announced() -> list[str]:
+            self.check_running()
+            return re.findall(r'\{"url": "(.+)"\}', self.output()[self._earlier_output :])
 
-    def restart(self, *numbers: int) -> None:
-        """Returns when they serve."""
-        for number in numbers:
-            self.processes[number] = subprocess.Popen(
-                [*self._command, "--listen", f"{HOST}:{self._port_of[number]}"],
-                stdin=subprocess.PIPE,
-                stdout=subprocess.PIPE,
-                env=self._environment,
-            )
-        for number in numbers:
-            output = self.processes[number].stdout
-            line = output and output.readline()
-            assert line, f"copy {number} did not start"
-            self.urls[number] = json.loads(line)["url"]
+        until(announced, f"{self} serves", pause=0.02)
+        return announced()[0]
 
-    def kill(self, number: int) -> None:
-        with self.processes.pop(number) as process:
-            process.kill()
 
-    def pause(self, number: int) -> None:
-        self.processes[number].send_signal(signal.SIGSTOP)
-
-    def resume(self, number: int) -> None:
-        self.processes[number].send_signal(signal.SIGCONT)
+@contextmanager
+def running_copies(
+    bootstrap: str,
+    count: int,
+    folder: Path,
+    options: Sequence[str] = (),
+    environment: Mapping[str, str] | None = None,
+) -> Iterator[list[Copy]]:
+    command = [*PEGEL, "registry", "--bootstrap", bootstrap, "--wait", "180", "--json"]
+    with ExitStack() as stack:
+        copies = []
+        for number, port in enumerate(stack.enter_context(Ports()).find(count), 1):
+            words = [*command, "--until-eof", "--listen", f"{HOST}:{port}", *options]
+            log = folder / f"registry-{number}.log"
+            copy = Copy(words, log, stdin=subprocess.PIPE, env=environment)
+            copies.append(stack.enter_context(copy))
+        yield copies

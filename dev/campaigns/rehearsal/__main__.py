@@ -3,23 +3,25 @@
 from __future__ import annotations
 
 import argparse
-import asyncio
+import itertools
 import os
 import signal
 import subprocess
 import sys
 import tempfile
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
+from functools import partial
 from pathlib import Path
 
 import pegel
+from dev.campaigns.losses import by_partition, read_committed
 from dev.campaigns.rehearsal.hosts import TIMEOUT, Hosts, make_base, why_not
 from dev.campaigns.rehearsal.steps import ADDED, FIRST, STORIES, Operator
-from dev.support.load import Load
+from dev.campaigns.runner import ROOT, until
+from dev.campaigns.writer import Batch, Writer
 from pegel_bench.chaos.releases import RELEASES, missing
 
-ROOT = Path(__file__).parents[3]
-PARTITIONS = 3
+TOPIC, PARTITIONS = "orders", 3
 Step = Callable[[Operator], None]
 
 
@@ -40,21 +42,40 @@ def take(step: Step, operator: Operator) -> None:
     operator.wait_until_healthy()
 
 
-async def under_load(steps: Sequence[Step], operator: Operator) -> None:
+def numbers() -> Iterator[list[Batch]]:
+    """Portions of ten records for each partition."""
+    counter = itertools.count()
+    while True:
+        yield [
+            Batch(TOPIC, partition, [b"%d" % next(counter) for _ in range(10)])
+            for partition in range(PARTITIONS)
+        ]
+
+
+def connect(operator: Operator) -> pegel.Client:
     password = (operator.folder / "admin.password").read_text().strip()
-    async with pegel.AsyncClient(
+    return pegel.Client(
         "broker-1:9092,broker-2:9092,broker-3:9092",
         tls=str(operator.folder / "authority.pem"),
         credentials=pegel.Scram512("admin", password),
-    ) as client:
-        await client.admin.create_topic("orders", partitions=PARTITIONS, timeout=TIMEOUT)
-        async with Load(client, "orders", PARTITIONS) as load:
-            for step in steps:
-                await asyncio.to_thread(take, step, operator)
-                await load.acknowledged(100)
-        wrong = await load.missing()
-        assert not wrong, wrong
-        print(f"  all {sum(load.sent):,} acknowledged records are there, once and in order")
+    )
+
+
+def under_load(steps: Sequence[Step], operator: Operator, client: pegel.Client) -> None:
+    client.admin.create_topic(TOPIC, partitions=PARTITIONS, timeout=TIMEOUT)
+    writer = Writer(numbers(), pause=0.02)
+
+    def has_written(goal: int) -> bool:
+        check_writer()
+        return writer.count(TOPIC) >= goal
+
+    with writer.writing(client) as check_writer:
+        for step in steps:
+            take(step, operator)
+            until(partial(has_written, writer.count(TOPIC) + 100), "writes go on")
+    findings = writer.losses(TOPIC, by_partition(read_committed(client, TOPIC)))
+    assert not findings, findings
+    print(f"  all {writer.count(TOPIC):,} acknowledged records are there, once and in order")
 
 
 def main() -> None:
@@ -83,7 +104,8 @@ def main() -> None:
                 operator = Operator(hosts, scratch / story, old, new)
                 first, *others = STORIES[story]
                 take(first, operator)
-                asyncio.run(under_load(others, operator))
+                with connect(operator) as client:
+                    under_load(others, operator, client)
             finally:
                 hosts.close()
 

@@ -5,15 +5,16 @@ from __future__ import annotations
 import os
 import shutil
 import subprocess
-import time
-from collections.abc import Callable
+from functools import partial
 from pathlib import Path
 
+from dev.campaigns import runner
 from pegel.runtime.tether import Tether
 from pegel_bench.chaos import lan
 from pegel_bench.chaos.lan import Lan, host_name
 
 TIMEOUT = 600.0
+until = partial(runner.until, timeout=TIMEOUT)
 _PROGRAMS = ("debootstrap", "systemd-nspawn", "unshare", "findmnt")
 _PACKAGES = "systemd,systemd-sysv,dbus,python3,python3-venv"
 # In a mount namespace of its own, so that the mounts end with the host. systemd-nspawn keeps state
@@ -46,20 +47,12 @@ def _control_groups() -> str:
 def make_base(folder: Path) -> None:
     """The files of an empty host. They are downloaded once, and kept in ``folder``."""
     if not folder.exists():
-        partial = folder.with_name(f"{folder.name}.partial")
-        shutil.rmtree(partial, ignore_errors=True)
-        partial.mkdir(parents=True)
+        unfinished = folder.with_name(f"{folder.name}.partial")
+        shutil.rmtree(unfinished, ignore_errors=True)
+        unfinished.mkdir(parents=True)
         command = ["debootstrap", "--variant=minbase", f"--include={_PACKAGES}", "bookworm"]
-        subprocess.run([*command, partial], check=True, stdout=subprocess.DEVNULL)
-        partial.rename(folder)
-
-
-def until(is_true: Callable[[], object], what: str) -> None:
-    end = time.monotonic() + TIMEOUT
-    while not is_true():
-        if time.monotonic() > end:
-            raise TimeoutError(what)
-        time.sleep(0.2)
+        subprocess.run([*command, unfinished], check=True, stdout=subprocess.DEVNULL)
+        unfinished.rename(folder)
 
 
 class Hosts:

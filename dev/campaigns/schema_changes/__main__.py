@@ -1,4 +1,4 @@
-"""Check the schema registry on random changes and spellings: ``make schema-changes``."""
+"""Check the schema registry on random changes and spellings."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ _SHOWN = 5
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(prog="make schema-changes", description=__doc__)
+    parser = argparse.ArgumentParser(prog="python -m dev schema-changes", description=__doc__)
     parser.add_argument("--only", choices=_CHECKS, help="one format")
     parser.add_argument("--changes", type=int, help=f"for each format; by default {_COUNTS}")
     parser.add_argument("--seed", type=int, default=0, help="of the first change")

@@ -3,13 +3,15 @@
 from __future__ import annotations
 
 import asyncio
-import time
-from collections.abc import Callable, Mapping
+import threading
+from collections import Counter
+from collections.abc import Callable
 from contextlib import AsyncExitStack
 from functools import partial
 from random import Random
 
 import pegel
+from dev.campaigns.runner import Fault, disturb
 from dev.campaigns.shared_state.programs import Programs, programs_at
 from pegel.testing import LocalCluster
 from pegel_bench.chaos.hosts import HostsCluster
@@ -19,17 +21,12 @@ CLIENTS = 3
 # Seconds: between two faults, and how long each lasts. Controllers elect another one after half a
 # second or so, and brokers are fenced after two.
 _CALM, _FAULT = 1.0, 4.0
-
-
 _CLOCK_OFF_MS = 600_000
 
-# What begins a fault of a node, and what ends it.
-Fault = tuple[Callable[[int], object], Callable[[int], object]]
 
-
-def faults_of(cluster: LocalCluster) -> Mapping[str, Fault]:
-    """By name; hosts can fail in more ways than processes."""
-    faults: dict[str, Fault] = {
+def faults_of(cluster: LocalCluster, rng: Random) -> list[Fault[int]]:
+    """Hosts can fail in more ways than processes."""
+    faults: dict[str, tuple[Callable[[int], object], Callable[[int], object]]] = {
         "kill": (cluster.kill, cluster.restart),
         "pause": (cluster.pause, cluster.resume),
         "terminate": (cluster.terminate, cluster.restart),
@@ -53,28 +50,26 @@ def faults_of(cluster: LocalCluster) -> Mapping[str, Fault]:
             "put forward the clock of": (lambda node: clock(node, _CLOCK_OFF_MS), right),
             "put back the clock of": (lambda node: clock(node, -_CLOCK_OFF_MS), right),
         }
-    return faults
+    duration = partial(rng.uniform, 0, _FAULT)
+    return [Fault(f"{name} node", begin, end, duration) for name, (begin, end) in faults.items()]
 
 
-async def break_nodes(cluster: LocalCluster, seconds: float, rng: Random) -> list[str]:
-    """One after the other, at least one; every other fault hits the active controller."""
-    ends = time.monotonic() + seconds
-    possible, faults = faults_of(cluster), list[str]()
-    while not faults or time.monotonic() < ends:
-        await asyncio.sleep(rng.uniform(0, 2 * _CALM))
+async def break_nodes(cluster: LocalCluster, seconds: float, rng: Random) -> Counter[str]:
+    def choose_victim() -> int:
+        """Every other fault hits the active controller."""
         node = rng.choice(sorted(cluster.nodes))
-        if rng.random() < 0.5:
-            node = await asyncio.to_thread(cluster.active_controller, 60)
-        fault = rng.choice([*possible])
-        faults.append(f"{fault} {node}")
-        begin, end = possible[fault]
-        await asyncio.to_thread(begin, node)
-        await asyncio.sleep(rng.uniform(0, _FAULT))
-        await asyncio.to_thread(end, node)
-    return faults
+        return cluster.active_controller(60) if rng.random() < 0.5 else node
+
+    faults, stopped = faults_of(cluster, rng), threading.Event()
+    try:
+        return await asyncio.to_thread(
+            disturb, faults, choose_victim, seconds, rng, calm=_CALM, stopped=stopped
+        )
+    finally:
+        stopped.set()
 
 
-async def play(cluster: LocalCluster, seconds: float, seed: int) -> tuple[Programs, list[str]]:
+async def play(cluster: LocalCluster, seconds: float, seed: int) -> tuple[Programs, Counter[str]]:
     """What the programs have seen, and the faults."""
     rng = Random(seed)
     programs = Programs(rng)

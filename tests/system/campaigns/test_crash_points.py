@@ -18,7 +18,7 @@ from pegel.runtime.disk import RealDisk
 from pegel_controller.raft import wal as raft_wal
 from pegel_controller.raft import wal_format
 
-# Testing every byte takes minutes for each: ``make crash-points`` does that.
+# Testing every byte takes minutes for each: ``make tool NAME=crash-points`` does that.
 ENDS: dict[str, partition_log.End] = {
     "log directory, killed": "kill",
     "log directory, stopped": "clean stop",

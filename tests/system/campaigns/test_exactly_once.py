@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+from pathlib import Path
+
 import pytest
 
 from dev.campaigns.exactly_once.applications import APPLICATIONS
-from dev.campaigns.exactly_once.run import prepared
+from dev.campaigns.exactly_once.run import play
 
 SECONDS = 20.0
 _NEEDS_JAVA = [
@@ -19,7 +21,5 @@ pytestmark = [pytest.mark.interop, pytest.mark.process, pytest.mark.long]
     "name",
     [pytest.param(name, marks=_NEEDS_JAVA if name == "streams" else ()) for name in APPLICATIONS],
 )
-def test_each_record_counts_once_whatever_is_killed(name: str) -> None:
-    with prepared(APPLICATIONS[name], lambda _: None) as run:
-        result = run.play(SECONDS)
-    assert not result.findings, "\n".join(result.words())
+def test_each_record_counts_once_whatever_is_killed(name: str, tmp_path: Path) -> None:
+    assert play(APPLICATIONS[name], SECONDS, tmp_path) == []

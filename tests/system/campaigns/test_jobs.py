@@ -16,8 +16,8 @@ from click.testing import CliRunner
 import pegel
 from dev.campaigns.jobs.campaign import play
 from dev.campaigns.jobs.guide import survive_outage
-from dev.campaigns.jobs.judge import memory_problems, overlaps, problems
-from dev.campaigns.jobs.workers import ROOT
+from dev.campaigns.jobs.judge import STILL_RUNNING, memory_problems, overlaps, problems
+from dev.campaigns.runner import ROOT
 from dev.support.processes import WAIT
 from pegel.testing.suite.kafka import Kafka
 from pegel_tools.addons.queues.work_command import work
@@ -57,7 +57,7 @@ COMMAND = ["-m", "pegel", "work", "program:handle", "--topic", "jobs", "--group"
 @pytest.mark.process
 @pytest.mark.timeout(900)
 def test_a_small_campaign(tmp_path: Path) -> None:
-    result = play(tmp_path, count=300, rounds=1, long=0.0, seed=0, say=print)
+    result = play(tmp_path, count=300, rounds=1, long=0.0, seed=0)
     assert not result.problems
     assert result.faults["crashed workers"]
 
@@ -65,12 +65,18 @@ def test_a_small_campaign(tmp_path: Path) -> None:
 def test_the_judge_notices_what_is_wrong() -> None:
     jobs = ["good 0", "good 1", "good 2", "fails 3", "fails 4"]
     begun = Counter({"fails 3": 3, "fails 4": 2})
-    found = problems(jobs, begun, Counter(["good 0"]), Counter(jobs[2:]))
+    found = problems(jobs, begun, Counter(["good 0"]), {job: ["error"] for job in jobs[2:]})
     assert [text.split("'")[1] for text in found] == ["good 1", "good 2", "fails 4"]
-    assert list(problems(["long 0"], Counter({"long 0": 2}), Counter(["long 0"]), Counter()))
-    hung = Counter(["hangs-once 0", "hangs-once 1"])
-    found = problems(hung, hung, Counter(), hung, on_threads={"hangs-once 0"})
-    assert [text.split("'")[1] for text in found] == ["hangs-once 1"]
+    assert list(problems(["long 0"], Counter({"long 0": 2}), Counter(["long 0"]), {}))
+    letters = {
+        "hangs-once 0": [STILL_RUNNING],
+        "hangs-once 1": [STILL_RUNNING],  # in a task or a child process
+        "hangs-once 2": ["another error"],
+        "hangs 3": ["another error"],
+    }
+    on_threads = letters.keys() - {"hangs-once 1"}
+    found = problems(letters, Counter(list(letters)), Counter(), letters, on_threads)
+    assert [text.split("'")[1] for text in found] == ["hangs-once 1", "hangs-once 2", "hangs 3"]
     assert list(overlaps(Counter([("threads.0", "hangs 0")])))
     assert len(list(memory_problems({"small": 50_000_000, "large": 300_000_000}))) == 1
 

@@ -4,24 +4,29 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator
+from pathlib import Path
 
 import pytest
 
-from dev.campaigns.one_of_many.copies import Copies
+from dev.campaigns.one_of_many.copies import Copies, running_copies
 from dev.campaigns.one_of_many.journal import STEPS, Entry, judge
+from dev.campaigns.runner import Program
 from dev.support.processes import PATIENT, until
 from pegel.testing import LocalCluster
 
 
 @pytest.fixture
-def copies() -> Iterator[Copies]:
-    with LocalCluster(brokers=1, settings=PATIENT) as cluster, Copies(cluster, 3) as copies:
+def copies(tmp_path: Path) -> Iterator[Copies]:
+    with (
+        LocalCluster(brokers=1, settings=PATIENT) as cluster,
+        running_copies(cluster, 3, tmp_path) as copies,
+    ):
         yield copies
 
 
-def working(copies: Copies, but: int | None = None) -> int:
-    """The process of an owner, another than ``but``, once it is in the middle of a run."""
-    found: list[int] = []
+def working(copies: Copies, but: Program | None = None) -> Program:
+    """An owner other than ``but``, once it is in the middle of a run."""
+    found: list[Program] = []
 
     def is_there() -> bool:
         copies.check_running()
@@ -38,16 +43,16 @@ def working(copies: Copies, but: int | None = None) -> int:
 @pytest.mark.long
 @pytest.mark.process
 def test_another_takes_up_what_a_copy_has_left(copies: Copies) -> None:
-    while not copies.count(b"refused") + copies.count(b"lost"):
+    while not copies.count("refused") + copies.count("lost"):
         first = working(copies)
-        copies.pause(first)  # it may have given the lock back a moment ago: then there is no loss
+        first.pause()  # it may have given the lock back a moment ago: then there is no loss
         second = working(copies, but=first)
-        copies.resume(first)
+        first.resume()
         until(
-            lambda: copies.count(b"refused") + copies.count(b"lost") or copies.owner() == first,  # noqa: B023
+            lambda: copies.count("refused") + copies.count("lost") or copies.owner() == first,  # noqa: B023
             "the paused copy notices its loss, or has its turn again",
         )
-    copies.kill(second)
+    second.restart()
     runs = judge(copies.written()).runs
     until(lambda: judge(copies.written()).runs > runs + 1, "runs go on")
 

@@ -1,4 +1,4 @@
-"""The checker of `make registry`. The store's own tests pause a copy at each step of a write."""
+"""The checker of the registry campaign. The store's tests pause a copy at each step of a write."""
 
 from __future__ import annotations
 

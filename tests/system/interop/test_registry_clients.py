@@ -19,7 +19,7 @@ from confluent_kafka.serialization import MessageField, SerializationContext
 from google.protobuf import descriptor_pb2, descriptor_pool, json_format, message_factory
 
 import pegel
-from dev.campaigns.registry.copies import Copies
+from dev.campaigns.registry.copies import running_copies
 from dev.support.processes import PATIENT, WAIT
 from dev.support.registry_client import RegistryClient
 from pegel.testing import LocalCluster
@@ -166,8 +166,11 @@ def test_all_four_clients(tmp_path: Path) -> None:
     subprocess.run(["go", "build", "-o", tmp_path / "go", "."], cwd=PROGRAMS / "go", check=True)
     node = shutil.copytree(PROGRAMS / "node", tmp_path / "node")
     subprocess.run(["npm", "install", "--silent", "--no-audit"], cwd=node, check=True)
-    with LocalCluster(brokers=1, settings=PATIENT) as cluster, Copies(cluster.bootstrap, 2) as both:
-        one, other = both.urls.values()
+    with (
+        LocalCluster(brokers=1, settings=PATIENT) as cluster,
+        running_copies(cluster.bootstrap, 2, tmp_path) as both,
+    ):
+        one, other = (copy.url() for copy in both)
         kafkajs = Program(other, "node", node / "main.js")
         clients = [Confluent(one), Program(one, tmp_path / "go"), kafkajs, Pegel(other)]
         for kind in TYPES:

@@ -19,7 +19,7 @@ from click.testing import CliRunner
 
 import pegel
 from dev.campaigns.registry.clients import stored_in
-from dev.campaigns.registry.copies import Copies
+from dev.campaigns.registry.copies import running_copies
 from dev.support.manual import PAGES, examples
 from dev.support.processes import PATIENT, WAIT, until
 from dev.support.registry_client import RegistryClient, record
@@ -124,8 +124,10 @@ def test_it_has_the_clusters_tls_users_and_acls(tmp_path: Path) -> None:
         (tmp_path / "tokens").write_text("prometheus:scrapes\n")
         login = {"PEGEL_USER": "registry", "PEGEL_PASSWORD": "registry's own"}
         options = ["--web-tokens", str(tmp_path / "tokens")]
-        with Copies(bootstrap, 1, options, os.environ | cluster | login) as copies:
-            url = copies.urls[1]
+        with running_copies(
+            bootstrap, 1, tmp_path, options, os.environ | cluster | login
+        ) as copies:
+            url = copies[0].url()
             nobody, alice = RegistryClient(url), RegistryClient(url, login="alice:alice's own")
             assert nobody.error("GET /subjects") == nobody.error("GET /metrics") == 401
             assert RegistryClient(url, login="alice:wrong").error("GET /subjects") == 401
@@ -154,20 +156,23 @@ def test_it_has_the_clusters_tls_users_and_acls(tmp_path: Path) -> None:
 @pytest.mark.long
 def test_a_restore_keeps_ids_and_does_not_free_deleted_ones(tmp_path: Path) -> None:
     place = str(tmp_path / "backup")
-    with LocalCluster(brokers=1, settings=PATIENT) as old, Copies(old.bootstrap, 1) as copies:
-        api = RegistryClient(copies.urls[1])
+    with (
+        LocalCluster(brokers=1, settings=PATIENT) as old,
+        running_copies(old.bootstrap, 1, tmp_path) as copies,
+    ):
+        api = RegistryClient(copies[0].url())
         assert [api.register(name, record(name)) for name in ("a", "b", "c")] == [1, 2, 3]
         for path in "b", "c", "c?permanent=true":
             api.ok(f"DELETE /subjects/{path}")
         api.ok("PUT /config/a", {"compatibility": "FULL"})
-        before = stored_in(copies.urls[1])
+        before = stored_in(copies[0].url())
         assert pegel_command(old, "backup", "create", place, "--timeout", "60")[0] == 0
     with LocalCluster(brokers=1, settings=PATIENT) as new:
         code, _, said = pegel_command(new, "backup", "restore", place, "--timeout", "60")
         assert code == 0, said
-        with Copies(new.bootstrap, 1) as copies:
-            api = RegistryClient(copies.urls[1])
-            assert stored_in(copies.urls[1]) == before
+        with running_copies(new.bootstrap, 1, tmp_path) as copies:
+            api = RegistryClient(copies[0].url())
+            assert stored_in(copies[0].url()) == before
             assert api.ok("GET /subjects") == ["a"]
             assert api.ok("GET /config/a") == {"compatibilityLevel": "FULL"}
             assert api.register("d", record("d")) == 4

@@ -6,8 +6,8 @@ import asyncio
 
 import pytest
 
-from dev.simulation.cluster.transport import ANY_PORT
 from dev.simulation.cluster.story import Story, story
+from dev.simulation.cluster.transport import ANY_PORT
 from pegel.protocol.errors import ErrorCode
 from pegel_controller.rpc.framing import RpcRefusedError
 from pegel_controller.rpc.messages import HeartbeatRequest

@@ -11,8 +11,8 @@ import pytest
 from dev.simulation.cluster.cluster import CONTROLLER_PORT, Shape
 from dev.simulation.cluster.faults import cut_for
 from dev.simulation.cluster.impairments import separate_controllers
-from dev.simulation.cluster.transport import ANY_PORT
 from dev.simulation.cluster.story import story
+from dev.simulation.cluster.transport import ANY_PORT
 from dev.support.replicas import batch
 from pegel.admin.events import BROKER_FENCED
 from pegel.admin.types import ConfigResourceType

@@ -1,0 +1,110 @@
+"""Writes during a campaign, remembers the outcome of each record, and verifies what is read."""
+
+from __future__ import annotations
+
+import threading
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import AbstractContextManager
+from functools import partial
+from typing import NamedTuple
+
+import pegel
+from dev.campaigns.losses import Values, grouped, losses
+from dev.campaigns.runner import TIMEOUT, in_background
+
+
+class Batch(NamedTuple):
+    """Records for one partition. Apart from tombstones, no value occurs twice in a topic."""
+
+    topic: str
+    partition: int
+    values: Sequence[bytes | None]
+    keys: Sequence[bytes] | None = None
+
+
+class Writer:
+    """Writes one portion of batches after another with acks=all, ``pause`` seconds apart.
+
+    With ``aborts``, each portion is a transaction, which is aborted if that function says so, and
+    a producer that fails is replaced. Without it, the first error ends the writer.
+
+    Attributes:
+        acknowledged: the batches that have to be in the log.
+    """
+
+    def __init__(
+        self,
+        portions: Iterator[Sequence[Batch]],
+        pause: float,
+        aborts: Callable[[], bool] | None = None,
+    ) -> None:
+        self.acknowledged: list[Batch] = []
+        self._portions, self._pause, self._aborts = portions, pause, aborts
+        # The batches that may be in the log, in order: also those whose outcome is unknown.
+        self._allowed: list[Batch] = []
+
+    def writing(self, client: pegel.Client) -> AbstractContextManager[Callable[[], None]]:
+        """Write during a block, as ``in_background`` describes. A later block continues."""
+        write = self._write_plainly if self._aborts is None else self._write_transactions
+        return in_background(partial(write, client))
+
+    def count(self, topic: str) -> int:
+        """The number of acknowledged records."""
+        return sum(len(batch.values) for batch in self.acknowledged if batch.topic == topic)
+
+    def losses(self, topic: str, found: Values[int], *, is_compacted: bool = False) -> list[str]:
+        """Check the values that were read from a topic or from a copy of it, by partition.
+
+        Aborted records must be absent. Those with an unknown outcome may be, and so may any record
+        of a compacted topic.
+        """
+        needed = {value for values in found.values() for value in values}
+        if not is_compacted:
+            needed |= {value for _, value in _records(self.acknowledged, topic)}
+        expected = grouped(pair for pair in _records(self._allowed, topic) if pair[1] in needed)
+        return losses(topic, expected, found)
+
+    def _write_plainly(self, client: pegel.Client, stopped: threading.Event) -> None:
+        with client.producer(delivery_timeout=TIMEOUT) as producer:
+            while not stopped.wait(self._pause):
+                portion = next(self._portions)
+                self._allowed += portion
+                _send(producer, portion)
+                self.acknowledged += portion
+
+    def _write_transactions(self, client: pegel.Client, stopped: threading.Event) -> None:
+        while not stopped.is_set():
+            try:
+                with client.producer(transactional_id="writer", compression="lz4") as producer:
+                    while not stopped.wait(self._pause):
+                        self._write_transaction(producer)
+            except pegel.PegelError:
+                stopped.wait(self._pause)
+
+    def _write_transaction(self, producer: pegel.Producer) -> None:
+        assert self._aborts is not None
+        portion = next(self._portions)
+        producer.begin_transaction()
+        _send(producer, portion)
+        if self._aborts():
+            producer.abort_transaction()
+        else:
+            self._allowed += portion
+            producer.commit_transaction()
+            self.acknowledged += portion
+
+
+def _send(producer: pegel.Producer, portion: Sequence[Batch]) -> None:
+    pending = [
+        producer.send_many_soon(topic, values, keys=keys, partition=partition)
+        for topic, partition, values, keys in portion
+    ]
+    for batch in pending:
+        batch.result()
+
+
+def _records(batches: Sequence[Batch], topic: str) -> Iterator[tuple[int, bytes]]:
+    """The partition and value of each record of the topic, except tombstones."""
+    for batch in batches:
+        if batch.topic == topic:
+            yield from ((batch.partition, value) for value in batch.values if value is not None)

@@ -1,0 +1,92 @@
+"""The runner, the writer and the check for losses, on which the campaigns' verdicts rest."""
+
+from __future__ import annotations
+
+import itertools
+import tempfile
+from random import Random
+
+import pytest
+
+import pegel
+from dev.campaigns.exactly_once.expected import copied, counted, joined
+from dev.campaigns.losses import by_partition, losses, read_committed
+from dev.campaigns.runner import Fault, conduct, disturb, in_background, until
+from dev.campaigns.writer import Batch, Writer
+from pegel.testing import ClusterError
+
+
+def test_the_expected_output_of_each_application():
+    lines = [(b"x", b"a b"), (b"y", b"a"), (b"x", b"a")]
+    assert copied(lines) == {b"x": [b"a", b"b", b"a"], b"y": [b"a"]}
+    assert counted(lines) == {b"a": [b"1", b"2", b"3"], b"b": [b"1"]}
+    assert joined(2) == {b"0": [b"0+0"], b"1": [b"1+1"]}
+
+
+@pytest.mark.parametrize(
+    ("found", "told"),
+    [
+        ({0: b"a b a"}, ""),
+        ({}, "0: 3 lost, 0 duplicated or unexpected, 0 out of order; from position 0 on []"),
+        ({0: b"a a"}, "1 lost, 0 duplicated or unexpected, 0 out of order; from position 1 on"),
+        ({0: b"a b a a"}, "0 lost, 1 duplicated or unexpected, 0 out of order; from position 3"),
+        ({0: b"b a a"}, "0 lost, 0 duplicated or unexpected, 1 out of order; from position 0"),
+        ({0: b"a b a", 1: b"a"}, "1: 0 lost, 1 duplicated or unexpected"),
+    ],
+)
+def test_each_kind_of_loss_is_reported(found, told):
+    values = {partition: text.split() for partition, text in found.items()}
+    findings = losses("words", {0: [b"a", b"b", b"a"]}, values)
+    assert len(findings) == bool(told)
+    assert told in "".join(findings)
+
+
+@pytest.mark.process
+def test_the_writer_needs_committed_records_and_forbids_aborted_ones(kafka):
+    kafka.topic("numbers")
+    portions = ([Batch("numbers", 0, [b"%d" % n])] for n in itertools.count())
+    writer = Writer(portions, pause=0, aborts=itertools.cycle([False, True]).__next__)
+    with pegel.Client(**kafka.pegel()) as client:
+        with writer.writing(client):
+            until(lambda: writer.count("numbers") >= 3, "three commits", pause=0.005)
+
+        def read():
+            return by_partition(read_committed(client, "numbers"))
+
+        until(lambda: not writer.losses("numbers", read()), "the last commit is visible")
+        first, *others = read()[0]
+    assert (first, others[0]) == (b"0", b"2")
+    assert writer.losses("numbers", {0: others})
+    assert not writer.losses("numbers", {0: others}, is_compacted=True)
+    for wrong in ([first, b"1", *others], [first, first, *others], [*others, first]):
+        assert writer.losses("numbers", {0: wrong}, is_compacted=True)
+
+
+@pytest.mark.parametrize("overlap", [False, True])
+def test_there_is_at_least_one_fault_and_each_one_ends(overlap):
+    rng, events = Random(0), []
+    fault = Fault("pause", events.append, lambda victim: events.append(-victim), lambda: 0.001)
+    counts = disturb([fault], lambda: rng.randint(1, 3), 0.02, rng, calm=0, overlap=overlap)
+    assert len(events) == 2 * counts["pause"] > 0
+    for victim in (1, 2, 3):
+        own = [event for event in events if abs(event) == victim]
+        assert own == [victim, -victim] * (len(own) // 2)
+    assert overlap or events[1::2] == [-victim for victim in events[::2]]
+
+
+def test_an_error_in_the_background_is_raised():
+    with pytest.raises(ClusterError, match="ZeroDivisionError"), in_background(lambda _: 1 / 0):
+        pass
+
+
+def test_only_a_failed_campaign_keeps_its_logs(monkeypatch, tmp_path, capsys):
+    def failing(folder):
+        (folder / "worker.log").touch()
+        raise ClusterError("the worker has exited")
+
+    monkeypatch.setattr(tempfile, "tempdir", str(tmp_path))
+    assert (conduct(lambda _: []), conduct(lambda _: ["lost"]), conduct(failing)) == (0, 1, 1)
+    (kept,) = tmp_path.iterdir()
+    said = capsys.readouterr().out
+    assert "WRONG: the worker has exited" in said
+    assert f"the logs are in {kept}" in said
