@@ -75,7 +75,8 @@ format: $(STAMP) ## format the code, and fix what can be fixed automatically
 	$(BIN)/ruff format .
 	$(BIN)/ruff check --fix .
 
-docs: differences ## write all generated pages: settings, ACLs, metrics, differences, commands, Python API; and the dashboards
+docs: $(STAMP) ## write all generated pages: settings, ACLs, metrics, differences, commands, Python API; and the dashboards
+	$(BIN)/python -m dev.conformance --page
 	$(BIN)/python -m pegel_controller.config.document > docs/reference/settings.md.new && mv docs/reference/settings.md.new docs/reference/settings.md
 	$(BIN)/python -m pegel_broker.handlers.authorization.document > docs/reference/acl-operations.md.new && mv docs/reference/acl-operations.md.new docs/reference/acl-operations.md
 	$(BIN)/python -m grafana.generate
@@ -87,28 +88,22 @@ docs: differences ## write all generated pages: settings, ACLs, metrics, differe
 site: $(STAMP) ## build the manual as a searchable site, in site/
 	@$(BIN)/python -m dev.manual.site
 
-help: ## show the everyday targets; `make help-all` shows all
+help: ## show the everyday targets; ALL=1 describes all
+ifdef ALL
+	@awk -F ':.*## ' '/^##@/ {printf "%s%s\n", end, substr($$0, 5); end = "\n"} \
+		/^[a-z-]+:.*## / {printf "  make %-17s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
+else
 	@awk -F ':.*## ' '/^##@/ && seen++ {exit} /^[a-z-]+:.*## / {printf "  make %-17s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 	@echo; awk -F ':' '/^##@/ && seen++ {printf "%s%s:", end, substr($$0, 5); end = "\n"} \
 		seen > 1 && /^[a-z-]+:.*## / {printf " %s", $$1} END {print ""}' $(MAKEFILE_LIST) | fold -s -w 100
-
-help-all:
-	@awk -F ':.*## ' '/^##@/ {printf "%s%s\n", end, substr($$0, 5); end = "\n"} \
-		/^[a-z-]+:.*## / {printf "  make %-17s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
+endif
 
 ##@ Set up and build
 
 setup: $(STAMP) ## install Pegel and the development tools into .venv; other targets do this when they need it
 
-lock: ## lock the development tools to their newest versions, in dev/constraints.txt
-	@folder=$$(mktemp -d); trap 'rm -rf "$$folder"' EXIT; set -e; \
-	$(PYTHON) -m venv "$$folder"; \
-	"$$folder/bin/python" -m pip install --quiet --upgrade 'pip>=25.1'; \
-	PEGEL_COMPILE=0 "$$folder/bin/python" -m pip install --quiet --editable . --group dev; \
-	{ echo '# Written by `make lock`.'; "$$folder/bin/python" -m pip freeze --exclude-editable; } > $(LOCKED)
-
-compiled: $(STAMP) ## build a wheel with compiled modules, into dist/ (needs a C compiler)
-	PEGEL_COMPILE=1 $(BIN)/python -m pip wheel --no-deps --wheel-dir dist .
+facade: $(STAMP) ## generate the synchronous client from the asynchronous one
+	$(BIN)/python -m dev.generate.facade
 
 image: $(STAMP) ## build the container image, and run Compose files with it (options for podman build: BUILD=…)
 	@if ! command -v podman > /dev/null || [ "$$(id -u)" != 0 ]; then echo "skipped: needs podman, and root"; else \
@@ -136,9 +131,8 @@ check-monitoring: $(STAMP) ## cause each alert on a running cluster, and follow 
 	$(BIN)/python -m dev.install_programs prometheus
 	$(BIN)/python -m pytest -q -m 'prometheus or monitoring' tests/grafana
 
-TIMES ?= 10
-corrected: $(STAMP) ## run correct programs of four clients under all faults, TIMES=10 times (1,600 runs); none may fail
-	@$(BIN)/python -m dev.campaigns.corrected --times $(TIMES)
+tool: $(STAMP) ## run one of the other campaigns and tools, such as NAME=registry ARGS='--seconds 60'; without NAME, list them
+	@exec $(BIN)/python -m dev '$(NAME)' $(ARGS)
 
 ##@ Simulate and fuzz
 
@@ -146,17 +140,8 @@ SEEDS ?= 1000
 simulate: $(STAMP) ## simulate SEEDS=1000 clusters with different faults; prints how to repeat a failure
 	$(BIN)/python -m dev.simulation.cluster --seeds $(SEEDS)
 
-simulate-raft: $(STAMP) ## simulate random histories of the Raft core (SEEDS=1000)
-	@$(BIN)/python -m dev.simulation.raft --seeds $(SEEDS)
-
-model-raft: $(STAMP) ## explore every state of small worlds of Raft, up to a million each
-	@$(BIN)/python -m dev.simulation.raft.model --large
-
 sensitivity: $(STAMP) ## remove each safeguard in turn, and see which test fails; writes docs/contributing/safeguards.md
 	$(BIN)/python -m dev.simulation.cluster.sensitivity $(ARGS)
-
-crash-points: $(STAMP) ## test a node with each file damaged at each byte, and with a crash at each disk call
-	@$(BIN)/python -m dev.campaigns.crash_points
 
 SECONDS ?= 60
 fuzz: $(STAMP) ## send malformed data to every listener and to our client (SECONDS=60)
@@ -211,21 +196,6 @@ mirror: $(STAMP) ## run a campaign of the mirror: WITH=verdicts, outage or slow 
 mirrormaker: $(STAMP) ## copy between Apache Kafka and Pegel with MirrorMaker 2, which is killed meanwhile (needs Java and Maven)
 	$(BIN)/python -m pytest -q -m java $(MIRROR_MAKER_TESTS)
 
-schema-changes: $(STAMP) ## check the schema registry's verdicts on random changes with Java's Avro and with data (ONLY=json)
-	@$(BIN)/python -m dev.campaigns.schema_changes $(if $(ONLY),--only $(ONLY))
-
-one-of-many: SECONDS := $(if $(filter command line environment,$(origin SECONDS)),$(SECONDS),600)
-one-of-many: $(STAMP) ## kill and pause ten copies of a program like cron at random, for SECONDS=600: never two at once
-	@$(BIN)/python -m dev.campaigns.one_of_many --seconds $(SECONDS)
-
-registry: SECONDS := $(if $(filter command line environment,$(origin SECONDS)),$(SECONDS),300)
-registry: $(STAMP) ## kill and pause three schema registries and their brokers for SECONDS=300, with KAFKA=1 Apache Kafka's: no id twice
-	@$(BIN)/python -m dev.campaigns.registry --seconds $(SECONDS) $(if $(KAFKA),--kafka)
-
-shared-state: SECONDS := $(if $(filter command line environment,$(origin SECONDS)),$(SECONDS),600)
-shared-state: $(STAMP) ## kill, pause and restart nodes for SECONDS=600 (HOSTS=1: cables too), and check locks and values
-	@$(BIN)/python -m dev.campaigns.shared_state --seconds $(SECONDS) $(if $(HOSTS),--hosts)
-
 ##@ Compare with others
 
 # The same conversations with Apache Kafka and with Pegel; exits with 1 if a difference has no reason.
@@ -242,25 +212,13 @@ shared-state: $(STAMP) ## kill, pause and restart nodes for SECONDS=600 (HOSTS=1
 conformance: $(STAMP) ## compare the responses of Apache Kafka and Pegel to the same requests (KAFKA_BOOTSTRAP=host:port, with an authorizer for SEQUENCES=N; KEPT=1, ONLY=NAME)
 	@$(BIN)/python -m dev.conformance
 
-# Needs Java and Maven, which brings the releases; ON='4.4 2.8 pegel' tries some again,
-# ONLY=login a part.
-compatibility: $(STAMP) ## test our client with Apache Kafka 0.11 to 4.4 and other brokers; writes docs/contributing/compatibility.md (ON='4.4 peer')
-	@$(BIN)/python -m dev.compatibility $(ON) $(if $(ONLY),--only '$(ONLY)')
-
 # Needs Java, Maven and Go; ONLY='franz-go sarama' tries some again.
 clients: $(STAMP) ## compare the transactions of other clients on Apache Kafka and on Pegel (ONLY='Java sarama')
 	@$(BIN)/python -m dev.compatibility.clients $(ONLY)
 
-# Needs root on Linux; the Java client needs Java and Maven. ONLY=librdkafka,pegel leaves it out.
-vanished: $(STAMP) ## unplug a broker's host, and measure how long librdkafka, the Java client and ours wait (ONLY=pegel)
-	@$(BIN)/python -m dev.compatibility.vanished $(if $(ONLY),--only $(ONLY))
-
 # ARGS="--doing records --stored-bytes 600" measures a part; ARGS=--help for the rest.
 compare-clients: $(STAMP) $(COMPILED) ## compare the compiled client with confluent-kafka and aiokafka (needs a C compiler; ARGS="--rounds 1")
 	@$(WITH_COMPILED) $(BIN)/python -m pegel bench clients --lines --rounds 5 $(ARGS)
-
-etcd-answers: $(STAMP) ## compare the responses of etcd and Pegel to the same requests (ETCD=PROGRAM)
-	@$(BIN)/python -m dev.campaigns.programs.etcd_answers $(if $(ETCD),--etcd $(ETCD))
 
 ##@ Measure
 
@@ -275,23 +233,3 @@ scale: $(STAMP) ## measure the pure controller with 1,000 brokers and 100,000 pa
 
 calls: $(STAMP) ## count the function calls of small requests; REQUEST=commit lists those of one
 	@$(BIN)/python -m dev.measure.calls $(REQUEST)
-
-page-viewers: $(STAMP) ## show ten tabs and fifty viewers the live page of one node for MINUTES=10; it may not grow or get slower
-	@$(BIN)/python -m dev.page.viewers --minutes $(MINUTES)
-
-##@ Generate
-
-facade: $(STAMP) ## generate the synchronous client from the asynchronous one
-	$(BIN)/python -m dev.generate.facade
-
-differences: $(STAMP) ## write docs/reference/differences.md from the list of known differences
-	@$(BIN)/python -m dev.conformance --page
-
-page-picture: $(STAMP) ## take a new screenshot of the live page for the README (needs Chromium)
-	@$(BIN)/python -m dev.page.picture
-
-page-pictures: $(STAMP) ## take pictures of every view of the live page into pictures/, to look at them after a change
-	@$(BIN)/python -m dev.page.pictures pictures
-
-page-libraries: $(STAMP) ## fetch the newest libraries of the live page from npm, with their licences
-	@$(BIN)/python -m dev.page.vendor

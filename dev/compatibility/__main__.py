@@ -1,4 +1,4 @@
-"""Test Pegel's client and the manual's examples with other systems: ``make compatibility``.
+"""Test Pegel's client and the manual's examples with other systems.
 
 Writes docs/contributing/compatibility.md. Results are kept, so that one system can be
 tested again on its own.
@@ -32,7 +32,7 @@ SYSTEMS = {
 
 def main() -> int:
     """0 where all works but what a system is too old for."""
-    parser = argparse.ArgumentParser(prog="make compatibility", description=__doc__)
+    parser = argparse.ArgumentParser(prog="python -m dev compatibility", description=__doc__)
     parser.add_argument(
         "systems", nargs="*", metavar="SYSTEM", default=[*SYSTEMS], help=", ".join(SYSTEMS)
     )

@@ -31,5 +31,9 @@ def save(found: Found) -> None:
 
 def page() -> str:
     """The text of docs/contributing/compatibility.md, up to date."""
-    text = (_FOLDER / "page.md").read_text().replace("<clients>", client_results.table(client_results.load()))
+    text = (
+        (_FOLDER / "page.md")
+        .read_text()
+        .replace("<clients>", client_results.table(client_results.load()))
+    )
     return fill(text, load())

@@ -1,4 +1,4 @@
-# Accepted differences from Apache Kafka, each with its reason. `make differences` generates
+# Accepted differences from Apache Kafka, each with its reason. `make docs` generates
 # docs/reference/differences.md from this list; a test checks that the page is up to date.
 #
 # `where` has patterns for the conversations, and for the fields of their responses: a difference that

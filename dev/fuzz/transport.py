@@ -9,8 +9,6 @@ from typing import Any
 
 from pegel.runtime.network import Listener, RealNetwork
 
-WRITTEN_MAX = 64 << 20
-
 
 class MemoryTransport(asyncio.Transport):
     """Takes what the protocol writes and forgets all but the newest; closing is told to it.

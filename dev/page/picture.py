@@ -1,4 +1,4 @@
-"""The picture of the live page in the README: ``make page-picture``.
+"""The picture of the live page in the README: ``make tool NAME=page-picture``.
 
 A real cluster under load, two seconds after one of its brokers was killed.
 """

@@ -1,4 +1,4 @@
-"""Brings the libraries of the live page from npm: ``make page-libraries``.
+"""Brings the libraries of the live page from npm: ``make tool NAME=page-libraries``.
 
 They are served as they come, but for the names that modules call each other by: a browser without a
 build step finds only files.

@@ -1,4 +1,4 @@
-"""Ten tabs and fifty viewers of one node, for as long as you like: ``make page-viewers``.
+"""Ten tabs and fifty viewers of one node, for as long as you like.
 
 The node's memory and processor time have to stay flat, and every tab and viewer live.
 """
@@ -7,22 +7,25 @@ from __future__ import annotations
 
 import argparse
 import asyncio
+import json
 import statistics
 import sys
 import time
+from collections.abc import Callable
+from contextlib import suppress
 from typing import NamedTuple
 
 import psutil
 from playwright.async_api import Browser, Page, async_playwright
 from playwright.async_api import TimeoutError as SilenceError
 
-from dev.page.polling import used, watch
 from dev.support.browser import FLAGS, find_browser
 from dev.support.processes import PATIENT
 from pegel import AsyncClient
 from pegel.testing import LocalCluster
 
 TABS, VIEWERS = 10, 50
+POLL_INTERVAL = 0.4
 # Seconds between samples, and at the start, which do not count: caches fill.
 SAMPLE, WARM_UP = 10.0, 60.0
 # A viewer that has heard nothing for so long is not live. The page itself says so after 2 s.
@@ -36,6 +39,23 @@ class Sample(NamedTuple):
 
     cpu: float
     memory: float
+
+
+async def _poll(host: str, port: str, on_answer: Callable[[], None]) -> None:
+    """One browser; a server with many connections closes idle ones."""
+    last = -1
+    while True:
+        reader, writer = await asyncio.open_connection(host, port)
+        with suppress(OSError, asyncio.IncompleteReadError):
+            while True:
+                path = f"/page/api/updates?after={last}"
+                writer.write(f"GET {path} HTTP/1.1\r\nhost: localhost\r\n\r\n".encode())
+                head = (await reader.readuntil(b"\r\n\r\n")).lower()
+                length = int(head.partition(b"content-length: ")[2].partition(b"\r\n")[0])
+                last = json.loads(await reader.readexactly(length))["last"]
+                on_answer()
+                await asyncio.sleep(POLL_INTERVAL)
+        writer.close()
 
 
 async def _open_tabs(browser: Browser, address: str) -> list[Page]:
@@ -90,7 +110,7 @@ async def _measure(cluster: LocalCluster, minutes: float) -> list[str]:
         tabs = await _open_tabs(browser, f"http://{node.http}/")
         host, _, port = node.http.rpartition(":")
         work += [
-            asyncio.create_task(watch(host, port, lambda viewer=viewer: on_answer(viewer)))
+            asyncio.create_task(_poll(host, port, lambda viewer=viewer: on_answer(viewer)))
             for viewer in range(VIEWERS)
         ]
         await asyncio.sleep(WARM_UP)
@@ -98,9 +118,9 @@ async def _measure(cluster: LocalCluster, minutes: float) -> list[str]:
         problems: list[str] = []
         ends = time.monotonic() + 60 * minutes
         while time.monotonic() < ends:
-            before, began = used(process), time.monotonic()
+            before, began = sum(process.cpu_times()[:2]), time.monotonic()
             await asyncio.sleep(SAMPLE)
-            spent = (used(process) - before) / (time.monotonic() - began)
+            spent = (sum(process.cpu_times()[:2]) - before) / (time.monotonic() - began)
             samples.append(Sample(spent, process.memory_info().rss / 2**20))
             still = (await asyncio.gather(*map(_moves, tabs))).count(False)
             silent = sum(time.monotonic() - at > SILENCE_MAX for at in heard)

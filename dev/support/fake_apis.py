@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from dev.support import fake_group as group
 from dev.support import fake_modern_group as modern_group
@@ -25,9 +25,6 @@ from pegel.protocol.messages import list_partition_reassignments as moves
 from pegel.protocol.messages import offset_for_leader_epoch as epochs
 from pegel.protocol.record_batch import decode_batch
 from pegel.protocol.schema import Message
-
-
-_HIGHEST_TOPIC_NAME_VERSION = 12
 
 
 def _partition(

@@ -7,10 +7,8 @@ written. ``script`` queues faults for the next requests of an API.
 from __future__ import annotations
 
 import asyncio
-import uuid
 from collections import defaultdict, deque
 from collections.abc import Callable
-from dataclasses import dataclass
 from enum import Enum
 from types import TracebackType
 from typing import Any
@@ -61,7 +59,9 @@ class FakeCluster(ClusterState):
         super().__init__()
         self.network = network or RealNetwork()
         self.ports = Ports()  # of stopped brokers
-        self.brokers: dict[int, FakeBroker] = {n: FakeBroker(self, n) for n in range(1, brokers + 1)}
+        self.brokers: dict[int, FakeBroker] = {
+            n: FakeBroker(self, n) for n in range(1, brokers + 1)
+        }
         self.log: list[tuple[int, Message]] = []
         self.versions: dict[int, int] = {}
         self.forwards = True

@@ -3,8 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-from dataclasses import dataclass, field
-from typing import TYPE_CHECKING
 
 from dev.support.fake_state import ClusterState, FakeGroup, FakeMember, resolve
 from pegel.protocol.errors import ErrorCode

@@ -2,16 +2,14 @@
 
 from __future__ import annotations
 
-import re
 import uuid
-from dataclasses import dataclass, field
-from typing import TYPE_CHECKING
 
-from dev.support.fake_state import ClusterState, ModernGroup, ModernMember, Parts
+from dev.support.fake_state import ClusterState, ModernMember, Parts
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages import consumer_group_describe as describe
 from pegel.protocol.messages import consumer_group_heartbeat as beat
 from pegel.protocol.schema import Message
+
 
 def on_heartbeat(
     cluster: ClusterState, node_id: int, message: Message, version: int, error: int = 0

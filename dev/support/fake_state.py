@@ -281,5 +281,3 @@ class FakeTransaction:
         self.partitions.clear()
         self.groups.clear()
         self.offsets.clear()
-
-

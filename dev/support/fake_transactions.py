@@ -2,9 +2,6 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
-from typing import TYPE_CHECKING
-
 from dev.support.fake_state import ClusterState, FakeTransaction
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages import add_offsets_to_txn as join_group
@@ -16,7 +13,6 @@ from pegel.protocol.messages import txn_offset_commit as offsets
 from pegel.protocol.record_batch import read_header
 from pegel.protocol.schema import Buffer, Message
 from pegel.types import TopicPartition
-
 
 # From this version on, Produce adds a partition to the transaction.
 JOINS = 12

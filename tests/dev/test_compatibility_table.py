@@ -37,6 +37,6 @@ def test_both_clients_share_a_row_and_errors_are_quoted() -> None:
 
 
 def test_the_page_matches_the_results() -> None:
-    """``make compatibility`` generates it."""
+    """``make tool NAME=compatibility`` generates it."""
     assert kept.PAGE.read_text() == kept.page()
     assert not failures(kept.load())

@@ -18,7 +18,6 @@ _PATIENT_MS = 600_000
 # Longer than the requests of a transaction take on a busy machine, until it is over.
 _TIMEOUT_MS, _OVER_MS = 10_000, 13_000
 _PARTITIONS = 2
-_NEWEST_OLD_PRODUCE = 11  # whose transactions are joined by AddPartitionsToTxn
 
 # Settings of the topic that belong together. Nothing is compacted during the comparison.
 _SETTINGS = (

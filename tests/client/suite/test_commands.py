@@ -1,6 +1,6 @@
 """Each kind of command that the manual shows for any cluster, on its own.
 
-``make compatibility`` reports them one by one, as old releases support only some. The pages
+``dev.compatibility`` reports them one by one, as old releases support only some. The pages
 themselves are followed in ``tests/system/manual``.
 """
 

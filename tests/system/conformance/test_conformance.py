@@ -102,5 +102,5 @@ def test_a_conversation_that_leaves_changed_broker_settings_is_rejected() -> Non
 
 
 def test_the_page_lists_the_remaining_differences() -> None:
-    """``make differences`` generates it."""
+    """``make docs`` generates it."""
     assert page.PATH.read_text() == page.text()

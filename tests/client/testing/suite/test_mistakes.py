@@ -14,8 +14,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.client.testing.suite import mistakes
 from dev.support.matrix_suite import NAMES, ROOT, write_suite
+from tests.client.testing.suite import mistakes
 
 pytestmark = [pytest.mark.process, pytest.mark.long, pytest.mark.timeout(900)]
 

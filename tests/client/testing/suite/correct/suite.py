@@ -1,4 +1,4 @@
-"""The tests of the correct programs, as a user writes them: ``make corrected`` runs them often."""
+"""Tests of the correct programs, as a user writes them; ``make tool NAME=corrected`` runs them."""
 
 from __future__ import annotations
 

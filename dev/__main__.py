@@ -1,0 +1,67 @@
+"""Runs the campaigns and tools that have no make target of their own: ``make tool NAME=…``."""
+
+from __future__ import annotations
+
+import os
+import sys
+from typing import NamedTuple
+
+
+class Tool(NamedTuple):
+    """``command``: a module, and the arguments that it always gets."""
+
+    command: str
+    purpose: str
+
+
+TOOLS = {
+    "crash-points": Tool(
+        "dev.campaigns.crash_points", "damage a node's files at each byte; crash at each disk call"
+    ),
+    "simulate-raft": Tool("dev.simulation.raft", "simulate random histories of the Raft core"),
+    "model-raft": Tool(
+        "dev.simulation.raft.model --large", "explore every state of small Raft clusters"
+    ),
+    "shared-state": Tool(
+        "dev.campaigns.shared_state", "kill and pause nodes, and check locks and shared values"
+    ),
+    "one-of-many": Tool(
+        "dev.campaigns.one_of_many", "kill and pause copies of a program like cron; one may run"
+    ),
+    "registry": Tool(
+        "dev.campaigns.registry", "kill and pause three schema registries and their brokers"
+    ),
+    "schema-changes": Tool(
+        "dev.campaigns.schema_changes", "check the registry's verdicts on random schema changes"
+    ),
+    "corrected": Tool(
+        "dev.campaigns.corrected", "run correct programs under all faults of the pytest fixture"
+    ),
+    "compatibility": Tool(
+        "dev.compatibility", "test our client with Apache Kafka 0.11 to 4.4, and write its page"
+    ),
+    "etcd-answers": Tool(
+        "dev.campaigns.programs.etcd_answers", "compare the responses of etcd and Pegel"
+    ),
+    "page-viewers": Tool(
+        "dev.page.viewers", "check that a node does not grow while many watch its live page"
+    ),
+    "page-picture": Tool("dev.page.picture", "take the README's screenshot of the live page"),
+    "page-libraries": Tool("dev.page.vendor", "fetch the live page's newest libraries from npm"),
+}
+
+
+def main(name: str = "", *arguments: str) -> int:
+    if name in TOOLS:
+        os.execv(sys.executable, [sys.executable, "-m", *TOOLS[name].command.split(), *arguments])
+    is_wrong = name not in ("", "-h", "--help")
+    if is_wrong:
+        print(f"There is no tool {name!r}.")
+    print("Run one of these with `make tool NAME=…`; ARGS=--help shows its options.\n")
+    for known, tool in TOOLS.items():
+        print(f"  {known:15} {tool.purpose}")
+    return 2 if is_wrong else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main(*sys.argv[1:]))

@@ -1,3 +1,0 @@
-"""How clients react when the host of a broker disappears without closing connections."""
-
-PARTITIONS = 3
