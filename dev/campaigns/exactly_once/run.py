@@ -21,6 +21,7 @@ from dev.campaigns.runner import Program, bring_back, in_background, say, until
 from dev.campaigns.writer import Batch, Writer
 from pegel.admin.types import TransactionListing
 from pegel.protocol.partitioning import partition_for
+from pegel.runtime.plurals import counted
 from pegel.testing import LocalCluster
 from pegel_bench.chaos.wakeups import missed_wakeups
 
@@ -86,8 +87,8 @@ class Run:
             self._until(lambda: self._output_count() >= total, "all input is processed")
         for who, times in stalls.items():
             say(
-                f"{who} was killed {len(times)} times: {statistics.median(times):.1f} s until "
-                f"{self._program} went on, at most {max(times):.1f} s"
+                f"{who}, killed {counted(len(times), 'time')}: {statistics.median(times):.1f} s "
+                f"until {self._program} went on, at most {max(times):.1f} s"
             )
 
     def findings(self) -> list[str]:
