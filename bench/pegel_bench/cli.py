@@ -68,7 +68,24 @@ class _BenchGroup(Group):
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
         if not args or (args[0].startswith("-") and args[0] not in ctx.help_option_names):
             args = ["acks", *args]
+            self._refuse_options_of_others(ctx, args)
         return super().parse_args(ctx, args)
+
+    def _refuse_options_of_others(self, ctx: click.Context, args: list[str]) -> None:
+        """Name the commands that have an option which ``acks`` lacks."""
+        for option in (word.partition("=")[0] for word in args if word.startswith("--")):
+            names = [
+                name
+                for name, command in sorted(self.commands.items())
+                if any(option in parameter.opts for parameter in command.params)
+            ]
+            if names and "acks" not in names:
+                commands = "".join(f"\n  pegel bench {name}" for name in names)
+                raise click.UsageError(
+                    "`pegel bench` alone compares all ack modes with one load.\n"
+                    f"These commands have the option {option}:{commands}",
+                    ctx,
+                )
 
 
 @click.group(cls=_BenchGroup)

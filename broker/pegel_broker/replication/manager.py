@@ -27,7 +27,7 @@ from pegel_broker.replication.leader.follower_fetch import FollowerFetches
 from pegel_broker.replication.leader.producing import ProduceRequests
 from pegel_broker.replication.leader.reading import ReadContext
 from pegel_broker.replication.leader.retried_batches import RetriedBatches
-from pegel_broker.replication.leader.without_lease import AskBroker, WithoutLease
+from pegel_broker.replication.leader.without_lease import AskBroker, WithoutLease, ask_nobody
 from pegel_broker.replication.metadata.apply_metadata import MetadataApplier
 from pegel_broker.replication.metadata.configs import TopicConfigs
 from pegel_broker.replication.metadata.leader_or_follower import ReplicaRoles
@@ -88,7 +88,7 @@ class ReplicaManager:
         pending_replicas: PendingReplicas | None = None,
         new_append_check: Callable[[MetadataCache], AppendCheck[Any]] | None = None,
         *,
-        ask_broker: AskBroker,
+        ask_broker: AskBroker = ask_nobody,
         on_slow_broker: Callable[[], None] = lambda: None,
     ) -> None:
         clock = self.clock = world.clock

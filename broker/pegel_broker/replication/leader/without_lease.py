@@ -38,6 +38,11 @@ ANSWER_TIMEOUT = 2.0
 AskBroker = Callable[[int, Message, float], Awaitable[Message]]
 
 
+async def ask_nobody(broker: int, _request: Message, _timeout: float) -> Message:
+    """The ``AskBroker`` of a broker that has no connections to other brokers."""
+    raise PegelError(f"there is no connection to broker {broker}")
+
+
 class _Confirmation(NamedTuple):
     """A request that waits until ``brokers`` have confirmed ``question``."""
 

@@ -6,7 +6,7 @@ import re
 from collections.abc import Mapping
 from typing import Any
 
-_INTEGER_BITS = {"int": 32, "long": 64}
+INTEGER_BITS = {"int": 32, "long": 64}
 # As JSON has no NaN, Java reads a floating-point field's default from a string too. It does not do
 # so inside a union or another type.
 _NUMBER_IN_TEXT = re.compile(r"[-+]?(NaN|Infinity|(\d++\.?\d*+|\.\d++)([eE][-+]?\d++)?)")
@@ -59,7 +59,7 @@ class Defaults:
                 return default
             case _, bool():
                 return MISFIT
-            case "int" | "long", int() if max(default, ~default).bit_length() < _INTEGER_BITS[kind]:
+            case "int" | "long", int() if max(default, ~default).bit_length() < INTEGER_BITS[kind]:
                 return default
             case "float" | "double", int() | float():
                 return default

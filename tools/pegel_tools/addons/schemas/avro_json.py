@@ -14,9 +14,8 @@ from decimal import Decimal
 from typing import Any
 from uuid import UUID
 
+from pegel.addons.schemas.avro_defaults import INTEGER_BITS
 from pegel.addons.schemas.avro_references import NAMED, named_types
-
-_INTEGER_BITS = {"int": 32, "long": 64}
 
 
 def _nanoseconds(text: str) -> int:
@@ -25,7 +24,7 @@ def _nanoseconds(text: str) -> int:
     since = moment.replace(tzinfo=moment.tzinfo or UTC) - datetime.fromtimestamp(0, UTC)
     rest = re.search(r"[.,]\d{6}(\d{1,3})", text)
     count = since // timedelta(microseconds=1) * 1000 + (int(rest[1].ljust(3, "0")) if rest else 0)
-    if count.bit_length() >= _INTEGER_BITS["long"]:
+    if count.bit_length() >= INTEGER_BITS["long"]:
         raise OverflowError
     return count
 
@@ -89,7 +88,7 @@ class AvroJson:
                 return value
             case _, bool():
                 pass
-            case "int" | "long", int() if max(value, ~value).bit_length() < _INTEGER_BITS[kind]:
+            case "int" | "long", int() if max(value, ~value).bit_length() < INTEGER_BITS[kind]:
                 return value
             case "float" | "double", int() | float() | Decimal() | "nan" | "inf" | "-inf":
                 return float(value)

@@ -12,6 +12,7 @@ from typing import NamedTuple
 
 from pegel import AsyncClient
 from pegel.runtime import Clock
+from pegel.runtime.plurals import counted
 from pegel_tools.addons.registry.core.decisions import Policy
 from pegel_tools.addons.registry.core.state import State
 from pegel_tools.addons.registry.examiner import CachingParser
@@ -108,13 +109,9 @@ def print_report(report: Report, *, as_json: bool) -> None:
         echo("")
     for note in report.notes:
         _paragraph(note, "Note: ")
-    count = _counted(len(report.differences), "difference") if report.differences else None
-    size = f"{_counted(report.subjects, 'subject')} with {_counted(report.versions, 'version')}"
+    count = counted(len(report.differences), "difference") if report.differences else None
+    size = f"{counted(report.subjects, 'subject')} with {counted(report.versions, 'version')}"
     _paragraph(f"{report.topic}: {count or 'no differences'} in {size}")
-
-
-def _counted(count: int, noun: str) -> str:
-    return f"{count:,} {noun}{'s' * (count != 1)}"
 
 
 def _paragraph(text: str, start: str = "") -> None:
